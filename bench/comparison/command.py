@@ -22,7 +22,8 @@ scenarios:
   floor       one node in memory against a server on the same transport that answers and keeps nothing (bench/Torc.Benchmarks)
   quorum      three nodes against a primary with two replicas and WAIT 1; reads against one redis-server; cost of replication
   types       collections of up to a hundred elements, one node and three; reads, changes and plain writes
-  large       hashes, sets, sorted sets and lists of a million elements
+  large       hashes, sets, sorted sets and lists of a million elements, and a string of 12 MB
+  hot         a counter, a queue and a leaderboard that all clients change at once, on three nodes
   units       a rate limiter in Lua, transactions, streams, and messages to fifty subscribers
   etcd        three synced nodes each
   memcached   one node in memory, through each one's own protocol
