@@ -36,7 +36,7 @@ internal sealed class RespClient : IDisposable
         }
     }
 
-    /// <summary>False when nobody listens there.</summary>
+    /// <summary>False when nobody listens there, or the listener closes at this moment.</summary>
     internal static bool TryConnect(int port, [NotNullWhen(true)] out RespClient? client)
     {
         client = null;
@@ -44,7 +44,7 @@ internal sealed class RespClient : IDisposable
         {
             client = new RespClient(port);
         }
-        catch (SocketException error) when (error.SocketErrorCode == SocketError.ConnectionRefused)
+        catch (SocketException error) when (error.SocketErrorCode is SocketError.ConnectionRefused or SocketError.ConnectionReset)
         {
         }
         return client is not null;
