@@ -36,8 +36,6 @@ internal sealed class KeepSetOperation : Operation, IResumable
     {
         (_request, _keys, _map) = (request, keys, shard.View.Map!);
         (_level, _author) = (request.WriteLevel, request.Session?.Id ?? 0); // the request is gone when it is answered
-        if (request.Change.IsNone)
-            request.Change = shard.Unsettled.NextName();
         var parts = new SetPart[keys.Length];
         for (int part = 0; part < parts.Length; part++)
             parts[part] = keys[part].Join(request, KeepSetCommand.ValueOf(request, part));
@@ -48,6 +46,8 @@ internal sealed class KeepSetOperation : Operation, IResumable
 
     public static void Run(Shard shard, Request request)
     {
+        if (request.Change.IsNone)
+            request.Change = shard.Unsettled.NextName();
         var keys = new HoldOperation?[KeepSetCommand.PartsOf(request)];
         for (int part = 0; part < keys.Length; part++)
         {

@@ -7,11 +7,9 @@
 //
 // A hold ends by time. When that comes near, all are extended before the unit ends: so no key is let go while another one is written.
 //
-// Whoever runs a unit holds all its keys before it writes the first: so others see either nothing of it or all. When a node dies between the changes of two keys, one may be made and the
-// other not; the error says so.
+// Whoever runs a unit holds all its keys before it writes the first: so others see either nothing of it or all. What happens when a node dies between the changes of two keys: UnitChanges.
 
 using Torc.Core.Cells;
-using Torc.Core.Replication;
 using Torc.Node.Sessions;
 
 namespace Torc.Node.Commands.Units;
@@ -44,9 +42,6 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     /// <summary>Keys that one unit may use.</summary>
     public const int KeysMax = 100_000;
 
-    /// <summary>What one message to the copies may have. Larger changes of one partition go key by key.</summary>
-    private const int SetBytesMax = 4 << 20;
-
     private const int AttemptsMax = 20;
 
     /// <summary>After so long it gives up waiting for keys that others hold.</summary>
@@ -54,13 +49,12 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
 
     private readonly UnitRows _rows = new(context);
     private readonly List<UnitRow> _asked = []; // in the order of the requests under way
-    private readonly List<int> _keysOf = []; // how many keys each of them changes
     private readonly long _startedMicros = context.Session.Now.MonotonicMicros;
-    private int _firstPart, _answered, _kept, _attempts;
+    private int _firstPart, _answered, _extended, _attempts;
     private readonly List<(Request Request, int At)> _messages = [];
     private ByteWriter? _events;
-    private bool _isKeeping, _isExtending;
-    private bool _isConflicting; // a key was not held any more
+    private bool _isExtending;
+    private UnitChanges? _changes; // while they are written
     private byte[]? _error;
     private int _turnPart;
     private bool _awaitsLog;
@@ -180,7 +174,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     public void Close()
     {
         _afterFlush?.Close();
-        if (_isKeeping || context.IsShared)
+        if (_changes is not null || context.IsShared)
             return;
         foreach (UnitRow row in _asked)
         {
@@ -210,37 +204,31 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             End();
             return;
         }
+        if (_changes is not null)
+        {
+            _changes.OnReply(part, reply);
+            EndKeeping(_changes);
+            return;
+        }
         if (part < _firstPart)
             return; // of a key that was let go
-        UnitRow row = _asked[part - _firstPart];
         _answered++;
         if (ReplyReader.IsError(reply))
-            OnError(reply);
+            _error ??= ReplyReader.ErrorText(reply).ToArray();
         else if (reply.SequenceEqual(HoldCommands.Nothing))
-            OnError("-BUSY another unit of commands holds the key\r\n"u8); // the hold ended before it was there
-        else if (!_isKeeping && !_isExtending)
-            row.Take(reply);
-        else if (ReplyReader.IsNull(reply))
-            _isConflicting = true;
-        else
-            _kept += _isKeeping ? _keysOf[part - _firstPart] : 1;
+            _error ??= "BUSY another unit of commands holds the key"u8.ToArray(); // the hold ended before it was there
+        else if (!_isExtending)
+            _asked[part - _firstPart].Take(reply);
+        else if (!ReplyReader.IsNull(reply))
+            _extended++;
         if (_answered < _asked.Count)
             return;
-        if (_isKeeping)
-            EndKeeping();
-        else if (_isExtending)
+        if (_isExtending)
             EndExtending();
         else if (_error is not null)
             EndHolding();
         else
             HoldNext();
-    }
-
-    /// <summary>A write whose outcome is not known was not refused, whatever the others say.</summary>
-    private void OnError(ReadOnlySpan<byte> reply)
-    {
-        if (_error is null || (_isKeeping && reply.StartsWith("-TIMEOUT"u8)))
-            _error = ReplyReader.ErrorText(reply).ToArray();
     }
 
     /// <summary>Asks for the next keys that one shard coordinates; when all are held, runs.</summary>
@@ -252,7 +240,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             body.OnFailed(this, "ERR a unit of commands may use 100000 keys"u8);
             return;
         }
-        Expect(isKeeping: false);
+        Expect();
         _rows.TakeNext(_asked, out bool mayWait);
         if (_asked.Count == 0)
         {
@@ -327,20 +315,9 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         if (TryExtend())
             return;
         LetGo(exceptChanged: true);
-        Expect(isKeeping: true);
-        var changes = _rows.ToBeWritten.GroupBy(static row => row.Partition).Select(static rows => rows.ToArray()).ToList();
-        if (changes.Count == 0)
-        {
-            End();
-            return;
-        }
-        foreach (UnitRow[] rows in changes)
-        {
-            if (rows.Length > 1 && rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= SetBytesMax)
-                KeepTogether(rows);
-            else
-                Array.ForEach(rows, Keep);
-        }
+        _changes = new UnitChanges(context, Now);
+        _changes.Begin(_rows.ToBeWritten);
+        EndKeeping(_changes);
     }
 
     /// <summary>
@@ -357,7 +334,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         UnitRow[] asked = [.. _rows.Held.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;
-        Expect(isKeeping: false);
+        Expect();
         _isExtending = true;
         _asked.AddRange(asked);
         foreach (UnitRow row in asked)
@@ -370,7 +347,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
 
     private void EndExtending()
     {
-        _isConfirmed = _kept == _asked.Count;
+        _isConfirmed = _extended == _asked.Count;
         if (_isConfirmed)
         {
             Keep();
@@ -392,16 +369,14 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         _rows.Return();
     }
 
-    private void Expect(bool isKeeping)
+    private void Expect()
     {
-        _isKeeping = isKeeping;
+        _changes = null;
         _isExtending = false;
         _firstPart = context.Issued;
-        _answered = _kept = 0;
-        _isConflicting = false;
+        _answered = _extended = 0;
         _error = null;
         _asked.Clear();
-        _keysOf.Clear();
     }
 
     private void EndHolding()
@@ -415,19 +390,18 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             body.OnFailed(this, error);
     }
 
-    private void EndKeeping()
+    private void EndKeeping(UnitChanges changes)
     {
-        int changed = _keysOf.Sum();
+        if (!changes.IsOver)
+            return;
         _rows.Drop();
-        if (_kept == changed)
+        Expect();
+        if (changes.IsMade)
             End();
-        else if (_kept == 0 && _error is null && ++_attempts < AttemptsMax)
+        else if (changes.MayRunAgain && ++_attempts < AttemptsMax)
             HoldNext();
-        else if (_kept == 0 && _error is not null && !_isConflicting)
-            body.OnFailed(this, _error);
         else
-            body.OnFailed(this, System.Text.Encoding.ASCII.GetBytes(
-                $"TIMEOUT the outcome is not known: {_kept} of {changed} keys were changed, the others perhaps not{(_error is null ? "" : $": {((ReadOnlySpan<byte>)_error).Text()}")}"));
+            body.OnFailed(this, changes.Error);
     }
 
     /// <summary>Lets held keys go. Nobody waits for the answers.</summary>
@@ -440,29 +414,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             Send(row, HoldCommands.Release);
             row.Drop();
         }
-        Expect(isKeeping: false);
-    }
-
-    /// <summary>Keys of one partition: all are changed, or none.</summary>
-    private void KeepTogether(UnitRow[] rows)
-    {
-        _asked.Add(rows[0]);
-        _keysOf.Add(rows.Length);
-        Request request = context.NewRequest(KeepSetCommand.Name);
-        request.Keyspace = rows[0].Keyspace;
-        request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
-        foreach (UnitRow row in rows)
-            row.AddToSet(request.Arguments, Now);
-        context.Issue(request);
-    }
-
-    private void Keep(UnitRow row)
-    {
-        _asked.Add(row);
-        _keysOf.Add(1);
-        Request request = NewRequest(row, HoldCommands.Keep);
-        row.AddTo(request.Arguments, Now);
-        context.Issue(request);
+        Expect();
     }
 
     private void Send(UnitRow row, string command) => context.Issue(NewRequest(row, command));

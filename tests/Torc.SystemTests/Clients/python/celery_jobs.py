@@ -6,7 +6,7 @@ import uuid
 
 import celery
 
-PATIENCE_S = 60
+PATIENCE_S = 45
 QUEUE = "TORC_CELERY_QUEUE"
 
 
@@ -58,7 +58,7 @@ def ask(port):
 
 def main(ports):
     os.environ[QUEUE] = f"queue-{uuid.uuid4()}"
-    worker = subprocess.Popen([sys.executable, "-B", __file__, "work", ports[0]], stderr=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+    worker = subprocess.Popen([sys.executable, "-B", __file__, "work", ports[0]], stdout=subprocess.DEVNULL)
     try:
         ask(ports[0])
         print("half-way", flush=True)
