@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+
 namespace Torc.Core.Cells;
 
 /// <summary>What names one change of a key, whoever runs it and how often: the node that took it from its client, and a number that is new there.</summary>
@@ -75,6 +77,16 @@ public static class RowChanges
         }
         answer = default;
         return false;
+    }
+
+    /// <summary>False: the change is not in the row. Far quicker than <see cref="TryFind"/> among many.</summary>
+    public static bool MayName(ReadOnlySpan<byte> changes, ChangeName name)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ushort) + sizeof(ulong)];
+        BinaryPrimitives.WriteUInt16LittleEndian(bytes, name.Node);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[sizeof(ushort)..], name.Number);
+        // The search goes by the first and the last byte, and the first byte of the number differs most between names.
+        return changes.IndexOf(bytes[sizeof(ushort)..]) >= 0 && changes.IndexOf(bytes) >= 0;
     }
 
     internal static bool IsValid(ReadOnlySpan<byte> changes)

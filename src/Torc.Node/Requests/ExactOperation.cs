@@ -304,7 +304,7 @@ internal class ExactOperation : ReadThenWriteOperation
         && Shard.Now.WallMs - (long)(Request.Change.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4;
 
     /// <summary>A FLUSHDB came since the request: another run may have made the change before, and nothing is left that says so.</summary>
-    private bool WasFlushed => (Request.Session is null || !IsFresh) && Request.Change.HasTime
+    internal bool WasFlushed => (Request.Session is null || !IsFresh) && Request.Change.HasTime
         && Shard.Floors.Of(Request.Keyspace, Request.Partition).Version.Stamp > Request.Change.Number;
 
     /// <param name="row">That a quorum has, or all that it has together; or that this node wrote last.</param>

@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Peers.Messages;
+using Torc.Storage;
 
 namespace Torc.Node.Requests;
 
@@ -17,11 +18,12 @@ internal enum MadeOutcome
 
 /// <summary>
 /// Asks all copies whether they had a change that some copy remembers (<see cref="Copies.ReplacedChanges"/>). It counts when a quorum had it: one copy alone may have had a run that was
-/// refused by the others, and another change may have been made in its place.
+/// refused by the others, and another change may have been made in its place. A copy that the plain write has not reached tells by its row.
 /// </summary>
 internal sealed class MadeCount(KeyOperation operation)
 {
     private QuorumRule _rule;
+    private ChangeName _change;
     private ReplicaSet _made, _others, _failed;
 
     public bool IsActive { get; private set; }
@@ -32,11 +34,10 @@ internal sealed class MadeCount(KeyOperation operation)
     {
         int local = operation.LocalIndex;
         IsActive = true;
-        _rule = rule;
-        _failed = ReplicaSet.Empty;
-        bool isHere = operation.Shard.Replaced.TryFind(operation.RecordKey, change, out _);
-        _made = isHere ? ReplicaSet.Single(local) : ReplicaSet.Empty;
-        _others = isHere ? ReplicaSet.Empty : ReplicaSet.Single(local);
+        (_rule, _change) = (rule, change);
+        _made = _others = _failed = ReplicaSet.Empty;
+        FindOutcome found = operation.Shard.Rows.Read(operation.RecordKey, operation.Finished, operation.Shard.Outbox, out RowView row, out _);
+        Count(local, operation.Shard.Replaced.TryFind(operation.RecordKey, change, out _), found is FindOutcome.Found or FindOutcome.NotFound, row);
         for (int replica = 0; replica < operation.Replicas.Length; replica++)
         {
             if (replica == local)
@@ -44,7 +45,7 @@ internal sealed class MadeCount(KeyOperation operation)
             ushort node = operation.Replicas[replica];
             if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
-                    operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: false,
+                    operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
                     operation.Request.Key, stamp, change);
             else if (change.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(change)))
                 _others = _others.With(replica); // it cannot have had it
@@ -62,11 +63,15 @@ internal sealed class MadeCount(KeyOperation operation)
     public void OnReply(ushort from, in ReadReply reply)
     {
         int replica = operation.Replicas.IndexOf(from);
-        if (replica < 0)
-            return;
-        if (reply.Status == ReadStatus.Made)
+        if (replica >= 0)
+            Count(replica, reply.Status == ReadStatus.Made, reply.Status == ReadStatus.Answered, reply.Row);
+    }
+
+    private void Count(int replica, bool remembers, bool isRead, in RowView row)
+    {
+        if (remembers || RowChanges.TryFind(row.Changes, _change, out _))
             _made = _made.With(replica);
-        else if (reply.Status == ReadStatus.Answered)
+        else if (isRead)
             _others = _others.With(replica);
         else
             _failed = _failed.With(replica);

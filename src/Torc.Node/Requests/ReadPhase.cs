@@ -46,6 +46,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private readonly ByteWriter _scratch = new();
     private Version _localVersion, _mergedVersion, _promise;
     private ChangeName _change;
+    private byte[]? _answer; // of that change, as the row of another copy has it
     private bool _hasMerged;
     private bool _isActive;
     private bool _asksAll;
@@ -84,6 +85,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     {
         _promise = promise;
         _change = change;
+        _answer = null;
         _local.Clear();
         _isHead = local.Large is not null;
         _hasUncovered = false;
@@ -156,6 +158,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         }
         if (reply.HasData && _quorum.Decision == ReadDecision.FetchData)
             Join(reply.Row);
+        if (RowChanges.TryFind(reply.Row.Changes, _change, out ReadOnlySpan<byte> answer))
+            _answer = answer.ToArray();
         bool counts = operation.Counts(replica, reply.Complete);
         bool isCovered = _isHead && reply.MaxVersion < _localVersion; // one write made all of a large row: it has nothing that is older
         _hasUncovered |= _isHead && !isCovered && reply.Digest != View(_localVersion, _local).Digest;
@@ -349,7 +353,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     private void End(in RowView row)
     {
-        if (!row.LacksValue)
+        if (_answer is not null && !row.NamesChanges)
+            owner.OnMade(_answer); // a plain write replaced the change, and has not reached all copies
+        else if (!row.LacksValue)
             owner.OnRow(row);
         else if (!_asksAll)
             BeginForValue(row);

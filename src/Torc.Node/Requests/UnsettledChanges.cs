@@ -72,7 +72,8 @@ internal sealed class UnsettledChanges(Shard shard)
 
     private void Start() => _start = _start == 0 ? StampNow() : _start;
 
-    private bool IsOfEnded(ChangeName name)
+    /// <summary>The node that named it has ended since, or so it seemed.</summary>
+    public bool IsOfEnded(ChangeName name)
     {
         Start();
         return name.Number < (name.Node == shard.View.Self ? _start : _ends.GetValueOrDefault(name.Node, _start));

@@ -34,7 +34,7 @@ internal sealed class JoinedChanges(ExactOperation first)
         ByteWriter last = row;
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_joined.Count == CountMax || made.Length > RowBytesMax || waiter is not ExactOperation next || !MayJoin(next))
+            if (_joined.Count == CountMax || made.Length > RowBytesMax || waiter is not ExactOperation next || !MayJoin(next) || MayBeIn(made, next))
                 break;
             if (!next.TryMakeOn(made, stamp, isFollowing, out ByteWriter? changed) || changed?.Length > RowBytesMax)
                 break;
@@ -69,7 +69,7 @@ internal sealed class JoinedChanges(ExactOperation first)
     {
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_joined.Count == CountMax || !applied.Reflected || waiter is not ExactOperation next || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row))
+            if (_joined.Count == CountMax || !applied.Reflected || waiter is not ExactOperation next || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeIn(row, next))
                 return;
             Version following = stamp.Following;
             if (!next.TryEditBehind(row, following, isFollowing, out LastWrite nextFollows, out ApplyResult nextApplied))
@@ -92,6 +92,14 @@ internal sealed class JoinedChanges(ExactOperation first)
         Request request = next.Request, other = first.Request;
         bool isAlike = next.IsRegistered && !next.IsJoined && next.TakesOthers && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace && request.Key.SequenceEqual(other.Key);
         return isAlike && (request.Change.IsNone || next.IsFresh) && !first.Shard.View.HasFullPeer;
+    }
+
+    /// <summary>Its client's node may have lost sight of this one, and had it made elsewhere. Then it runs by itself, which tells.</summary>
+    private bool MayBeIn(in RowView row, ExactOperation next)
+    {
+        ChangeName name = next.Request.Change;
+        return next.Request.Session is null && name is { IsNone: false }
+            && (RowChanges.MayName(row.Changes, name) || first.Shard.Unsettled.IsOfEnded(name) || next.WasFlushed || first.Shard.Replaced.TryFind(first.RecordKey, name, out _));
     }
 
     /// <summary>The row is on its way, and may count whatever becomes of its writer.</summary>

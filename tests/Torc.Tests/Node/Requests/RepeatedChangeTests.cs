@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Core.Cells;
+using Torc.Node;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 
@@ -40,6 +41,52 @@ public sealed class RepeatedChangeTests
         (second, set, value).ShouldBe((":1", "+OK", "$3 100"));
         told.ShouldBe(":101", "what it did at first only one copy had");
         _cluster[2].Call("GET", _key).ShouldBe("$3 101");
+    }
+
+    /// <summary>Of the two copies that had the change one remembers it, and the other still has its row.</summary>
+    /// <remarks>Turns decide which of the two is asked first.</remarks>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void A_late_run_finds_a_change_made_that_a_plain_write_replaced_on_one_copy_only(int turns)
+    {
+        var cluster = new LoopCluster(3, options: new NodeOptions { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
+        cluster[0].Call("SET", _key, "old").ShouldBe("+OK");
+        cluster.Cut(1, 0);
+        cluster.Cut(0, 1);
+        cluster[1].Send("DEL", _key).ShouldBeEmpty();
+        cluster.Elapse(400 + (20 * turns));
+        cluster[1].TakeOutput().ShouldBe(":1");
+        cluster[0].Call("SET", _key, "new").ShouldBe("+OK");
+        cluster.Lose(0, 1);
+
+        cluster.Heal(1, 0);
+        cluster.Heal(0, 1);
+        cluster.Elapse(5_000);
+
+        cluster[2].Call("GET", _key).ShouldBe("$3 new");
+    }
+
+    /// <summary>It waits at its first coordinator behind a change that reads the row only when another node has made it.</summary>
+    [Fact]
+    public void A_change_that_was_made_elsewhere_does_not_join_the_one_in_front_of_it()
+    {
+        _cluster[2].Call("SET", _key, "0").ShouldBe("+OK");
+        _cluster.Cut(0, 1);
+        _cluster.Cut(0, 2);
+        _cluster[0].Send("INCRBY", _key, "10").ShouldBeEmpty();
+        _cluster[1].Send("INCR", _key).ShouldBeEmpty();
+        _cluster.Run();
+        _cluster.EndLink(1, 0);
+        _cluster.Elapse(100);
+        _cluster[1].TakeOutput().ShouldBe(":1");
+
+        _cluster.Heal(0, 2);
+        _cluster.Elapse(1_000);
+
+        _cluster[2].Call("GET", _key).ShouldBe("$2 11");
     }
 
     [Theory]
