@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Peers.Messages;
 using Torc.Simulator.Runs;
@@ -24,11 +25,12 @@ internal sealed class WrongStreams(Defect defect) : FrameTampering
         string key = Encoding.UTF8.GetString(write.Key);
         byte[] before = _before.GetValueOrDefault(key, []), sent = write.Delta.Value.ToArray();
         _before[key] = sent;
-        WriteWhole(to, message, write, Change(new StreamView(before), new StreamView(sent)), write.Delta.Changes);
+        WriteWhole(to, message, write, Change(new StreamView(before), sent), write.Delta.Changes);
     }
 
-    private byte[] Change(in StreamView before, in StreamView sent)
+    private byte[] Change(in StreamView before, byte[] value)
     {
+        var sent = new StreamView(value);
         var edit = new StreamEdit(sent);
         StreamGroups groups = before.GroupList;
         StreamEntriesBackwards entries = sent.Backwards(StreamId.Zero, StreamId.Max);
@@ -36,8 +38,9 @@ internal sealed class WrongStreams(Defect defect) : FrameTampering
             edit.Remove([entries.Id]);
         if (defect == Defect.DeliveryForgotten && groups.MoveNext())
             edit.SetGroup(groups.Name, groups.Open());
-        using var packed = new ByteWriter();
-        edit.Pack(packed);
+        using ByteWriter patch = new(), packed = new();
+        edit.WritePatch(patch);
+        ValuePatch.Apply(RowKind.Stream, value, patch.Written, packed);
         return packed.Written.ToArray();
     }
 }

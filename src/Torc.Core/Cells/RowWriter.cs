@@ -136,14 +136,14 @@ public static class RowWriter
             return Version.None;
         RowHead head = row.Head;
         int count = 0;
-        foreach (RowCell cell in row.Cells)
+        foreach (RowCell cell in row.WithoutElements.Cells)
             count += IsListed(cell, head) ? 1 : 0;
         bool isShort = RowCodec.IsShort(head, count, row.ValueVersion == head.Max);
         RowCodec.WriteHead(to, head, isShort);
         if (isShort)
             return row.MaxVersion;
         RowCodec.WriteVarint(to, (ulong)count);
-        foreach (RowCell cell in row.Cells)
+        foreach (RowCell cell in row.WithoutElements.Cells)
         {
             if (IsListed(cell, head))
                 RowCodec.WriteCell(to, head, new RowCell(cell.Kind, cell.SubKey, cell.Version, cell.IsTombstone, default));

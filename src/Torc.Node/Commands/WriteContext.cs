@@ -201,6 +201,16 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             Take(large.Replace(_stamp, Row.DeadlineMs, rank, removed, added, addedCount));
     }
 
+    /// <summary>The value is what a <see cref="ValuePatch"/> makes of it, or of none when the key is not there.</summary>
+    public void Patch(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> patch)
+    {
+        IsRelative = true;
+        if (TryLarge(kind, out LargeRow? large))
+            Take(large.Patch(_stamp, deadlineMs, patch));
+        else
+            ValuePatch.Apply(kind, IsLive ? Row.Value : default, patch, SetValue(kind, deadlineMs));
+    }
+
     /// <summary>Of a large row only a range of ranks is kept.</summary>
     public void Keep(LargeRow large, int rank, int count) => Take(large.Keep(_stamp, Row.DeadlineMs, rank, count));
 

@@ -1,11 +1,11 @@
 namespace Torc.Core.Cells.Large;
 
-/// <summary>What a <see cref="LargeRow"/> has behind its head, in pieces: the elements of a collection, or the bytes of a string.</summary>
+/// <summary>What a <see cref="LargeRow"/> has behind its head, in pieces: the elements of a collection, the blocks of a stream, or the bytes of a string.</summary>
 internal abstract class LargeContent
 {
     public abstract RowKind Kind { get; }
 
-    /// <summary>Elements; none in a string.</summary>
+    /// <summary>Elements; none in a string or a stream.</summary>
     public abstract int Count { get; }
 
     /// <summary>Bytes.</summary>
@@ -27,5 +27,19 @@ internal abstract class LargeContent
     /// <summary>Puts bytes in the place of others.</summary>
     public abstract void Replace(int offset, int removed, ReadOnlySpan<byte> added);
 
-    public abstract void CopyTo(Span<byte> to);
+    /// <summary>From a byte on, as many as lie in one piece.</summary>
+    public abstract ReadOnlySpan<byte> From(int offset);
+
+    /// <summary>Fills a span with the bytes from one on.</summary>
+    public void CopyTo(int offset, Span<byte> to)
+    {
+        while (!to.IsEmpty)
+        {
+            ReadOnlySpan<byte> piece = From(offset);
+            int part = Math.Min(piece.Length, to.Length);
+            piece[..part].CopyTo(to);
+            offset += part;
+            to = to[part..];
+        }
+    }
 }

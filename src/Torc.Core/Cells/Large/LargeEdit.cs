@@ -95,6 +95,13 @@ public sealed class LargeEdit : LargeValue
             ElementWriter.Header(_summary, count);
     }
 
+    /// <summary>The same, with the header of its value.</summary>
+    internal void End(Version version, long deadlineMs, ReadOnlySpan<byte> header)
+    {
+        _count = LargeRow.CountOf(_row.Content.Kind, header);
+        RowWriter.Value(_summary, version, _row.Content.Kind, header, deadlineMs);
+    }
+
     /// <summary>The row that it makes.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary.Written, this);
 
@@ -119,7 +126,7 @@ public sealed class LargeEdit : LargeValue
         _summary.Write(summary);
         _length = BinaryPrimitives.ReadInt32LittleEndian(difference) - summary.Length;
         View(version, out made);
-        _count = made.Kind == RowKind.String ? 0 : new ElementReader(made.Kind, made.WithoutElements.Value, 0).Header;
+        _count = LargeRow.CountOf(made.Kind, made.WithoutElements.Value);
     }
 
     /// <summary>The length of the new row, and what makes its summary.</summary>

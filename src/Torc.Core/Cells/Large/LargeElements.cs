@@ -208,15 +208,7 @@ internal sealed class LargeElements : LargeContent
         ReplaceSome(offset, removed, added);
     }
 
-    /// <summary>Writes all packed elements.</summary>
-    public override void CopyTo(Span<byte> to)
-    {
-        for (Page? page = First; page is not null; page = PageTree.Next(page))
-        {
-            page.Packed.CopyTo(to);
-            to = to[page.Length..];
-        }
-    }
+    public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);
 
     /// <summary>Bytes of the first elements, as many as a page is filled with.</summary>
     private int FirstOf(ReadOnlySpan<byte> packed)

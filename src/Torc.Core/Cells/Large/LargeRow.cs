@@ -1,10 +1,11 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
+using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
-/// A row with a large collection or string, kept so that a change touches little of it (<see cref="LargeElements"/>, <see cref="LargeText"/>). To everybody else it is the row that it was: what is written, sent and hashed
+/// A row with a large collection or string, kept so that a change touches little of it (<see cref="LargeElements"/>, <see cref="LargeStream"/>, <see cref="LargeText"/>). To everybody else it is the row that it was: what is written, sent and hashed
 /// are its bytes, or how they differ. Which form a copy has is its own affair.
 /// </summary>
 /// <remarks>Hashes whose fields may end stay as they are: each look at them asks the clock for every field.</remarks>
@@ -53,6 +54,9 @@ public sealed class LargeRow : LargeValue
 
     internal LargeContent Content => _content;
 
+    /// <summary>What the value has in front of its content.</summary>
+    internal ReadOnlySpan<byte> Header => HeaderIn(_summary);
+
     /// <summary>Of a collection.</summary>
     internal LargeElements Elements => (LargeElements)_content;
 
@@ -60,21 +64,21 @@ public sealed class LargeRow : LargeValue
     public static bool TryMake(in RowView row, [NotNullWhen(true)] out LargeRow? large)
     {
         large = null;
-        if (row.Large is not null || !row.IsWhole || !row.HasValue || row.Kind is not (RowKind.String or RowKind.Hash or RowKind.List or RowKind.Set or RowKind.SortedSet) || row.HasFieldDeadlines)
+        if (row.Large is not null || !row.IsWhole || !row.HasValue || row.Kind == RowKind.Counter || row.HasFieldDeadlines)
             return false;
-        ReadOnlySpan<byte> value = row.Value;
-        if (row.Kind == RowKind.String)
+        ReadOnlySpan<byte> value = row.Value, packed = value[ValuePatch.HeaderBytesOf(row.Kind, value)..];
+        LargeContent? content = row.Kind switch
         {
-            large = new LargeRow(row.Encoded[..^value.Length].ToArray(), new LargeText(value));
-            return true;
-        }
-        var header = new ElementReader(row.Kind, value, 0);
-        int summaryBytes = row.Encoded.Length - value.Length + header.End;
-        if (!LargeElements.TryMake(row.Kind, value[header.End..], header.Left, out LargeElements? elements))
-            return false;
-        large = new LargeRow(row.Encoded[..summaryBytes].ToArray(), elements);
-        return true;
+            RowKind.String => new LargeText(packed),
+            RowKind.Stream => new LargeStream(packed, new StreamHeader(value).BlocksLength),
+            _ => LargeElements.TryMake(row.Kind, packed, CountOf(row.Kind, value), out LargeElements? elements) ? elements : null,
+        };
+        large = content is null ? null : new LargeRow(row.Encoded[..^packed.Length].ToArray(), content);
+        return large is not null;
     }
+
+    /// <summary>Elements that a header tells of.</summary>
+    internal static int CountOf(RowKind kind, ReadOnlySpan<byte> header) => kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).Header;
 
     /// <summary>The same for a row that may lie in one piece here, and be large elsewhere.</summary>
     public static uint ChecksumOf(in RowView row)
@@ -84,6 +88,8 @@ public sealed class LargeRow : LargeValue
         ReadOnlySpan<byte> value = row.Value;
         if (row.Kind == RowKind.String)
             return Combine(LargeText.SumOf(value), row.Length);
+        if (row.Kind == RowKind.Stream && new StreamHeader(value) is var header)
+            return Combine(LargeStream.SumOf(value[header.Bytes..], header.BlocksLength), row.Length);
         var elements = new ElementReader(row.Kind, value, 0);
         ulong sum = 0;
         while (elements.MoveNext())
@@ -138,7 +144,19 @@ public sealed class LargeRow : LargeValue
     {
         LargeEdit edit = Edit;
         edit.Begin();
-        edit.End(version, deadlineMs, Count);
+        edit.End(version, deadlineMs, Header);
+        return edit;
+    }
+
+    /// <summary>The change that a <see cref="ValuePatch"/> tells of.</summary>
+    public LargeEdit Patch(Version version, long deadlineMs, ReadOnlySpan<byte> patch)
+    {
+        LargeEdit edit = Edit;
+        edit.Begin();
+        var splices = new ValuePatch(patch);
+        while (splices.MoveNext())
+            edit.Replace(splices.Offset, splices.Removed, splices.Added);
+        edit.End(version, deadlineMs, splices.Header);
         return edit;
     }
 
@@ -158,7 +176,7 @@ public sealed class LargeRow : LargeValue
     public ReadOnlySpan<byte> Slice(int offset, int count) => ((LargeText)_content).Slice(offset, count);
 
     /// <summary>All of them.</summary>
-    public void CopyText(Span<byte> to) => _content.CopyTo(to);
+    public void CopyText(Span<byte> to) => _content.CopyTo(0, to[..TextLength]);
 
     /// <summary>All elements go but those in a range of ranks.</summary>
     public LargeEdit Keep(Version version, long deadlineMs, int rank, int count)
@@ -176,7 +194,7 @@ public sealed class LargeRow : LargeValue
     public void CopyTo(Span<byte> to)
     {
         _summary.CopyTo(to);
-        _content.CopyTo(to[_summary.Length..]);
+        _content.CopyTo(0, to[_summary.Length..Length]);
     }
 
     /// <summary>The row in one piece goes, if somebody asked for that: it takes as much memory again.</summary>
@@ -215,9 +233,20 @@ public sealed class LargeRow : LargeValue
             moved += pieces.Added.Length - pieces.Removed;
         }
         Check.That(pieces.IsComplete);
-        _summary = pieces.Summary.ToArray();
-        _all.ClearAndKeep(KeptBytesMax);
+        Settle(pieces.Summary.ToArray());
     }
+
+    /// <summary>The content is changed, and this stands in front of it now.</summary>
+    internal void Settle(byte[] summary)
+    {
+        _summary = summary;
+        if (_content is LargeStream stream)
+            stream.Settle(Header);
+        Rest();
+    }
+
+    /// <summary>One write made all of the row, so its bytes are the same at any version.</summary>
+    internal static ReadOnlySpan<byte> HeaderIn(ReadOnlySpan<byte> summary) => new RowView(new Version(1, 0), summary).Value;
 
     /// <summary>The row, as it is seen beside its version.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary, this);
@@ -231,6 +260,8 @@ public sealed class LargeRow : LargeValue
         count = 0;
         if (isRight && head.Kind == RowKind.String)
             return rest.Complete;
+        if (isRight && head.Kind == RowKind.Stream)
+            return StreamHeader.IsAll(rest.TakeRest());
         ulong header = RowCodec.ReadVarint(ref rest);
         count = (int)(header >> 1);
         return isRight && (header & 1) == 0 && rest.Complete;

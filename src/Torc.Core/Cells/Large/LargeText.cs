@@ -90,23 +90,11 @@ internal sealed class LargeText : LargeContent
         }
     }
 
-    public override void CopyTo(Span<byte> to) => CopyTo(0, to[.._length]);
+    public override ReadOnlySpan<byte> From(int offset) => BytesOf(offset / BlockBytes)[(offset % BlockBytes)..];
 
     private static ulong SumOf(int block, ReadOnlySpan<byte> bytes) => StableHash.Hash64(bytes, (ulong)block);
 
     private ReadOnlySpan<byte> BytesOf(int block) => _blocks[block].AsSpan(0, Math.Min(BlockBytes, _length - block * BlockBytes));
-
-    private void CopyTo(int offset, Span<byte> to)
-    {
-        while (!to.IsEmpty)
-        {
-            (int block, int at) = Math.DivRem(offset, BlockBytes);
-            int part = Math.Min(to.Length, BlockBytes - at);
-            _blocks[block].AsSpan(at, part).CopyTo(to);
-            offset += part;
-            to = to[part..];
-        }
-    }
 
     private void Cut(int length)
     {

@@ -39,6 +39,13 @@ internal sealed class PageTree(RowKind kind)
     /// <summary>The page with a byte, whose place becomes that within it.</summary>
     public Page AtOffset(ref int offset) => Descend(ref offset, byCount: false);
 
+    /// <summary>From a byte to the end of its page.</summary>
+    public ReadOnlySpan<byte> From(int offset)
+    {
+        Page page = AtOffset(ref offset);
+        return page.Packed[offset..];
+    }
+
     /// <summary>Elements and bytes in front of a page.</summary>
     public static (int Rank, int Offset) PlaceOf(Page page)
     {

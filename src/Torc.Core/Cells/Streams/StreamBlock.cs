@@ -6,27 +6,27 @@ internal readonly ref struct StreamBlock
     /// <summary>A block takes no more entries, removed ones included, and no more bytes: the limits of Redis, whose <c>~</c> trims by whole blocks.</summary>
     public const int EntriesMax = 100, BytesMax = 4096;
 
-    public StreamBlock(ReadOnlySpan<byte> blocks, int start)
+    /// <param name="bytes">Begin with the block.</param>
+    /// <param name="start">Where it lies among the blocks.</param>
+    public StreamBlock(ReadOnlySpan<byte> bytes, int start)
     {
         Start = start;
-        var parts = new PackedParts(blocks, start);
-        int length = parts.FixedNumber();
-        if (length > blocks.Length - parts.At)
-            throw PackedParts.Malformed();
-        End = parts.At + length;
-        parts = new PackedParts(blocks[..End], parts.At);
+        Bytes = bytes[..(sizeof(uint) + new PackedParts(bytes).LongBytes().Length)];
+        var parts = new PackedParts(Bytes, sizeof(uint));
         Count = parts.Count();
         Removed = (int)Math.Min(parts.Number(), int.MaxValue / 2);
-        RestStart = parts.At;
+        RestStart = start + parts.At;
         FirstId = parts.Id();
         Names = parts.Bytes();
-        EntriesStart = parts.At;
+        EntriesStart = start + parts.At;
     }
+
+    public ReadOnlySpan<byte> Bytes { get; }
 
     /// <summary>Where it lies among the blocks.</summary>
     public int Start { get; }
 
-    public int End { get; }
+    public int End => Start + Bytes.Length;
 
     /// <summary>Entries in it.</summary>
     public int Count { get; }

@@ -48,12 +48,7 @@ public sealed class StreamBuilder : IDisposable
     public void Pack(ByteWriter to, StreamId lastId, StreamId removedId, long added)
     {
         EndBlock();
-        to.WriteUInt32((uint)_blocks.Length);
-        to.WriteUInt32((uint)_lastBlock);
-        to.Number((ulong)Count);
-        to.Number((ulong)added);
-        to.Id(lastId);
-        to.Id(removedId);
+        new StreamHeader { BlocksLength = _blocks.Length, LastBlock = _lastBlock, Count = Count, Added = added, LastId = lastId, RemovedId = removedId }.Write(to);
         to.Write(_blocks.Written);
         to.Number((ulong)_groups.Count);
         foreach ((byte[] name, byte[] group) in _groups)

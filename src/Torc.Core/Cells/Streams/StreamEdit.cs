@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells.Streams;
 
@@ -10,14 +11,15 @@ namespace Torc.Core.Cells.Streams;
 public readonly record struct StreamTrim(long? CountMax, StreamId From, bool ByWholeBlocks, long RemovedMax);
 
 /// <summary>
-/// One change of a stream: entries that go, one that comes, a group that is another. It notes them, and then packs what there is: blocks and groups that stay as they are, are copied in long pieces.
+/// One change of a stream: entries that go, one that comes, a group that is another. It notes them, and then writes what differs as a <see cref="ValuePatch"/>.
 /// </summary>
 public ref struct StreamEdit
 {
     /// <summary>Entries side by side that go.</summary>
-    private readonly record struct Gap(int Start, int End, int Entries);
+    private readonly record struct Gap(int Block, int Start, int End, int Entries);
 
-    private readonly ReadOnlySpan<byte> _blocks, _groups;
+    private readonly StreamBlocks _blocks;
+    private readonly ReadOnlySpan<byte> _groups;
     private readonly int _lastBlock;
     private int _kept; // where the blocks begin that stay
     private List<Gap>? _gaps; // in their order
@@ -51,7 +53,7 @@ public ref struct StreamEdit
     public void Add(StreamId id, NewStreamFields fields)
     {
         Check.That(id > LastId && _added is null && _kept == 0 && _gaps is null);
-        _isInLastBlock = !_blocks.IsEmpty && new StreamBlock(_blocks, _lastBlock).Takes(fields);
+        _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).Takes(fields);
         _added = fields;
         Count++;
         Added = unchecked(Added + 1);
@@ -65,7 +67,7 @@ public ref struct StreamEdit
         int before = Count;
         while (Count > (trim.CountMax ?? 0) && (_kept < _blocks.Length || _added is not null))
         {
-            StreamBlock block = _kept < _blocks.Length ? new StreamBlock(_blocks, _kept) : default;
+            StreamBlock block = _kept < _blocks.Length ? _blocks.At(_kept) : default;
             bool hasAdded = _added is not null && (_kept == _blocks.Length || (_isInLastBlock && _kept == _lastBlock));
             int entries = block.Count + (hasAdded ? 1 : 0);
             if (trim.RemovedMax > 0 && before - Count + entries > trim.RemovedMax)
@@ -90,15 +92,16 @@ public ref struct StreamEdit
     public int Remove(scoped Span<StreamId> ids)
     {
         Check.That(_added is null && _kept == 0 && _gaps is null);
-        var finder = new StreamFinder(_blocks);
+        StreamBlocks blocks = _blocks.Indexed;
         ids.Sort();
         _gaps = [];
         foreach (StreamId id in ids)
         {
-            bool isThere = finder.TryFind(id, out StreamEntries entry) && (_gaps.Count == 0 || _gaps[^1].Start < entry.Start);
+            var entry = new StreamEntries(blocks, id, id);
+            bool isThere = entry.MoveNext() && (_gaps.Count == 0 || _gaps[^1].Start < entry.Start);
             if (!isThere)
                 continue;
-            _gaps.Add(new Gap(entry.Start, entry.End, 1));
+            _gaps.Add(new Gap(entry.Block, entry.Start, entry.End, 1));
             if (id > RemovedId)
                 RemovedId = id;
         }
@@ -115,23 +118,28 @@ public ref struct StreamEdit
         _changesGroup = true;
     }
 
-    public readonly void Pack(ByteWriter to)
+    public readonly void WritePatch(ByteWriter to)
     {
-        int blocksLength = to.ReserveNumber(), lastBlock = to.ReserveNumber();
-        to.Number((ulong)Count);
-        to.Number((ulong)Added);
-        to.Id(LastId);
-        to.Id(RemovedId);
-        int start = to.Length, last = PackBlocks(to);
-        to.SetNumber(blocksLength, to.Length - start);
-        to.SetNumber(lastBlock, last - start);
-        PackGroups(to);
+        var patch = new PatchWriter(to);
+        using var scratch = new ByteWriter();
+        int last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
+        if (_changesGroup)
+        {
+            scratch.Clear();
+            PackGroups(scratch);
+            patch.Differing(_blocks.Length, _groups, scratch.Written);
+        }
+        else if (_groups.IsEmpty)
+        {
+            patch.Splice(0, 0).Number(0);
+        }
+        new StreamHeader { BlocksLength = length, LastBlock = last, Count = Count, Added = Added, LastId = LastId, RemovedId = RemovedId }.Write(patch.Header());
     }
 
     /// <summary>Of the last entry in a block.</summary>
-    private readonly StreamId LastOf(in StreamBlock block)
+    private static StreamId LastOf(in StreamBlock block)
     {
-        var entries = new StreamEntries(_blocks[block.Start..block.End], StreamId.Zero, StreamId.Max);
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
         StreamId last = block.FirstId;
         while (entries.MoveNext())
             last = entries.Id;
@@ -140,73 +148,71 @@ public ref struct StreamEdit
 
     private void TrimWithin(in StreamBlock block, in StreamTrim trim)
     {
-        var entries = new StreamEntries(_blocks[block.Start..block.End], StreamId.Zero, StreamId.Max);
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
         int end = block.EntriesStart, removed = 0;
         while (entries.MoveNext() && (trim.CountMax is { } countMax ? Count > countMax : entries.Id < trim.From))
         {
-            end = block.Start + entries.End;
+            end = entries.End;
             removed++;
             Count--;
         }
         if (removed > 0)
-            _gaps = [new Gap(block.EntriesStart, end, removed)];
+            _gaps = [new Gap(block.Start, block.EntriesStart, end, removed)];
     }
 
     /// <returns>Where the last block begins.</returns>
-    private readonly int PackBlocks(ByteWriter to)
+    private readonly int PatchBlocks(ref PatchWriter patch, ByteWriter scratch)
     {
         ReadOnlySpan<Gap> gaps = CollectionsMarshal.AsSpan(_gaps);
         bool grows = _added is not null && _isInLastBlock;
-        int start = to.Length, copied = _kept, at = _kept, changed = -1;
+        int at = _kept, last = 0;
+        if (_kept > 0)
+            patch.Splice(0, _kept);
         while (!gaps.IsEmpty || (grows && at <= _lastBlock))
         {
-            var block = new StreamBlock(_blocks, gaps.IsEmpty ? _lastBlock : at);
-            int within = 0;
-            while (within < gaps.Length && gaps[within].Start < block.End)
+            StreamBlock block = _blocks.At(gaps.IsEmpty ? _lastBlock : gaps[0].Block);
+            int within = 0, gained = patch.Gained;
+            while (within < gaps.Length && gaps[within].Block == block.Start)
                 within++;
-            bool takes = grows && block.Start == _lastBlock;
-            if (within > 0 || takes)
-            {
-                to.Write(_blocks[copied..block.Start]);
-                changed = PackBlock(to, block, gaps[..within], takes ? _added : null);
-                copied = block.End;
-            }
+            if (TryPatchBlock(ref patch, block, gaps[..within], grows && block.Start == _lastBlock ? _added : null, scratch))
+                last = block.Start + gained;
+            else if (at < block.Start)
+                last = _blocks.Before(block.Start) + gained;
             gaps = gaps[within..];
             at = block.End;
         }
-        to.Write(_blocks[copied..]);
-        if (_added is not null && !grows)
-            return PackNewBlock(to, _added);
-        if (copied < _blocks.Length)
-            return to.Length - (_blocks.Length - _lastBlock);
-        return changed >= 0 ? changed : start + LastIn(to.Written[start..]);
+        if (_added is null || grows)
+            return at < _blocks.Length ? _lastBlock + patch.Gained : last;
+        last = _blocks.Length + patch.Gained;
+        PackNewBlock(patch.Splice(_blocks.Length, 0), _added);
+        return last;
     }
 
-    /// <returns>Where it begins; -1 when nothing is left of it.</returns>
-    private readonly int PackBlock(ByteWriter to, in StreamBlock block, ReadOnlySpan<Gap> gaps, NewStreamFields? added)
+    /// <summary>False: nothing is left of it.</summary>
+    private readonly bool TryPatchBlock(ref PatchWriter patch, in StreamBlock block, ReadOnlySpan<Gap> gaps, NewStreamFields? added, ByteWriter entry)
     {
-        int removed = 0;
+        int removed = 0, restBytes = block.End - block.RestStart;
         foreach (Gap gap in gaps)
-            removed += gap.Entries;
+            (removed, restBytes) = (removed + gap.Entries, restBytes - (gap.End - gap.Start));
         int count = block.Count - removed + (added is null ? 0 : 1);
+        ByteWriter to = patch.Splice(block.Start, (count == 0 ? block.End : block.RestStart) - block.Start);
         if (count == 0)
-            return -1;
-        int start = to.ReserveNumber(), copied = block.RestStart;
+            return false;
+        entry.Clear();
+        if (added is not null)
+            PackEntry(entry, block.FirstId, added, added.Names.SequenceEqual(block.Names));
+        int start = to.ReserveNumber();
         to.Number((ulong)count);
         to.Number((ulong)(block.Removed + removed));
+        to.SetNumber(start, to.Length - start - sizeof(uint) + restBytes + entry.Length);
         foreach (Gap gap in gaps)
-        {
-            to.Write(_blocks[copied..gap.Start]);
-            copied = gap.End;
-        }
-        to.Write(_blocks[copied..block.End]);
+            patch.Splice(gap.Start, gap.End - gap.Start);
         if (added is not null)
-            PackEntry(to, block.FirstId, added, added.Names.SequenceEqual(block.Names));
-        to.SetLength(start);
-        return start;
+            patch.Splice(block.End, 0).Write(entry.Written);
+        return true;
     }
 
-    private readonly int PackNewBlock(ByteWriter to, NewStreamFields added)
+    private readonly void PackNewBlock(ByteWriter to, NewStreamFields added)
     {
         int start = to.ReserveNumber();
         to.Number(1);
@@ -215,7 +221,6 @@ public ref struct StreamEdit
         to.Bytes(added.Names);
         PackEntry(to, LastId, added, sharesNames: true);
         to.SetLength(start);
-        return start;
     }
 
     private readonly void PackEntry(ByteWriter to, StreamId first, NewStreamFields added, bool sharesNames)
@@ -226,21 +231,8 @@ public ref struct StreamEdit
         to.Bytes(added.Values);
     }
 
-    private static int LastIn(ReadOnlySpan<byte> blocks)
-    {
-        int last = 0;
-        for (int next = 0; next < blocks.Length; next = new StreamBlock(blocks, next).End)
-            last = next;
-        return last;
-    }
-
     private readonly void PackGroups(ByteWriter to)
     {
-        if (!_changesGroup)
-        {
-            to.Write(_groups.IsEmpty ? [0] : _groups);
-            return;
-        }
         var groups = new StreamGroups(_groups);
         int first = groups.End;
         bool isThere = groups.MoveTo(_groupName);

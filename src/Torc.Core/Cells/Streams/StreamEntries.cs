@@ -3,22 +3,22 @@ namespace Torc.Core.Cells.Streams;
 /// <summary>Visits the entries of a stream from one id to another, both included, in their order.</summary>
 public ref struct StreamEntries
 {
-    private readonly ReadOnlySpan<byte> _blocks;
+    private readonly StreamBlocks _blocks;
     private readonly StreamId _from, _to;
-    private StreamId _blockId;
-    private ReadOnlySpan<byte> _blockNames, _names, _values;
-    private int _blockEnd;
+    private StreamBlock _block;
+    private ReadOnlySpan<byte> _names, _values;
 
-    /// <param name="blocks">Of the stream.</param>
-    /// <param name="from">The first id.</param>
-    /// <param name="to">The last id.</param>
-    /// <param name="start">A block before which none of them is.</param>
-    internal StreamEntries(ReadOnlySpan<byte> blocks, StreamId from, StreamId to, int start = 0)
+    internal StreamEntries(StreamBlocks blocks, StreamId from, StreamId to)
     {
         _blocks = blocks;
-        _from = from;
-        _to = to;
-        _blockEnd = End = start;
+        (_from, _to, End) = (from, to, blocks.Find(from));
+    }
+
+    /// <summary>Those of one block.</summary>
+    internal StreamEntries(StreamBlock block, StreamId from, StreamId to)
+    {
+        _block = block;
+        (_from, _to, End) = (from, to, block.EntriesStart);
     }
 
     public StreamId Id { readonly get; private set; }
@@ -30,14 +30,17 @@ public ref struct StreamEntries
 
     internal int End { readonly get; private set; }
 
+    /// <summary>Where its block begins.</summary>
+    internal readonly int Block => _block.Start;
+
     public bool MoveNext()
     {
-        while (End < _blockEnd || TryEnterBlock())
+        while (End < _block.End || TryEnterBlock())
         {
             ReadAt(End);
             if (Id > _to)
             {
-                End = _blockEnd = _blocks.Length;
+                End = int.MaxValue;
                 return false;
             }
             if (Id >= _from)
@@ -60,31 +63,20 @@ public ref struct StreamEntries
     internal void ReadAt(int start)
     {
         Start = start;
-        var parts = new PackedParts(_blocks[.._blockEnd], start);
-        Id = new StreamId(unchecked(_blockId.Ms + parts.Number()), parts.Number());
+        var parts = new PackedParts(_block.Bytes, start - _block.Start);
+        Id = new StreamId(unchecked(_block.FirstId.Ms + parts.Number()), parts.Number());
         ReadOnlySpan<byte> names = parts.Bytes();
-        _names = names.IsEmpty ? _blockNames : names;
+        _names = names.IsEmpty ? _block.Names : names;
         _values = parts.Bytes();
-        End = parts.At;
+        End = _block.Start + parts.At;
     }
 
-    /// <summary>The next block that may have an entry in the range.</summary>
     private bool TryEnterBlock()
     {
-        if (_blockEnd == _blocks.Length)
+        if (End >= _blocks.Length)
             return false;
-        var block = new StreamBlock(_blocks, _blockEnd);
-        while (block.End < _blocks.Length)
-        {
-            var next = new StreamBlock(_blocks, block.End);
-            if (next.FirstId > _from)
-                break;
-            block = next;
-        }
-        _blockId = block.FirstId;
-        _blockNames = block.Names;
-        _blockEnd = block.End;
-        End = block.EntriesStart;
+        _block = _blocks.At(End);
+        End = _block.EntriesStart;
         return true;
     }
 }
@@ -92,26 +84,18 @@ public ref struct StreamEntries
 /// <summary>The same from the last entry to the first.</summary>
 public ref struct StreamEntriesBackwards
 {
-    private readonly ReadOnlySpan<byte> _blocks;
-    private readonly StreamId _from, _to;
-    private readonly List<int> _blocksLeft = [], _entriesLeft = [];
-    private StreamEntries _entry; // of the present block
+    private const int None = -1;
 
-    internal StreamEntriesBackwards(ReadOnlySpan<byte> blocks, StreamId from, StreamId to)
+    private readonly StreamBlocks _blocks;
+    private readonly StreamId _from, _to;
+    private readonly List<int> _entriesLeft = [];
+    private StreamEntries _entry; // of the present block
+    private int _next; // block
+
+    internal StreamEntriesBackwards(StreamBlocks blocks, StreamId from, StreamId to)
     {
-        _blocks = blocks;
-        _from = from;
-        _to = to;
-        for (int start = 0; start < blocks.Length;)
-        {
-            var block = new StreamBlock(blocks, start);
-            if (block.FirstId > to)
-                break;
-            if (block.FirstId <= from)
-                _blocksLeft.Clear(); // all before it is below the range
-            _blocksLeft.Add(start);
-            start = block.End;
-        }
+        _blocks = blocks.Indexed;
+        (_from, _to, _next) = (from, to, blocks.Length == 0 ? None : _blocks.Find(to));
     }
 
     public readonly StreamId Id => _entry.Id;
@@ -122,20 +106,20 @@ public ref struct StreamEntriesBackwards
     {
         while (_entriesLeft.Count == 0)
         {
-            if (_blocksLeft.Count == 0)
+            if (_next == None)
                 return false;
-            EnterLastBlock();
+            EnterNextBlock();
         }
         _entry.ReadAt(_entriesLeft[^1]);
         _entriesLeft.RemoveAt(_entriesLeft.Count - 1);
         return true;
     }
 
-    private void EnterLastBlock()
+    private void EnterNextBlock()
     {
-        var block = new StreamBlock(_blocks, _blocksLeft[^1]);
-        _blocksLeft.RemoveAt(_blocksLeft.Count - 1);
-        var entries = new StreamEntries(_blocks[block.Start..block.End], _from, _to);
+        StreamBlock block = _blocks.At(_next);
+        _next = block.Start == 0 || block.FirstId <= _from ? None : _blocks.Before(block.Start);
+        var entries = new StreamEntries(block, _from, _to);
         while (entries.MoveNext())
         {
             _entriesLeft.Add(entries.Start);

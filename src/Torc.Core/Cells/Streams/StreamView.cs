@@ -1,3 +1,5 @@
+using Torc.Core.Cells.Large;
+
 namespace Torc.Core.Cells.Streams;
 
 /// <summary>
@@ -13,39 +15,47 @@ namespace Torc.Core.Cells.Streams;
 /// All numbers but u32 are LEB128 with up to 64 bits. A stream without entries is still there: it keeps its last id and its groups.
 /// </summary>
 /// <remarks>
-/// An added entry changes the head and the last block, whose place is known. So whoever adds one (<see cref="StreamEdit"/>) copies all before and all behind, and decodes none of it.
+/// An added entry changes the head and the last block, whose place is known. So whoever adds one (<see cref="StreamEdit"/>) decodes nothing else.
 /// </remarks>
 public readonly ref struct StreamView
 {
+    private readonly StreamHeader _header;
+
     /// <param name="packed">The row's value; empty for a key that is not there.</param>
     public StreamView(ReadOnlySpan<byte> packed)
     {
         if (packed.IsEmpty)
             return;
-        var parts = new PackedParts(packed);
-        int blocksLength = parts.FixedNumber();
-        LastBlock = parts.FixedNumber();
-        Count = parts.Count();
-        Added = (long)parts.Number();
-        LastId = parts.Id();
-        RemovedId = parts.Id();
-        Blocks = parts.Take(blocksLength);
-        Groups = parts.Rest;
-        if (Groups.IsEmpty || LastBlock > Blocks.Length || (LastBlock == Blocks.Length && !Blocks.IsEmpty))
-            throw PackedParts.Malformed();
+        _header = new StreamHeader(packed);
+        var parts = new PackedParts(packed, _header.Bytes);
+        Blocks = new StreamBlocks(parts.Take(_header.BlocksLength));
+        Groups = parts.Rest.IsEmpty ? throw PackedParts.Malformed() : parts.Rest;
+    }
+
+    /// <param name="row">A stream, whose blocks may be in pages.</param>
+    public StreamView(scoped in RowView row)
+    {
+        if (row.Large is not LargeRow { Content: LargeStream stream } large)
+        {
+            this = new StreamView(row.Value);
+            return;
+        }
+        _header = new StreamHeader(large.Header);
+        Blocks = new StreamBlocks(stream, _header.BlocksLength);
+        Groups = stream.From(_header.BlocksLength);
     }
 
     /// <summary>Entries.</summary>
-    public int Count { get; }
+    public int Count => _header.Count;
 
     /// <summary>Entries that ever were added.</summary>
-    public long Added { get; }
+    public long Added => _header.Added;
 
     /// <summary>The greatest id that was ever given.</summary>
-    public StreamId LastId { get; }
+    public StreamId LastId => _header.LastId;
 
     /// <summary>The greatest id of an entry that was removed by name; what was trimmed does not count.</summary>
-    public StreamId RemovedId { get; }
+    public StreamId RemovedId => _header.RemovedId;
 
     /// <summary>Of the first entry; <see cref="StreamId.Zero"/> without any.</summary>
     public StreamId FirstId
@@ -58,22 +68,13 @@ public readonly ref struct StreamView
     }
 
     /// <summary>Pieces that entries lie in.</summary>
-    public int BlockCount
-    {
-        get
-        {
-            int count = 0;
-            for (int start = 0; start < Blocks.Length; count++)
-                start = new StreamBlock(Blocks, start).End;
-            return count;
-        }
-    }
+    public int BlockCount => Blocks.Count;
 
     public StreamGroups GroupList => new(Groups);
 
-    internal ReadOnlySpan<byte> Blocks { get; }
+    internal StreamBlocks Blocks { get; }
 
-    internal int LastBlock { get; }
+    internal int LastBlock => _header.LastBlock;
 
     internal ReadOnlySpan<byte> Groups { get; }
 

@@ -7,13 +7,16 @@ internal static class CollectionEncoding
 {
     private const int SmallElementsMax = 128, SmallElementBytesMax = 64, IntegersMax = 512, ListBytesMax = 8192;
 
-    public static ReadOnlySpan<byte> Of(RowKind kind, ReadOnlySpan<byte> packed, long wallMs)
+    public static ReadOnlySpan<byte> Of(scoped in RowView row, long wallMs)
     {
+        RowKind kind = row.Kind;
         if (kind == RowKind.Stream)
             return "stream"u8;
-        if (kind != RowKind.List && new ElementReader(kind, packed, 0).Left > IntegersMax)
+        if (kind == RowKind.List)
+            return row.ValueLength <= ListBytesMax ? "listpack"u8 : "quicklist"u8;
+        if (new ElementReader(row, 0).Left > IntegersMax)
             return kind == RowKind.SortedSet ? "skiplist"u8 : "hashtable"u8;
-        var elements = new ElementReader(kind, packed, wallMs);
+        var elements = new ElementReader(row, wallMs);
         int count = elements.Left, longest = 0;
         bool areIntegers = kind == RowKind.Set;
         while (elements.MoveNext())
@@ -21,8 +24,6 @@ internal static class CollectionEncoding
             longest = Math.Max(longest, Math.Max(elements.Name.Length, elements.Value.Length));
             areIntegers = areIntegers && ArgumentText.TryInteger(elements.Name, out _);
         }
-        if (kind == RowKind.List)
-            return packed.Length <= ListBytesMax ? "listpack"u8 : "quicklist"u8;
         if (areIntegers && count <= IntegersMax)
             return "intset"u8;
         if (count <= SmallElementsMax && longest <= SmallElementBytesMax)

@@ -63,7 +63,7 @@ internal static class ObjectCommand
     internal static ReadOnlySpan<byte> EncodingOf(in RowView row, long wallMs)
     {
         if (row.Kind != RowKind.String)
-            return CollectionEncoding.Of(row.Kind, row.Value, wallMs);
+            return CollectionEncoding.Of(row, wallMs);
         if (row.ValueLength > EmbeddedBytesMax)
             return "raw"u8;
         return ArgumentText.TryInteger(row.Value, out _) ? "int"u8 : "embstr"u8;

@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Commands.Collections;
 using Torc.Protocols.Resp;
@@ -73,10 +72,9 @@ internal static class ClaimCommands
     private static void OnClaim(ref WriteContext context)
     {
         context.IsLookUp = true;
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
-        var stream = new StreamView(packed);
         if (GroupAccess.Find(stream, arguments[2]) is not { } group)
         {
             context.Reply.NoGroup(arguments[1], arguments[2]);
@@ -188,11 +186,10 @@ internal static class ClaimCommands
     private static void OnAutoClaim(ref WriteContext context)
     {
         context.IsLookUp = true;
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
         TryParse(arguments, out AutoOptions options);
-        var stream = new StreamView(packed);
         if (GroupAccess.Find(stream, arguments[2]) is not { } group)
         {
             context.Reply.NoGroup(arguments[1], arguments[2]);

@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Commands.Collections;
 using Torc.Protocols.Resp;
@@ -40,12 +39,11 @@ internal static class EntryCommands
 
     private static void OnAdd(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
         TrimOptions.TryParse(arguments, isAdd: true, out TrimOptions options);
         Check.That(NewStreamId.TryParse(arguments[options.IdAt], out NewStreamId wanted));
-        var stream = new StreamView(packed);
         if (!context.IsLive && options.KeepsAbsent)
             context.Reply.Null(context.Request.Protocol);
         else if (stream.LastId == StreamId.Max)
@@ -68,7 +66,7 @@ internal static class EntryCommands
         edit.Add(id, fields);
         if (options.Trim is { } trim)
             edit.Trim(trim);
-        edit.Pack(context.UpdateValue(RowKind.Stream));
+        context.Store(edit);
         FreeList<NewStreamFields>.Return(fields);
         context.Reply.Id(id);
     }
@@ -83,36 +81,36 @@ internal static class EntryCommands
 
     private static void OnTrim(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         TrimOptions.TryParse(context.Arguments, isAdd: false, out TrimOptions options);
-        var edit = new StreamEdit(new StreamView(packed));
+        var edit = new StreamEdit(stream);
         int removed = edit.Trim(options.Trim!.Value);
         if (removed > 0)
-            edit.Pack(context.UpdateValue(RowKind.Stream));
+            context.Store(edit);
         context.Reply.Integer(removed);
     }
 
     private static void OnDelete(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         if (context.IsLive && !StreamIdText.AreIds(context.Arguments, 2, context.Reply))
             return;
         StreamId[] ids = new StreamId[context.IsLive ? context.Arguments.Count - 2 : 0];
         for (int i = 0; i < ids.Length; i++)
             ids[i] = StreamIdText.Parse(context.Arguments[i + 2]);
-        var edit = new StreamEdit(new StreamView(packed));
+        var edit = new StreamEdit(stream);
         int removed = edit.Remove(ids);
         if (removed > 0)
-            edit.Pack(context.UpdateValue(RowKind.Stream));
+            context.Store(edit);
         context.Reply.Integer(removed);
     }
 
     private static void OnLength(in ReadContext context)
     {
-        if (context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
-            context.Reply.Integer(new StreamView(packed).Count);
+        if (context.TryStream(out StreamView stream))
+            context.Reply.Integer(stream.Count);
     }
 
     private struct LastIdOptions
@@ -153,10 +151,9 @@ internal static class EntryCommands
 
     private static void OnSetId(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         TryParse(context.Arguments, out LastIdOptions options);
-        var stream = new StreamView(packed);
         if (!context.IsLive)
             context.Reply.Error(CommandErrors.NoSuchKey);
         else if (options.LastId < stream.RemovedId)
@@ -172,7 +169,7 @@ internal static class EntryCommands
                 edit.Added = options.Added;
             if (options.RemovedId != StreamId.Zero)
                 edit.RemovedId = options.RemovedId;
-            edit.Pack(context.UpdateValue(RowKind.Stream));
+            context.Store(edit);
             context.Reply.Ok();
         }
     }

@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Commands.Collections;
 using Torc.Protocols.Resp;
@@ -50,10 +49,9 @@ internal static class EntryRangeCommands
 
     private static void OnRange(in ReadContext context, bool isReversed)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         TryParse(context.Arguments, isReversed, out Options options);
-        var stream = new StreamView(packed);
         StreamEntries entries = stream.Entries(options.From, options.To);
         int countMax = StreamReplies.LimitOf(options.Count ?? 0);
         if (context.IsLive && options.Count == 0)

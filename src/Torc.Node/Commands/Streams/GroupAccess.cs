@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Commands.PubSub;
 using Torc.Protocols.Resp;
@@ -9,7 +8,7 @@ namespace Torc.Node.Commands.Streams;
 internal static class GroupAccess
 {
     /// <summary>
-    /// A consumer that asks again and again and gets nothing is noted as seen so often: each note writes the stream anew, to all copies.
+    /// A consumer that asks again and again and gets nothing is noted as seen so often: each note is a change that goes to all copies.
     /// </summary>
     private const long SeenApartMs = 10_000;
 
@@ -44,7 +43,7 @@ internal static class GroupAccess
     {
         var edit = new StreamEdit(stream);
         edit.SetGroup(name, group);
-        edit.Pack(context.UpdateValue(RowKind.Stream));
+        context.Store(edit);
     }
 
     public static void NoGroup(this ByteWriter reply, ReadOnlySpan<byte> key, ReadOnlySpan<byte> group, string context = "") =>

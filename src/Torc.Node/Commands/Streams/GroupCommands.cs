@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Protocols.Resp;
 
@@ -77,9 +76,9 @@ internal static class GroupCommands
     }
 
     /// <summary>The stream of the key; false, with the error written, when there is none.</summary>
-    private static bool TryStream(scoped ref WriteContext context, bool makesStream, out ReadOnlySpan<byte> packed)
+    private static bool TryStream(scoped ref WriteContext context, bool makesStream, out StreamView stream)
     {
-        if (!context.TryElements(RowKind.Stream, out packed))
+        if (!context.TryStream(out stream))
             return false;
         if (context.IsLive || makesStream)
             return true;
@@ -88,11 +87,11 @@ internal static class GroupCommands
     }
 
     /// <summary>The same with a group of it.</summary>
-    private static StreamGroup? FindGroup(scoped ref WriteContext context, out ReadOnlySpan<byte> packed)
+    private static StreamGroup? FindGroup(scoped ref WriteContext context, out StreamView stream)
     {
-        if (!TryStream(ref context, makesStream: false, out packed))
+        if (!TryStream(ref context, makesStream: false, out stream))
             return null;
-        StreamGroup? group = GroupAccess.Find(new StreamView(packed), context.Arguments[GroupAt]);
+        StreamGroup? group = GroupAccess.Find(stream, context.Arguments[GroupAt]);
         if (group is null)
             context.Reply.NoGroupOfKey(context.Arguments[KeyAt], context.Arguments[GroupAt]);
         return group;
@@ -110,9 +109,8 @@ internal static class GroupCommands
     private static void OnCreate(ref WriteContext context)
     {
         TryParse(context.Request, out Options options);
-        if (!TryStream(ref context, options.MakesStream, out ReadOnlySpan<byte> packed))
+        if (!TryStream(ref context, options.MakesStream, out StreamView stream))
             return;
-        var stream = new StreamView(packed);
         ReadOnlySpan<byte> name = context.Arguments[GroupAt];
         if (!TryParseLast(context.Arguments[LastAt], stream.LastId, context.Reply, out StreamId last))
             return;
@@ -129,9 +127,8 @@ internal static class GroupCommands
     private static void OnSetId(ref WriteContext context)
     {
         TryParse(context.Request, out Options options);
-        if (FindGroup(ref context, out ReadOnlySpan<byte> packed) is not { } group)
+        if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
-        var stream = new StreamView(packed);
         ReadOnlySpan<byte> text = context.Arguments[LastAt];
         bool isEnd = text.Length == 1 && text[0] is (byte)'-' or (byte)'+';
         StreamId last = text is [(byte)'+'] ? StreamId.Max : StreamId.Zero;
@@ -147,9 +144,8 @@ internal static class GroupCommands
 
     private static void OnDestroy(ref WriteContext context)
     {
-        if (!TryStream(ref context, makesStream: false, out ReadOnlySpan<byte> packed))
+        if (!TryStream(ref context, makesStream: false, out StreamView stream))
             return;
-        var stream = new StreamView(packed);
         bool isThere = stream.GroupList.MoveTo(context.Arguments[GroupAt]);
         if (isThere)
             GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], null);
@@ -158,14 +154,14 @@ internal static class GroupCommands
 
     private static void OnCreateConsumer(ref WriteContext context)
     {
-        if (FindGroup(ref context, out ReadOnlySpan<byte> packed) is not { } group)
+        if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
         ReadOnlySpan<byte> name = context.Arguments[LastAt];
         bool isNew = group.FindConsumer(name) < 0;
         if (isNew)
         {
             group.AddConsumer(name, context.Now.WallMs);
-            GroupAccess.Store(ref context, new StreamView(packed), context.Arguments[GroupAt], group);
+            GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group);
         }
         group.Dispose();
         context.Reply.Integer(isNew ? 1 : 0);
@@ -173,14 +169,14 @@ internal static class GroupCommands
 
     private static void OnDeleteConsumer(ref WriteContext context)
     {
-        if (FindGroup(ref context, out ReadOnlySpan<byte> packed) is not { } group)
+        if (FindGroup(ref context, out StreamView stream) is not { } group)
             return;
         int consumer = group.FindConsumer(context.Arguments[LastAt]), pending = 0;
         if (consumer >= 0)
         {
             pending = group.Consumers[consumer].Pending;
             group.RemoveConsumer(consumer);
-            GroupAccess.Store(ref context, new StreamView(packed), context.Arguments[GroupAt], group);
+            GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group);
         }
         group.Dispose();
         context.Reply.Integer(pending);

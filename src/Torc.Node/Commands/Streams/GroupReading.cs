@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Commands.Collections;
 using Torc.Protocols.Resp;
@@ -19,11 +18,10 @@ internal static class GroupReading
     public static void OnRead(ref WriteContext context)
     {
         context.IsLookUp = true;
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
         ReadOptions.TryParse(arguments, out ReadOptions options);
-        var stream = new StreamView(packed);
         ReadOnlySpan<byte> name = arguments[options.GroupAt];
         if (GroupAccess.Find(stream, name) is not { } group)
         {

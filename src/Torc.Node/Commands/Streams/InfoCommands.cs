@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Protocols.Resp;
 
@@ -37,8 +36,7 @@ internal static class InfoCommands
 
     private static bool TryStream(in ReadContext context, out StreamView stream)
     {
-        bool isRight = context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed);
-        stream = new StreamView(packed);
+        bool isRight = context.TryStream(out stream);
         if (isRight && !context.IsLive)
             context.Reply.Error(CommandErrors.NoSuchKey);
         return isRight && context.IsLive;

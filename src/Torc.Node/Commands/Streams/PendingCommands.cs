@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Protocols.Resp;
 
@@ -24,10 +23,9 @@ internal static class PendingCommands
 
     private static void OnAcknowledge(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         CommandBuffer arguments = context.Arguments;
-        var stream = new StreamView(packed);
         if (GroupAccess.Find(stream, arguments[2]) is not { } group)
         {
             context.Reply.Integer(0);
@@ -84,10 +82,10 @@ internal static class PendingCommands
 
     private static void OnPending(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         TryParse(context.Arguments, out Options options);
-        if (GroupAccess.Find(new StreamView(packed), context.Arguments[2]) is not { } group)
+        if (GroupAccess.Find(stream, context.Arguments[2]) is not { } group)
         {
             context.Reply.NoGroup(context.Request.Key, context.Arguments[2]);
             return;

@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
 using Torc.Protocols.Resp;
 
@@ -54,10 +53,9 @@ internal static class ReadCommands
 
     private static void OnRead(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
         ReadOptions.TryParse(context.Arguments, out ReadOptions options);
-        var stream = new StreamView(packed);
         ReadOnlySpan<byte> error = TryParseAfter(context.Arguments[options.KeysAt + 1], stream, out StreamId after);
         if (!error.IsEmpty)
         {
@@ -107,9 +105,9 @@ internal static class ReadCommands
 
     private static void OnHasGroup(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.Stream, out ReadOnlySpan<byte> packed))
+        if (!context.TryStream(out StreamView stream))
             return;
-        StreamGroups groups = new StreamView(packed).GroupList;
+        StreamGroups groups = stream.GroupList;
         if (groups.MoveTo(context.Arguments[2]))
             context.Reply.Ok();
         else

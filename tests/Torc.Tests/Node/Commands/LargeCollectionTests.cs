@@ -38,10 +38,52 @@ public sealed class LargeCollectionTests
         large[0].Node.Shards[0].Store.Statistics.LargeRows.ShouldBeGreaterThan(0);
     }
 
-    private static LoopCluster Make(int nodes, StorageMode mode, LargeCollections? rows) =>
+    [Theory]
+    [InlineData(1, StorageMode.Memory)]
+    [InlineData(3, StorageMode.Log)]
+    public void So_does_every_command_of_streams(int nodes, StorageMode mode)
+    {
+        var random = new SeededRandom((ulong)nodes);
+        LoopCluster large = Make(nodes, mode, new LargeCollections(rowBytesMin: 300)), small = Make(nodes, mode, null);
+        for (int step = 0; step < 3_000; step++)
+        {
+            string[] command = DrawOfStream(random, step).Split(' ');
+            int at = random.Below(nodes);
+            large[at].CallPatiently(command).ShouldBe(small[at].CallPatiently(command), $"step {step}: {string.Join(' ', command)}");
+        }
+        large[0].Node.Shards[0].Store.Statistics.LargeRows.ShouldBe(1);
+    }
+
+    /// <summary>Ids are the numbers of steps. Nothing tells a time, which may differ between two clusters.</summary>
+    internal static string DrawOfStream(SeededRandom random, int step)
+    {
+        int recent = Math.Max(step - random.Below(300), 0);
+        string group = $"g{random.Below(2)}", run = string.Join(' ', Enumerable.Range(Math.Max(step - random.Below(40), 0), 1 + random.Below(25)));
+        string entry = $"{step + 1} {(random.Chance(0.1) ? "other" : "f")} {new string('v', 1 + random.Below(random.Chance(0.05) ? 5_000 : 300))}";
+        return random.Below(30) switch
+        {
+            < 14 => $"XADD x {entry}",
+            14 => $"XADD x MAXLEN {(random.Chance(0.5) ? "~" : "=")} {random.Below(150)} {entry}",
+            15 => $"XTRIM x MINID {recent}",
+            16 => $"XDEL x {recent} {run}",
+            17 => $"XRANGE x {recent} + COUNT 30",
+            18 => $"XREVRANGE x {recent + 50} {recent}",
+            19 => $"XREAD COUNT 3 STREAMS x {recent}",
+            20 => random.Chance(0.8) ? $"XGROUP CREATE x {group} {recent}" : $"XGROUP DESTROY x {group}",
+            < 24 => $"XREADGROUP GROUP {group} c{random.Below(3)} COUNT 5 STREAMS x {(random.Chance(0.8) ? ">" : "0")}",
+            24 => $"XACK x {group} {run}",
+            25 => $"XAUTOCLAIM x {group} c0 0 {recent} COUNT 4",
+            26 => $"XPENDING x {group}",
+            27 => "XINFO STREAM x",
+            28 => "XINFO GROUPS x",
+            _ => random.Chance(0.5) ? "EXPIRE x 10000" : "PERSIST x",
+        };
+    }
+
+    internal static LoopCluster Make(int nodes, StorageMode mode, LargeCollections? rows) =>
         new(nodes, partitions: 2, shards: 1, storage: new StorageOptions { SegmentBytes = 1 << 18, Mode = mode, LargeRows = rows });
 
-    private static string Draw(SeededRandom random, bool grows)
+    internal static string Draw(SeededRandom random, bool grows)
     {
         string Some(string prefix, int most = 4) => string.Join(' ', Enumerable.Range(0, 1 + random.Below(most)).Select(_ => $"{prefix}{random.Below(400)}"));
         string Pairs(Func<string> value) => string.Join(' ', Enumerable.Range(0, 1 + random.Below(5)).Select(_ => value()));
@@ -79,7 +121,7 @@ public sealed class LargeCollectionTests
         };
     }
 
-    private static string DrawOfString(SeededRandom random)
+    internal static string DrawOfString(SeededRandom random)
     {
         string key = random.Chance(0.7) ? "a" : "b";
         int at = random.Below(15_000), length = random.Chance(0.1) ? 9_000 : random.Below(40);

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Streams;
 
 namespace Torc.Tests.Core.Cells.Streams;
@@ -55,7 +57,7 @@ public sealed class StreamEditTests
         group.Give(new StreamId(300, 1), group.AddConsumer("c"u8, 5), 6, 1);
         var edit = new StreamEdit(new StreamView([]));
         edit.SetGroup("g"u8, group);
-        Convert.ToHexString(Pack(edit)).ShouldBe("00000000" + "00000000" + "00" + "00" + "0000" + "0000" + "01" + "0167" + "10000000" + "AC0201" + "02" + "01" + "0163" + "05" + "00" + "01" + "AC0201" + "00" + "06" + "01");
+        Convert.ToHexString(Pack(edit, [])).ShouldBe("00000000" + "00000000" + "00" + "00" + "0000" + "0000" + "01" + "0167" + "10000000" + "AC0201" + "02" + "01" + "0163" + "05" + "00" + "01" + "AC0201" + "00" + "06" + "01");
     }
 
     [Fact]
@@ -70,7 +72,7 @@ public sealed class StreamEditTests
 
         var edit = new StreamEdit(stream);
         edit.Trim(new StreamTrim(100, default, ByWholeBlocks: true, RemovedMax: 0)).ShouldBe(100);
-        new StreamView(Pack(edit)).Count.ShouldBe(150);
+        new StreamView(Pack(edit, packed)).Count.ShouldBe(150);
         edit = new StreamEdit(stream);
         edit.Trim(new StreamTrim(0, default, ByWholeBlocks: true, RemovedMax: 150)).ShouldBe(100);
         edit = new StreamEdit(stream);
@@ -81,11 +83,12 @@ public sealed class StreamEditTests
     public void An_entry_that_is_cut_at_once_leaves_an_empty_stream_that_knows_its_last_id()
     {
         NewStreamFields fields = FieldsOf(("a", "1"));
-        var edit = new StreamEdit(new StreamView(Add([], new StreamId(1, 1), ("a", "1"))));
+        byte[] packed = Add([], new StreamId(1, 1), ("a", "1"));
+        var edit = new StreamEdit(new StreamView(packed));
         edit.Add(new StreamId(2, 2), fields);
         edit.Trim(new StreamTrim(0, default, ByWholeBlocks: false, RemovedMax: 0)).ShouldBe(2);
 
-        var stream = new StreamView(Pack(edit));
+        var stream = new StreamView(Pack(edit, packed));
         (stream.Count, stream.Added, stream.LastId, stream.BlockCount).ShouldBe((0, 2, new StreamId(2, 2), 0));
     }
 
@@ -104,7 +107,7 @@ public sealed class StreamEditTests
             group.Give(new StreamId(i, i), group.AddConsumer(Encoding.ASCII.GetBytes($"consumer {i}"), 1), 2, 3);
         var edit = new StreamEdit(new StreamView(packed));
         edit.SetGroup("group"u8, group);
-        packed = Pack(edit);
+        packed = Pack(edit, packed);
 
         UseAll(packed).ShouldBeTrue();
         for (int length = 1; length < packed.Length; length++)
@@ -136,7 +139,7 @@ public sealed class StreamEditTests
             }
             var edit = new StreamEdit(stream);
             edit.Remove([new StreamId(50, 50), new StreamId(7, 7)]);
-            Pack(edit);
+            Pack(edit, packed);
             if (stream.LastId < StreamId.Max)
                 Add(packed, stream.LastId.Next, ("a", "1"));
             return true;
@@ -156,7 +159,7 @@ public sealed class StreamEditTests
         {
             StreamId[] ids = [.. Enumerable.Range(0, 1 + random.Below(6)).Select(_ => Near(twins, random))];
             edit.Remove(ids).ShouldBe(twins.RemoveAll(twin => ids.Contains(twin.Id)));
-            return Pack(edit);
+            return Pack(edit, packed);
         }
         if (drawn < 9)
         {
@@ -173,7 +176,7 @@ public sealed class StreamEditTests
             edit.Trim(trim).ShouldBe(gone);
             twins.RemoveRange(0, gone);
         }
-        return Pack(edit);
+        return Pack(edit, packed);
     }
 
     /// <summary>The id of an entry, one beside it, or an end.</summary>
@@ -189,7 +192,7 @@ public sealed class StreamEditTests
     {
         var edit = new StreamEdit(new StreamView(packed));
         edit.Add(id, FieldsOf(fields));
-        return Pack(edit);
+        return Pack(edit, packed);
     }
 
     private static NewStreamFields FieldsOf(params (string Name, string Value)[] fields)
@@ -201,12 +204,13 @@ public sealed class StreamEditTests
         return added;
     }
 
-    private static byte[] Pack(in StreamEdit edit)
+    internal static byte[] Pack(in StreamEdit edit, byte[] before)
     {
-        using var to = new ByteWriter();
-        to.Write("before"u8);
-        edit.Pack(to);
-        return to.Written[6..].ToArray();
+        using ByteWriter patch = new(), to = new();
+        patch.Write("before"u8);
+        edit.WritePatch(patch);
+        ValuePatch.Apply(RowKind.Stream, before, patch.Written[6..], to);
+        return to.Written.ToArray();
     }
 
     private static List<Twin> Read(StreamEntries entries)

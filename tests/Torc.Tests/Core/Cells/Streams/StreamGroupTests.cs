@@ -59,10 +59,8 @@ public sealed class StreamGroupTests
                 Change(group, twin, random);
         }
         edit.SetGroup(bytes, group);
-        using var to = new ByteWriter();
-        edit.Pack(to);
-        group?.Dispose();
-        return to.Written.ToArray();
+        using (group)
+            return StreamEditTests.Pack(edit, packed);
     }
 
     private static void Change(StreamGroup group, Twin twin, SeededRandom random)

@@ -1,0 +1,153 @@
+using System.Buffers.Binary;
+using Torc.Core.Cells.Streams;
+
+namespace Torc.Core.Cells.Large;
+
+/// <summary>A long stream: one <see cref="Page"/> for each of its blocks, and a last one for its groups.</summary>
+/// <remarks>A change replaces any bytes, such as the length of a block and then its end. So pages are cut anew when all of a change is made (<see cref="Settle"/>).</remarks>
+internal sealed class LargeStream : LargeContent
+{
+    private const int PageOverheadBytes = 160;
+
+    private readonly PageTree _tree = new(RowKind.Stream);
+    private readonly List<Page> _changed = []; // they count as no element, and are not in the sum
+    private ulong _sum;
+
+    /// <param name="content">Blocks and groups.</param>
+    /// <param name="blocksLength">Where the groups begin.</param>
+    public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, blocksLength);
+
+    public override RowKind Kind => RowKind.Stream;
+
+    public override int Count => 0;
+
+    public override int Length => _tree.Length;
+
+    public override long MemoryBytes => Length + ((long)_tree.Count * PageOverheadBytes);
+
+    public override ulong Sum => _sum;
+
+    public int Blocks => _tree.Count - 1;
+
+    /// <summary>The same of a stream that lies in one piece.</summary>
+    public static ulong SumOf(ReadOnlySpan<byte> content, int blocksLength)
+    {
+        ulong sum = 0;
+        for (int at = 0, length; at < content.Length; at += length)
+        {
+            length = PageLength(content[at..], blocksLength - at, content.Length - at);
+            sum += StableHash.Hash64(content.Slice(at, length));
+        }
+        return sum;
+    }
+
+    public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);
+
+    /// <summary>Where the block of a number begins.</summary>
+    public int StartOf(int block) => PageTree.PlaceOf(_tree.AtRank(ref block)).Offset;
+
+    public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
+    {
+        gained = 0;
+        return offset >= 0 && removed >= 0 && offset <= Length - removed;
+    }
+
+    public override void Replace(int offset, int removed, ReadOnlySpan<byte> added)
+    {
+        if (removed == 0)
+        {
+            int before = Math.Max(offset - 1, 0);
+            Page last = _tree.AtOffset(ref before);
+            Change(last, offset == 0 ? 0 : before + 1, 0, added);
+        }
+        while (removed > 0)
+        {
+            int at = offset;
+            Page page = _tree.AtOffset(ref at);
+            int part = Math.Min(removed, page.Length - at);
+            removed -= part;
+            Change(page, at, part, removed == 0 ? added : default);
+        }
+    }
+
+    /// <summary>All that one change replaces is replaced.</summary>
+    /// <param name="header">What the stream has in front of its blocks now.</param>
+    public void Settle(ReadOnlySpan<byte> header)
+    {
+        int blocksLength = new StreamHeader(header).BlocksLength;
+        _changed.RemoveAll(static page => page.Parent is null);
+        _changed.Sort(static (left, right) => PageTree.PlaceOf(left).Offset - PageTree.PlaceOf(right).Offset);
+        for (int next = 0; next < _changed.Count; next++)
+        {
+            if (_changed[next].Parent is not null)
+                Cut(_changed[next], blocksLength);
+        }
+        _changed.Clear();
+    }
+
+    /// <summary>Of the page that is to begin with these bytes.</summary>
+    /// <param name="bytes">Some of its first.</param>
+    /// <param name="blocksLeft">From there to the groups.</param>
+    /// <param name="left">From there to the end.</param>
+    private static int PageLength(ReadOnlySpan<byte> bytes, int blocksLeft, int left) =>
+        blocksLeft <= 0 || bytes.Length < sizeof(uint) ? left : (int)Math.Min(BinaryPrimitives.ReadUInt32LittleEndian(bytes) + (long)sizeof(uint), Math.Min(blocksLeft, left));
+
+    /// <summary>Makes whole blocks of a changed page. Those in front of it are whole.</summary>
+    private void Cut(Page page, int blocksLength)
+    {
+        int offset = PageTree.PlaceOf(page).Offset, blocksLeft = blocksLength - offset, left = Length - offset;
+        for (int at = 0; at < page.Length;)
+        {
+            int end = at + PageLength(page.Packed[at..], blocksLeft - at, left - at);
+            if (end <= page.Length)
+            {
+                at = end;
+                continue;
+            }
+            Page next = PageTree.Next(page)!;
+            Change(page, page.Length, 0, next.Packed);
+            Change(next, 0, next.Length, default);
+        }
+        int first = PageLength(page.Packed, blocksLeft, left);
+        if (first == page.Length)
+        {
+            Fill(page, default);
+            return;
+        }
+        Insert(page, page.Packed, blocksLeft);
+        Change(page, 0, page.Length, default);
+    }
+
+    private void Insert(Page? after, ReadOnlySpan<byte> whole, int blocksLeft)
+    {
+        for (int at = 0; at < whole.Length; at += after.Length)
+        {
+            var page = new Page(0);
+            _tree.Insert(after, page);
+            Fill(page, whole.Slice(at, PageLength(whole[at..], blocksLeft - at, whole.Length - at)));
+            after = page;
+        }
+    }
+
+    /// <summary>A page gets its last bytes, and counts.</summary>
+    private void Fill(Page page, ReadOnlySpan<byte> added)
+    {
+        page.Replace(page.Length, 0, 0, added, 1);
+        _tree.Update(page, 1, added.Length);
+        _sum += StableHash.Hash64(page.Packed);
+    }
+
+    private void Change(Page page, int at, int removed, ReadOnlySpan<byte> added)
+    {
+        int counted = page.Count;
+        if (counted > 0)
+        {
+            _sum -= StableHash.Hash64(page.Packed);
+            _changed.Add(page);
+        }
+        page.Replace(at, removed, counted, added, 0);
+        _tree.Update(page, -counted, added.Length - removed);
+        if (page.Length == 0 && Length > 0)
+            _tree.Remove(page);
+    }
+}
