@@ -7,7 +7,7 @@ namespace Torc.Simulator.Defects;
 internal sealed class TornSets : FrameTampering
 {
     /// <summary>Operation, step, and the set's name; then come the keys.</summary>
-    private const int StepPlace = 8, CountPlace = 19, PartHeadBytes = 17;
+    private const int StepPlace = 8, CountPlace = 19, VersionBytes = 16, PartHeadBytes = 1 + VersionBytes;
 
     /// <summary>The steps of a set that have its keys with them.</summary>
     private const byte Take = 1, MakeWhole = 3;
@@ -25,7 +25,11 @@ internal sealed class TornSets : FrameTampering
         var rest = new ByteReader(body[(CountPlace + sizeof(uint))..]);
         rest.Take(PartHeadBytes);
         rest.ReadBlob();
-        rest.ReadBlob();
+        if (rest.ReadBlob().IsEmpty) // a patch
+        {
+            rest.Take(VersionBytes);
+            rest.ReadBlob();
+        }
         byte[] torn = body[..^rest.Remaining].ToArray();
         torn.AsSpan(CountPlace, sizeof(uint)).Clear();
         torn[CountPlace] = 1;

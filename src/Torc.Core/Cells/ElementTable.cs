@@ -99,12 +99,18 @@ public ref struct ElementTable
     public int At(int rank) => _large is null ? rank : Take(_large.Elements.At(rank));
 
     /// <summary>Adds an element behind the others; its name must be new, but in a list. The order of a sorted set comes when it is packed.</summary>
-    public void Add(scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value = default, double score = 0, long deadlineMs = 0) => Insert(Places, name, value, score, deadlineMs);
+    public void Add(scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value = default, double score = 0, long deadlineMs = 0) => Put(Places, name, value, score, deadlineMs);
 
-    /// <summary>Puts an element in front of a place.</summary>
-    public void Insert(int place, scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value = default, double score = 0, long deadlineMs = 0)
+    /// <summary>Puts an element into a list, in front of a place. In a large one that is a rank of when the table was opened.</summary>
+    public void Insert(int place, scoped ReadOnlySpan<byte> name)
     {
-        Check.That(_large is null || place == Places);
+        Put(_large is null ? place : Places, name, default, 0, 0);
+        if (_large is not null)
+            _buffers.Elements[Places - 1].OldStart = _large.Elements.Length - _large.Elements.OffsetOf(place); // of a new element: the bytes behind it
+    }
+
+    private void Put(int place, scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value, double score, long deadlineMs)
+    {
         _buffers.Reserve(Places + 1);
         Element[] elements = _buffers.Elements;
         if (place < Places)
@@ -210,7 +216,7 @@ public ref struct ElementTable
             }
             else if (isNew)
             {
-                splices.Add(new Splice(_large.Elements.Length, 0, start, length));
+                splices.Add(new Splice(_large.Elements.Length - element.OldStart, 0, start, length));
             }
             if (!isNew)
                 splices.Add(new Splice(_large.Elements.OffsetOf(element.OldPage, element.OldStart), element.OldLength, start, length));

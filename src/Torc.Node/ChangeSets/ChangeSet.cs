@@ -1,28 +1,12 @@
 using Torc.Core.Cells;
 using Torc.Node.Peers.Messages;
-using Torc.Storage;
+using Torc.Node.Shards;
 
 namespace Torc.Node.ChangeSets;
 
-/// <summary>One key of a <see cref="ChangeSet"/>, and the row that it is to have.</summary>
-/// <param name="Stamp">The version of that row. A quorum promised it when the key was held: so whatever is older was read by the unit, and whatever is newer came later.</param>
-internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] Row)
-{
-    public ulong GateKey { get; } = StableHash.Hash64(Key) ^ ((ulong)Keyspace << 56);
-
-    public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, Key);
-
-    public RowView View()
-    {
-        bool isRow = RowView.TryDecode(Stamp, Row, out RowView row);
-        Check.That(isRow);
-        return row;
-    }
-}
-
 /// <summary>
 /// What a unit of commands changes in one partition. Copies take all of it or nothing (docs/design/units.md).
-/// <c>node u16 | number u64 | count u32 | keyspace u8, stamp 16, key blob, row blob, ...</c>
+/// <c>node u16 | number u64 | count u32 | keyspace u8, stamp 16, key blob, row blob, ...</c>. In front of the row of a patch stand an empty blob and its base.
 /// </summary>
 internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Parts)
 {
@@ -31,11 +15,16 @@ internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Pa
     /// <summary>In the place of a change's name: who asks for promises in order to finish the set, and need not wait for that.</summary>
     public static ChangeName FinisherOf(ChangeName name) => name with { Number = name.Number | 1UL << 63 };
 
+    public bool HasPatches => Array.Exists(Parts, static part => part.IsPatch);
+
+    /// <summary>The same with whole rows for its patches, as far as a shard has what they are for or what they made.</summary>
+    public ChangeSet WholeIn(Shard shard) => this with { Parts = [.. Parts.Select(part => part.WholeIn(shard, Partition))] };
+
     public void Write(ByteWriter to)
     {
         WriteHead(to, Name, Parts.Length);
         foreach (SetPart part in Parts)
-            WritePart(to, part.Keyspace, part.Stamp, part.Key, part.Row);
+            WritePart(to, part.Keyspace, part.Stamp, part.Key, part.Row, part.Base);
     }
 
     public static void WriteHead(ByteWriter to, ChangeName name, int parts)
@@ -45,11 +34,16 @@ internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Pa
         to.WriteUInt32((uint)parts);
     }
 
-    public static void WritePart(ByteWriter to, byte keyspace, Version stamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
+    public static void WritePart(ByteWriter to, byte keyspace, Version stamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, Version patched)
     {
         to.WriteByte(keyspace);
         to.WriteVersion(stamp);
         to.WriteBlob(key);
+        if (!patched.IsNone)
+        {
+            to.WriteBlob(default);
+            to.WriteVersion(patched);
+        }
         to.WriteBlob(row);
     }
 
@@ -65,7 +59,9 @@ internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Pa
         {
             byte keyspace = reader.ReadByte();
             Version stamp = reader.ReadVersion();
-            parts[index] = new SetPart(keyspace, reader.ReadBlob().ToArray(), stamp, reader.ReadBlob().ToArray());
+            byte[] key = reader.ReadBlob().ToArray(), bytes = reader.ReadBlob().ToArray();
+            Version patched = bytes.Length == 0 ? reader.ReadVersion() : Version.None;
+            parts[index] = new SetPart(keyspace, key, stamp, patched.IsNone ? bytes : reader.ReadBlob().ToArray(), patched);
             if (reader.Failed || !stamp.IsValid || !RowView.TryDecode(stamp, parts[index].Row, out RowView row) || row.IsAbsent)
                 return null;
         }

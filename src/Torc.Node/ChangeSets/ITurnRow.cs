@@ -1,3 +1,5 @@
+using Torc.Node.Commands.Units;
+
 namespace Torc.Node.ChangeSets;
 
 /// <summary>What a unit has made of a key within a turn of its shard.</summary>
@@ -15,5 +17,5 @@ internal interface ITurnRow
     /// <summary>What the row takes more than the one before, about.</summary>
     int BytesMore { get; }
 
-    void WriteTo(ByteWriter row, long wallMs);
+    UnitValue ValueAt(long wallMs);
 }

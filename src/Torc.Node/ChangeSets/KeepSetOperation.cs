@@ -104,7 +104,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
             case ApplyOutcome.Cold or ApplyOutcome.Stalled:
                 Shard.Park(this, taken.Cold);
                 break;
-            case ApplyOutcome.Promised:
+            case ApplyOutcome.Promised or ApplyOutcome.LacksBase:
                 End();
                 if (_request is { MayBeMade: true, Owner: null })
                     Shard.Execute(_request);
@@ -142,9 +142,9 @@ internal sealed class KeepSetOperation : Operation, IResumable
         int copy = _map.MembersOf(_set.Partition).IndexOf(from);
         if (copy < 0)
             return;
-        if (reply.Status == WriteStatus.NeedsWhole && _counts)
+        if (reply.Status == WriteStatus.NeedsWhole && _set.WholeIn(Shard) is { HasPatches: false } whole && whole.Parts.Sum(static part => (long)part.Row.Length) <= PeerFrame.LengthMax / 2)
         {
-            ChangeSetMessage.Write(Shard.Outbox.Immediate(from), Id, SetStep.MakeWhole, _set);
+            ChangeSetMessage.Write(Shard.Outbox.Immediate(from), Id, _counts ? SetStep.MakeWhole : SetStep.Take, whole);
             return;
         }
         if (reply.Status == WriteStatus.Applied)

@@ -102,7 +102,11 @@ internal sealed class PendingSets(Shard shard)
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
                 promised = row.NamesChanges ? row.MaxVersion : Version.None; // a plain write counts as one that came later
-                bytesMore += BytesMore(part.Key.Length, part.Row.Length, row.Length);
+                bytesMore += BytesMore(part.Key.Length, part.Row.Length, part.IsPatch ? 0 : row.Length);
+                if (part.LacksBaseIn(row))
+                    return new ApplyResult(ApplyOutcome.LacksBase, false, Version.None, false, null);
+                if (part.IsFor(row) && part.MadeOf(row).Length > shard.RecordBytesMax - part.Key.Length - RecordBytes)
+                    return new ApplyResult(ApplyOutcome.TooLarge, false, Version.None, false, null);
             }
             if (promised > part.Stamp)
                 return new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
@@ -127,7 +131,7 @@ internal sealed class PendingSets(Shard shard)
         KeptSet kept = _sets.GetValueOrDefault(set.Name) ?? new KeptSet(set, slot: -1);
         while (kept.Next is { } part)
         {
-            ApplyResult applied = shard.ApplyOfOthers(part.KeyIn(kept.Set.Partition), part.View(), finished);
+            ApplyResult applied = part.Make(shard, kept.Set.Partition, finished);
             if (applied.Outcome == ApplyOutcome.Cold)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
@@ -251,7 +255,11 @@ internal sealed class PendingSets(Shard shard)
         _sets[kept.Set.Name] = kept;
         ForgetOlder(kept.Set);
         foreach (SetPart part in kept.Set.Parts)
+        {
             _byKey[part.GateKey] = kept;
+            if (part.IsPatch)
+                shard.Promises.Pin(part.GateKey, part.Stamp); // nothing may come between the patch and the row that it is for
+        }
     }
 
     /// <summary>
@@ -270,7 +278,10 @@ internal sealed class PendingSets(Shard shard)
     private void Unlink(KeptSet kept)
     {
         foreach (SetPart part in kept.Set.Parts)
+        {
             _byKey.Remove(part.GateKey);
+            shard.Promises.Unpin(part.GateKey);
+        }
     }
 
     private bool TryForget(int slot)

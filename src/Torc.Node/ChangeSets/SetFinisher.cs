@@ -7,6 +7,8 @@
 // - Some other change is on one of them: the set was over before, or never counted. A quorum that takes a set has no vote on its keys until it is over. It is dropped.
 //
 // A plain write that came later replaces what the set had for its key.
+//
+// A patch needs the row that it is for. A quorum may show a newer one, of a write that never counted. Then only a copy that has taken the set can finish it: it has kept that row.
 
 using Torc.Core.Cells;
 using Torc.Node.Commands;
@@ -27,6 +29,7 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
         Made,
         Replaced,
         Passed,
+        WithoutBase,
     }
 
     private readonly ulong _hold = StableHash.Combine(set.Name.Number, shard.Clock.Stamp(shard.Now, Version.None).Stamp);
@@ -40,14 +43,7 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
         for (int part = 0; part < parts.Length; part++)
         {
             ReadOnlySpan<byte> key = KeepSetCommand.KeyOf(request, part, out byte keyspace);
-            UnitValue value = KeepSetCommand.ValueOf(request, part);
-            Version change = KeepSetCommand.ChangeOf(request, part);
-            var row = new ByteWriter(value.Value.Length + 64);
-            if (value.Kind == RowKind.None)
-                RowWriter.Tombstone(row, change);
-            else
-                RowWriter.Value(row, change, value.Kind, value.Value, value.DeadlineMs);
-            parts[part] = new SetPart(keyspace, key.ToArray(), change, row.Written.ToArray());
+            parts[part] = SetPart.Of(keyspace, key, KeepSetCommand.ChangeOf(request, part), KeepSetCommand.ValueOf(request, part));
         }
         return new ChangeSet(request.Change, request.Partition, parts);
     }
@@ -56,7 +52,7 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
     public static void Ask(Request request, ChangeSet set, Shard shard)
     {
         foreach (SetPart part in set.Parts)
-            KeepSetCommand.Add(request.Arguments, part.Keyspace, part.Key, hold: 0, UnitValue.Of(part.View(), shard.Now.WallMs), part.Stamp);
+            KeepSetCommand.Add(request.Arguments, part.Keyspace, part.Key, hold: 0, part.ValueAt(shard.Now.WallMs), part.Stamp);
         (request.Change, request.MayBeMade) = (set.Name, true);
         request.RouteByKey(1, shard.View.Map!);
     }
@@ -94,17 +90,18 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
     private void Judge()
     {
         HoldOperation?[] held = [.. set.Parts.Select(part => HoldOperation.Find(shard, part.GateKey, _hold))];
-        Found[] found = [.. set.Parts.Select((part, index) => held[index] is { } key ? Look(part, key.Row) : Found.Passed)];
+        SetPart[] parts = [.. set.Parts.Select((part, index) => held[index] is { } key && part.LacksBaseIn(key.Row) ? part.WholeIn(shard, set.Partition) : part)];
+        Found[] found = [.. parts.Select((part, index) => held[index] is { } key ? Look(part, key.Row) : Found.Passed)];
         bool isMade = Array.IndexOf(found, Found.Made) >= 0;
         bool isOver = !isMade && Array.IndexOf(found, Found.Passed) >= 0;
-        bool isLacking = Array.IndexOf(held, null) >= 0;
+        bool isLacking = Array.IndexOf(held, null) >= 0 || (!isOver && Array.IndexOf(found, Found.WithoutBase) >= 0);
         Request keep = NewRequest(KeepSetCommand.Name);
         for (int index = 0; index < held.Length; index++)
         {
-            SetPart part = set.Parts[index];
+            SetPart part = parts[index];
             bool isWritten = !isLacking && !isOver && found[index] is Found.Before or Found.Made;
             if (isWritten)
-                KeepSetCommand.Add(keep.Arguments, part.Keyspace, part.Key, _hold, UnitValue.Of(found[index] == Found.Made ? held[index]!.Row : part.View(), shard.Now.WallMs), part.Stamp);
+                KeepSetCommand.Add(keep.Arguments, part.Keyspace, part.Key, _hold, found[index] == Found.Made ? held[index]!.Value : part.ValueAt(shard.Now.WallMs), part.Stamp);
             else
                 held[index]?.LetGo();
         }
@@ -134,6 +131,8 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
         // A delete that came later may be forgotten by now.
         if (row.IsAbsent && part.Stamp.Stamp <= shard.Garbage.InForce(set.Partition))
             return Found.Passed;
+        if (part.LacksBaseIn(row))
+            return client is null ? Found.Replaced : Found.WithoutBase; // a copy with the set loses that row only to a flush, or when it expires
         if (row.MaxVersion < part.Stamp)
             return Found.Before;
         return row.NamesChanges ? Found.Passed : Found.Replaced;

@@ -10,7 +10,7 @@ internal sealed class SetHandOver(Shard shard, ChangeSet set) : IRequestOwner
     public void Begin()
     {
         Request request = SetFinisher.NewRequest(shard, KeepSetCommand.Name, this);
-        SetFinisher.Ask(request, set, shard);
+        SetFinisher.Ask(request, set.WholeIn(shard), shard);
         shard.Execute(request);
     }
 

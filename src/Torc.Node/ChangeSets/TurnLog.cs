@@ -7,6 +7,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
 using Torc.Node.Shards;
 using Torc.Storage;
@@ -66,7 +67,10 @@ internal sealed class TurnLog(Shard shard, PendingSets pending)
 
     private bool TryWrite(ITurnRow row, bool isFirst)
     {
-        RowView made = Encode(row);
+        UnitValue value = row.ValueAt(shard.Now.WallMs);
+        if (value.IsPatch)
+            return PartOf(row).Make(shard, (ushort)row.Partition, null, counts: !isFirst).Outcome == ApplyOutcome.Applied;
+        RowView made = Encode(value, row.Stamp);
         var key = new RecordKey(row.Keyspace, (ushort)row.Partition, row.Key);
         return (isFirst ? shard.Apply(key, made, null) : shard.ApplyOfOthers(key, made, null)).Outcome == ApplyOutcome.Applied;
     }
@@ -81,23 +85,26 @@ internal sealed class TurnLog(Shard shard, PendingSets pending)
             ITurnRow row = rows[index];
             _record.WriteUInt16((ushort)row.Partition);
             ChangeSet.WriteHead(_record, NameOf(row), parts: 1);
-            ChangeSet.WritePart(_record, row.Keyspace, row.Stamp, row.Key, Encode(row).Encoded);
+            UnitValue value = row.ValueAt(shard.Now.WallMs);
+            ChangeSet.WritePart(_record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
         // The store wants a key found before it is put.
         return shard.Store.Find(Key, null, out _, out _) != FindOutcome.Cold
             && shard.Store.Put(Key, RecordFlags.None, UInt128.One, _record.Written) == PutOutcome.Done;
     }
 
-    private RowView Encode(ITurnRow row)
+    private RowView Encode(scoped in UnitValue value, Version stamp)
     {
         shard.Delta.Clear();
-        row.WriteTo(shard.Delta, shard.Now.WallMs);
-        bool isRow = RowView.TryDecode(row.Stamp, shard.Delta.Written, out RowView made);
+        value.WriteRow(shard.Delta, stamp);
+        bool isRow = RowView.TryDecode(stamp, shard.Delta.Written, out RowView made);
         Check.That(isRow);
         return made;
     }
 
-    private ChangeSet SetOf(ITurnRow row) => new(NameOf(row), (ushort)row.Partition, [new SetPart(row.Keyspace, row.Key.ToArray(), row.Stamp, Encode(row).Encoded.ToArray())]);
+    private ChangeSet SetOf(ITurnRow row) => new(NameOf(row), (ushort)row.Partition, [PartOf(row)]);
+
+    private SetPart PartOf(ITurnRow row) => SetPart.Of(row.Keyspace, row.Key, row.Stamp, row.ValueAt(shard.Now.WallMs));
 
     private ChangeName NameOf(ITurnRow row) => new(shard.View.Self, row.Stamp.Stamp);
 }

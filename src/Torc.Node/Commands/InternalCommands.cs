@@ -29,6 +29,9 @@ public static class InternalCommands
     /// </summary>
     public const string Row = "torc.row";
 
+    /// <summary><c>torc.head key</c>: the same with an empty value, for WATCH.</summary>
+    public const string Head = "torc.head";
+
     /// <summary><c>torc.remove key stamp actor</c>: deletes the key if it still holds the row of that version; 1 when it did.</summary>
     public const string Remove = "torc.remove";
 
@@ -71,6 +74,11 @@ public static class InternalCommands
         {
             Name = Row, Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
             Keys = KeyPositions.One, Summary = "A live row with its deadline and version.", OnRead = OnRow,
+        },
+        new()
+        {
+            Name = Head, Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+            Keys = KeyPositions.One, Summary = "The version of a row.", OnRead = OnRow,
         },
         new()
         {
@@ -121,7 +129,7 @@ public static class InternalCommands
         }
         context.Reply.ArrayHeader(5);
         context.Reply.BulkInteger((int)context.Row.Kind);
-        context.Reply.Bulk(context.Row.Value);
+        context.Reply.Bulk(context.Request.Spec.Name == Head ? default : context.Row.Value);
         context.Reply.BulkInteger(context.Row.DeadlineMs);
         context.Reply.Bulk(Number(context.Row.MaxVersion.Stamp));
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));

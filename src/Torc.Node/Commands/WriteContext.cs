@@ -201,14 +201,14 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             Take(large.Replace(_stamp, Row.DeadlineMs, rank, removed, added, addedCount));
     }
 
-    /// <summary>The value is what a <see cref="ValuePatch"/> makes of it, or of none when the key is not there.</summary>
+    /// <summary>The value is what a <see cref="ValuePatch"/> makes of that of the row, whether or not its time has come.</summary>
     public void Patch(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> patch)
     {
         IsRelative = true;
-        if (TryLarge(kind, out LargeRow? large))
+        if (TakesEdits && _row.Large is LargeRow large)
             Take(large.Patch(_stamp, deadlineMs, patch));
         else
-            ValuePatch.Apply(kind, IsLive ? Row.Value : default, patch, SetValue(kind, deadlineMs));
+            ValuePatch.Apply(kind, Row.Value, patch, SetValue(kind, deadlineMs));
     }
 
     /// <summary>Of a large row only a range of ranks is kept.</summary>

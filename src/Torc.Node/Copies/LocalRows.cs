@@ -36,6 +36,9 @@ internal enum ApplyOutcome
 
     /// <summary>This copy promised to take nothing so old of the key; the result's winner is the promise.</summary>
     Promised,
+
+    /// <summary>It tells only what differs from a row that this copy lacks.</summary>
+    LacksBase,
 }
 
 /// <summary>What became of a delta.</summary>

@@ -40,6 +40,7 @@ internal sealed class Promises
     private readonly ShardStore _store;
     private readonly long _lifeMicros;
     private Dictionary<ulong, Version> _recent = [], _older = []; // by key; keys that collide share one
+    private readonly Dictionary<ulong, Version> _pinned = [];
     private long _turnedMicros;
     private ulong _reserved;
     private Version _floor, _newest;
@@ -62,16 +63,21 @@ internal sealed class Promises
     /// <summary>The log offset after what says that promises may be given: whoever tells of one waits for it.</summary>
     public long EndOffset { get; private set; }
 
-    public bool IsEmpty => _recent.Count == 0 && _older.Count == 0;
+    public bool IsEmpty => _recent.Count == 0 && _older.Count == 0 && _pinned.Count == 0;
 
     /// <summary>Nothing older may be taken of the key.</summary>
     public Version Of(in RecordKey key)
     {
+        if (IsEmpty)
+            return Version.None;
         ulong gate = GateOf(key);
-        return IsEmpty ? Version.None
-            : _recent.TryGetValue(gate, out Version promised) ? promised
-            : _older.GetValueOrDefault(gate);
+        return Version.Max(_recent.TryGetValue(gate, out Version promised) ? promised : _older.GetValueOrDefault(gate), _pinned.GetValueOrDefault(gate));
     }
+
+    /// <summary>A promise that time does not end. Who gives it has it in the log.</summary>
+    public void Pin(ulong gate, Version stamp) => _pinned[gate] = stamp;
+
+    public void Unpin(ulong gate) => _pinned.Remove(gate);
 
     /// <summary>For a while after a restart: above all that was promised before. It is for writes that a client waits for; what repairs bring was acknowledged before.</summary>
     public Version Floor => _floor;

@@ -240,13 +240,12 @@ internal class ExactOperation : ReadThenWriteOperation
     }
 
     /// <summary>The request is another one now, which changes the row that was read for the one before.</summary>
-    protected void RunOnRead(in RowView row, Version stamp)
+    protected void OnOtherRequest()
     {
         _isNew = _isCounted = false;
         _attempts = 0;
         if (Request.Change.IsNone)
             Request.Change = Shard.Unsettled.NextName();
-        Change(row, stamp, last: default);
     }
 
     private void Run(ColdRead? finished)

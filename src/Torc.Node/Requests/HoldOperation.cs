@@ -22,6 +22,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     private ushort _origin;
     private State _state;
     private bool _isOfPeer, _isAwaiting;
+    private bool _isLarge; // the row that was read is the one here, and only its summary is kept
     private Request? _confirming; // asks whether the hold still counts
 
     internal override bool TakesOthers => false;
@@ -57,7 +58,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     /// <summary>Of a hold that a part of this shard asked for.</summary>
     protected override ChangeName Asker => Request.Change;
 
-    /// <summary>The row that was read. The view is valid until the hold ends.</summary>
+    /// <summary>The row that was read, without the elements of a large one. The view is valid until the hold ends.</summary>
     public RowView Row
     {
         get
@@ -66,6 +67,9 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
             return row;
         }
     }
+
+    /// <summary>What the key holds.</summary>
+    public UnitValue Value => _isLarge ? UnitValue.Keeping(Row, Shard.Now.WallMs) : UnitValue.Of(Row, Shard.Now.WallMs);
 
     /// <summary>Changes a key that is held. False: it is not, but some run of the change may have been made, and it has to be run as any other.</summary>
     public static bool TryKeep(Shard shard, Request request)
@@ -91,6 +95,16 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
             held.Confirm(request);
         else
             shard.Replies.Send(request, "$-1\r\n"u8, refused: false);
+    }
+
+    /// <summary>See <see cref="TryCommand"/>.</summary>
+    public static void Try(Shard shard, Request request)
+    {
+        if (Find(shard, request) is { } held && held.TryReadHeld(out RowView row))
+            TryCommand.Answer(shard, request, row, shard.Replies.Begin(request));
+        else
+            shard.Replies.Begin(request).Write("$-1\r\n"u8);
+        shard.Replies.End(request);
     }
 
     public static void Release(Shard shard, Request request)
@@ -133,15 +147,13 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         (Request.Change, Request.Session, Request.OriginNode) = (set.Change, set.Session, set.OriginNode);
         Request.Run.FirstUnsettled = set.Run.FirstUnsettled;
         Delta.Clear();
-        if (value.Kind == RowKind.None)
-            RowWriter.Tombstone(Delta, _stamp);
-        else
-            RowWriter.Value(Delta, _stamp, value.Kind, value.Value, value.DeadlineMs);
+        value.WriteRow(Delta, _stamp);
         Reply.Clear();
         Reply.Ok();
         var row = new ByteWriter(Delta.Length + 64);
         WriteNamed(Row, _stamp, isNew: true, row);
-        return new SetPart(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray());
+        var part = new SetPart(Request.Keyspace, Request.Key.ToArray(), _stamp, row.Written.ToArray(), value.Base);
+        return _isLarge ? part : part.WholeOn(Row); // other copies may have told of that row, and this one may lack it
     }
 
     /// <summary>The set of changes is over, or waits elsewhere.</summary>
@@ -196,22 +208,22 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
 
     protected override void OnReady(in RowView row, Version stamp)
     {
-        bool isLive = row.IsLive(Shard.Now.WallMs);
         if (_state == State.Keeping)
             base.OnReady(row, stamp);
         else if (Shard.Waits.IsCancelled(GateKey, Hold))
             GiveUp();
-        else if (_awaited.IsMetBy(row, isLive))
-            Grant(row, isLive, stamp);
+        else if (_awaited.IsMetBy(row, row.IsLive(Shard.Now.WallMs)))
+            Grant(row, stamp);
         else
             Wait();
     }
 
-    private void Grant(in RowView row, bool isLive, Version stamp)
+    private void Grant(in RowView row, Version stamp)
     {
         Request asked = Request;
         _stamp = stamp;
-        _version = RowWriter.Copy(_row, row);
+        _isLarge = row.Large is not null;
+        _version = RowWriter.Copy(_row, row.WithoutElements);
         _state = State.Holding;
         Register();
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
@@ -219,7 +231,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         Request.Arguments.Add(asked.Arguments[0]);
         Request.Arguments.Add(asked.Key);
         Request.RouteByKey(1, Map);
-        HoldCommands.Answer(Shard.Replies.Begin(asked), row, isLive, stamp, isAgreed: Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals);
+        HoldCommands.Answer(Shard.Replies.Begin(asked), row, Value, stamp, isAgreed: Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals);
         Shard.Replies.End(asked);
         RememberObserved();
     }
@@ -371,7 +383,17 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
             End();
             return;
         }
-        DecodeDelta(request, _version, _row, out RowView row);
-        RunOnRead(row, _stamp);
+        OnOtherRequest();
+        if (TryReadHeld(out RowView row))
+            base.OnReady(row, _stamp);
+        else
+            base.OnOutbid(_stamp);
+    }
+
+    /// <summary>All of the row that was read. False: it was a large one, which is not here any more.</summary>
+    private bool TryReadHeld(out RowView row)
+    {
+        row = Row;
+        return !_isLarge || (Shard.Rows.Read(RecordKey, Finished, Shard.Outbox, out row, out _) == FindOutcome.Found && row.Digest == Row.Digest);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class RequestRuns(Shard shard)
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
-        bool isOfHold = HoldCommands.IsEnd(request.Spec) || KeepSetCommand.Is(request.Spec) || HoldOperation.IsHeldFor(shard, request);
+        bool isOfHold = HoldCommands.IsOfHeld(request.Spec) || KeepSetCommand.Is(request.Spec) || HoldOperation.IsHeldFor(shard, request);
         if (!shard.Sets.IsEmpty && !request.IsPartitionRequest && !isOfHold && shard.Sets.TryDefer(request))
             return;
         switch (request.Kind)
@@ -39,6 +39,8 @@ internal sealed class RequestRuns(Shard shard)
                     HoldOperation.Release(shard, request);
                 else if (HoldCommands.IsExtend(request.Spec))
                     HoldOperation.Extend(shard, request);
+                else if (TryCommand.Is(request.Spec))
+                    HoldOperation.Try(shard, request);
                 else if (HoldCommands.IsAtOnce(request) && shard.Gate.IsWantedByUnits(request.GateKey))
                     shard.Replies.Send(request, "-BUSY another unit of commands holds the key\r\n"u8, refused: false);
                 else

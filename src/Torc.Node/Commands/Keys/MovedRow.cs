@@ -44,9 +44,9 @@ internal sealed class MovedRow
     /// <summary>Asks for a row. Never below a quorum: what is moved must be what was acknowledged.</summary>
     public static void Ask(PlanContext context, ReadOnlySpan<byte> key) => Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel));
 
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level)
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, string command = InternalCommands.Row)
     {
-        Request request = context.NewRequest(InternalCommands.Row);
+        Request request = context.NewRequest(command);
         request.Arguments.Add(key);
         request.ReadLevel = level;
         context.Issue(request);

@@ -78,35 +78,29 @@ internal static class ListCommands
 
     private static void OnInsert(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.List, out ElementTable elements))
+        if (!context.TrySome(RowKind.List, out ElementTable elements))
             return;
-        int place = 0;
-        while (place < elements.Count && !elements.Name(place).SequenceEqual(context.Arguments[3]))
-            place++;
-        bool isFound = place < elements.Count;
-        if (isFound)
-            elements.Insert(context.Arguments[2].Is("AFTER"u8) ? place + 1 : place, context.Arguments[4]);
+        List<int> found = Find(context, fromEnd: false, wanted: 1);
+        if (found is [int rank])
+            elements.Insert(context.Arguments[2].Is("AFTER"u8) ? rank + 1 : rank, context.Arguments[4]);
         int count = elements.Count;
-        context.StoreIf(isFound, RowKind.List, ref elements);
-        context.Reply.Integer(isFound ? count : context.IsLive ? -1 : 0);
+        context.StoreIf(found.Count > 0, RowKind.List, ref elements);
+        context.Reply.Integer(found.Count > 0 ? count : context.IsLive ? -1 : 0);
     }
+
+    /// <summary>Where the third argument is in the list.</summary>
+    private static List<int> Find(scoped in WriteContext context, bool fromEnd, long wanted) =>
+        context.IsLive ? ListSearch.Find(new ElementReader(context.Row, 0), context.Arguments[3], fromEnd, wanted) : [];
 
     private static void OnRemove(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.List, out ElementTable elements))
+        if (!context.TrySome(RowKind.List, out ElementTable elements))
             return;
         long count = ArgumentText.Integer(context.Arguments[2]);
-        long left = count == 0 ? long.MaxValue : count == long.MinValue ? long.MaxValue : Math.Abs(count);
-        int before = elements.Count;
-        for (int i = 0; i < before && left > 0; i++)
-        {
-            int place = count < 0 ? before - 1 - i : i;
-            if (!elements.Name(place).SequenceEqual(context.Arguments[3]))
-                continue;
-            elements.Remove(place);
-            left--;
-        }
-        int removed = before - elements.Count;
+        List<int> found = Find(context, fromEnd: count < 0, count is 0 or long.MinValue ? long.MaxValue : Math.Abs(count));
+        foreach (int rank in found)
+            elements.Remove(elements.At(rank));
+        int removed = found.Count;
         context.StoreIf(removed > 0, RowKind.List, ref elements);
         context.Reply.Integer(removed);
     }

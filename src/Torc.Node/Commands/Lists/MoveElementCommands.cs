@@ -49,7 +49,7 @@ internal static class MoveElementCommands
     private static void OnRotate(ref WriteContext context)
     {
         context.IsLookUp = true;
-        if (!context.TryElements(RowKind.List, out ElementTable elements))
+        if (!context.TrySome(RowKind.List, out ElementTable elements))
             return;
         if (elements.Count == 0)
         {
@@ -58,11 +58,12 @@ internal static class MoveElementCommands
             return;
         }
         bool fromHead = TakesFromHead(context.Arguments), toHead = PutsAtHead(context.Arguments);
-        byte[] element = elements.Name(fromHead ? 0 : elements.Places - 1).ToArray();
+        int count = elements.Count, place = elements.At(fromHead ? 0 : count - 1);
+        byte[] element = elements.Name(place).ToArray();
         if (fromHead != toHead)
         {
-            elements.Remove(fromHead ? 0 : elements.Places - 1);
-            elements.Insert(toHead ? 0 : elements.Places, element);
+            elements.Remove(place);
+            elements.Insert(toHead ? 0 : count, element);
         }
         context.StoreIf(fromHead != toHead, RowKind.List, ref elements);
         context.Reply.Bulk(element);

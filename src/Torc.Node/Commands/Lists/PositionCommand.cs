@@ -57,19 +57,12 @@ internal static class PositionCommand
 
     private static void OnPosition(in ReadContext context)
     {
-        if (!context.TryElements(RowKind.List, out ElementTable elements))
+        if (!context.TryElements(RowKind.List, out ElementReader elements))
             return;
         TryParse(context.Arguments, out Options options);
-        var found = new List<int>();
-        long passed = Math.Abs(options.Rank) - 1, wanted = options.Count switch { < 0 => 1, 0 => long.MaxValue, _ => options.Count };
-        long looked = options.LengthMax == 0 ? elements.Count : Math.Min(options.LengthMax, elements.Count);
-        for (int i = 0; i < looked && found.Count < wanted; i++)
-        {
-            int place = options.Rank < 0 ? elements.Count - 1 - i : i;
-            if (elements.Name(place).SequenceEqual(context.Arguments[2]) && passed-- <= 0)
-                found.Add(place);
-        }
-        elements.Dispose();
+        long passed = Math.Min(Math.Abs(options.Rank) - 1, int.MaxValue), wanted = options.Count switch { < 0 => 1, 0 or > int.MaxValue => int.MaxValue, _ => options.Count };
+        List<int> found = ListSearch.Find(elements, context.Arguments[2], fromEnd: options.Rank < 0, passed + wanted, options.LengthMax == 0 ? long.MaxValue : options.LengthMax);
+        found.RemoveRange(0, (int)Math.Min(passed, found.Count));
         if (options.Count < 0 && found.Count == 0)
             context.Reply.Null(context.Request.Protocol);
         else if (options.Count >= 0)

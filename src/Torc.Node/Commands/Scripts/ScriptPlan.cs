@@ -20,6 +20,7 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
     private BesideUnit? _beside;
     private int _answered, _turnPart = -1, _lookPart = -1, _brokerPart = -1;
     private long _startedMicros;
+    private int? _seed; // the same for all runs
     private bool _isCounted;
 
     private ScriptCache Cache => _context.Session.Node.Scripts;
@@ -82,7 +83,7 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
         _startedMicros = _context.Session.Now.MonotonicMicros;
         _context.Reply.Clear();
         _commands = new UnitCommands(unit);
-        _run = new ScriptRun(_context.Session, _context.Call, _script!, (int)_startedMicros);
+        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= (int)_startedMicros);
         return Handle(_run.Start(_commands, _context.Reply));
     }
 

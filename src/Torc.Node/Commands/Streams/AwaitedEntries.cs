@@ -40,7 +40,7 @@ internal static class AwaitedEntries
                 later.Add(arguments[i]);
                 continue;
             }
-            StreamId last = new StreamView(unit.ValueOf(RowKind.Stream, keyspace, arguments[key])).LastId;
+            StreamId last = new StreamHeader(unit.HeaderOf(RowKind.Stream, keyspace, arguments[key])).LastId;
             later.Add(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{last.Ms}-{last.Number}")));
         }
     }

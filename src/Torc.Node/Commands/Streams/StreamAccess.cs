@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Streams;
 using Torc.Protocols.Resp;
 
@@ -17,7 +18,10 @@ internal static class StreamAccess
     {
         using var patch = new ByteWriter();
         edit.WritePatch(patch);
-        context.Patch(RowKind.Stream, context.IsLive ? context.Row.DeadlineMs : 0, patch.Written);
+        if (context.IsLive)
+            context.Patch(RowKind.Stream, context.Row.DeadlineMs, patch.Written);
+        else
+            ValuePatch.Apply(RowKind.Stream, default, patch.Written, context.UpdateValue(RowKind.Stream));
     }
 
     private static bool TryStream(scoped in RowView row, bool isLive, ByteWriter reply, out StreamView stream)

@@ -12,8 +12,8 @@ namespace Torc.Node.Commands.Units;
 internal static class HoldCommands
 {
     /// <summary>
-    /// <c>torc.hold key hold [now | awaited]</c>: waits for the key, holds it, and answers its row: kind, value, deadline, version, the version that its change will have, and whether a quorum is known to have it. Kind 0: there is no
-    /// such key. With an <see cref="AwaitedRow"/> the key is held when there is one, and the answer is <see cref="Nothing"/> when there was none in time.
+    /// <c>torc.hold key hold [now | awaited]</c>: waits for the key, holds it, and answers its row: length, <see cref="UnitValue"/>, version, the version that its change will have, and whether a quorum is known to have it. The value
+    /// of a large row is a patch that changes nothing. With an <see cref="AwaitedRow"/> the key is held when there is one, and the answer is <see cref="Nothing"/> when there was none in time.
     /// With <see cref="AtOnce"/> it is refused when another unit holds the key or waits for it.
     /// </summary>
     public const string Hold = "torc.hold";
@@ -25,7 +25,7 @@ internal static class HoldCommands
     public const string Extend = "torc.extend";
 
     /// <summary>
-    /// <c>torc.keep key hold kind value deadline version change</c>: the key's new row, and the end of the hold. Kind 0 deletes it. Null when the key does not hold the row of that version any
+    /// <c>torc.keep key hold value version change</c>: the key's new <see cref="UnitValue"/>, and the end of the hold. Null when the key does not hold the row of that version any
     /// more; version 0: a key that was not there. But a plain write that came meanwhile counts as one that came later: the change was made, and is replaced already.
     /// </summary>
     public const string Keep = "torc.keep";
@@ -42,7 +42,7 @@ internal static class HoldCommands
     /// <summary>The unit holds keys that others may wait for: it must not wait for them.</summary>
     public static ReadOnlySpan<byte> AtOnce => "now"u8;
 
-    private const int HoldAt = 2, KindAt = 3, ValueAt = 4, DeadlineAt = 5, StampAt = 6;
+    private const int HoldAt = 2, ValueAt = 3, StampAt = ValueAt + UnitValue.Strings;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -71,17 +71,18 @@ internal static class HoldCommands
         },
         new()
         {
-            Name = Keep, Arity = 10, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
+            Name = Keep, Arity = 9, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
             Keys = KeyPositions.One, Summary = "Changes a held key, and lets it go.", OnWrite = OnKeep,
         },
+        TryCommand.Spec,
     ];
 
     public static bool IsRelease(CommandSpec spec) => ReferenceEquals(spec.Name, Release);
 
     public static bool IsExtend(CommandSpec spec) => ReferenceEquals(spec.Name, Extend);
 
-    /// <summary>It lets a key go, or holds it for longer: it never waits for the key.</summary>
-    public static bool IsEnd(CommandSpec spec) => IsRelease(spec) || IsExtend(spec);
+    /// <summary>It is about a key that is held already, and never waits for it.</summary>
+    public static bool IsOfHeld(CommandSpec spec) => IsRelease(spec) || IsExtend(spec) || TryCommand.Is(spec);
 
     public static bool IsKeep(CommandSpec spec) => ReferenceEquals(spec.Name, Keep);
 
@@ -102,13 +103,12 @@ internal static class HoldCommands
         return request;
     }
 
-    public static void Answer(ByteWriter reply, in RowView row, bool isLive, Version change, bool isAgreed)
+    public static void Answer(ByteWriter reply, in RowView row, in UnitValue value, Version change, bool isAgreed)
     {
         reply.ArrayHeader(8);
-        reply.BulkInteger(isLive ? (int)row.Kind : 0);
-        reply.Bulk(isLive ? row.Value : default);
-        reply.BulkInteger(isLive ? row.DeadlineMs : 0);
-        Answer(reply, isLive ? row.MaxVersion : Version.None);
+        reply.BulkInteger(row.Length);
+        value.Answer(reply);
+        Answer(reply, value.Kind == RowKind.None ? Version.None : row.MaxVersion);
         Answer(reply, change);
         reply.BulkInteger(isAgreed ? 1 : 0);
     }
@@ -123,7 +123,8 @@ internal static class HoldCommands
     {
         CommandBuffer arguments = context.Arguments;
         var expected = new Version(Number.At(arguments, StampAt), Number.At(arguments, StampAt + 1));
-        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected)
+        var value = UnitValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
+        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsFor(context.Row)))
         {
             var change = new Version(Number.At(arguments, StampAt + 2), Number.At(arguments, StampAt + 3));
             bool isReplaced = !context.Row.NamesChanges && context.Row.BaseVersion > change;
@@ -133,9 +134,10 @@ internal static class HoldCommands
                 context.Reply.Null(context.Request.Protocol);
             return;
         }
-        var kind = (RowKind)Number.At(arguments, KindAt);
-        if (kind != RowKind.None)
-            context.SetValue(kind, (long)Number.At(arguments, DeadlineAt)).Write(arguments[ValueAt]);
+        if (value.IsPatch)
+            context.Patch(value.Kind, value.DeadlineMs, value.Value);
+        else if (value.Kind != RowKind.None)
+            context.SetValue(value.Kind, value.DeadlineMs).Write(value.Value);
         else if (context.IsLive)
             context.Delete();
         context.Reply.Ok();

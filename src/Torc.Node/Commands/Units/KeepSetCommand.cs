@@ -1,31 +1,16 @@
-using Torc.Core.Cells;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Units;
 
-/// <summary>What a unit of commands has made of a key.</summary>
-/// <param name="kind">None: the key is deleted.</param>
-internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs)
-{
-    public RowKind Kind { get; } = kind;
-
-    public ReadOnlySpan<byte> Value { get; } = value;
-
-    public long DeadlineMs { get; } = deadlineMs;
-
-    /// <summary>What a row is worth by now.</summary>
-    public static UnitValue Of(scoped in RowView row, long wallMs) => row.IsLive(wallMs) ? new UnitValue(row.Kind, row.Value, row.DeadlineMs) : default;
-}
-
 /// <summary>
-/// <c>torc.keepset (key keyspace hold kind value deadline stamp actor)+</c>: the new rows of several held keys of one partition, and the end of the holds. All are written, or none. Null when
+/// <c>torc.keepset (key keyspace hold value stamp actor)+</c>: the new <see cref="UnitValue"/>s of several held keys of one partition, and the end of the holds. All are written, or none. Null when
 /// one of the keys is not held any more. The last two name the version that the row will have, as the hold told it.
 /// </summary>
 internal static class KeepSetCommand
 {
     public const string Name = "torc.keepset";
 
-    private const int First = 1, Arguments = 8;
+    private const int First = 1, Arguments = 7;
 
     public static CommandSpec Spec => new()
     {
@@ -47,9 +32,7 @@ internal static class KeepSetCommand
         to.Add(key);
         Number.Add(to, keyspace);
         Number.Add(to, hold);
-        Number.Add(to, (ulong)value.Kind);
-        to.Add(value.Value);
-        Number.Add(to, (ulong)value.DeadlineMs);
+        value.AddTo(to);
         Number.Add(to, change.Stamp);
         Number.Add(to, change.ActorValue);
     }
@@ -66,13 +49,13 @@ internal static class KeepSetCommand
     public static UnitValue ValueOf(Request request, int part)
     {
         int at = PlaceOf(part);
-        return new UnitValue((RowKind)Number.At(request.Arguments, at + 3), request.Arguments[at + 4], (long)Number.At(request.Arguments, at + 5));
+        return UnitValue.Read(request.Arguments[at + 3], request.Arguments[at + 4]);
     }
 
     public static Version ChangeOf(Request request, int part)
     {
         int at = PlaceOf(part);
-        return new Version(Number.At(request.Arguments, at + 6), Number.At(request.Arguments, at + 7));
+        return new Version(Number.At(request.Arguments, at + 5), Number.At(request.Arguments, at + 6));
     }
 
     private static int PlaceOf(int part) => First + part * Arguments;

@@ -1,3 +1,4 @@
+using Torc.Core.Replication;
 using Torc.Node.Commands.Keys;
 using Torc.Protocols.Resp;
 
@@ -86,7 +87,7 @@ internal static class TransactionCommands
             context.Finish();
         }
 
-        protected override void Issue(PlanContext context, int part) => MovedRow.Ask(context, context.Arguments[part + 1]);
+        protected override void Issue(PlanContext context, int part) => MovedRow.Ask(context, context.Arguments[part + 1], Levels.AtLeastQuorum(context.Call.ReadLevel), InternalCommands.Head);
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {

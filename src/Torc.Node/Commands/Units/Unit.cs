@@ -2,7 +2,8 @@
 //
 // 1. The coordinator of each key holds it and answers its row. Keys are taken in one order, the same for all units. A key that comes out of this order is taken only if no other unit has it;
 //    otherwise all are let go, and taken again in order. So two units never wait for each other.
-// 2. The commands run here, on these rows. One that needs another key has it held, too, and all run again: nothing has left yet.
+// 2. The commands run here, on these rows. One that needs another key has it held, too, and all run again: nothing has left yet. Commands on a large row go to its coordinator in the
+//    same way (TriedCommands).
 // 3. Changed rows go back, under the versions that were read. That ends the holds, as letting go does for the other keys.
 //
 // A hold ends by time. When that comes near, all are extended before the unit ends: so no key is let go while another one is written.
@@ -50,16 +51,24 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     private readonly UnitRows _rows = new(context);
     private readonly List<UnitRow> _asked = []; // in the order of the requests under way
     private readonly long _startedMicros = context.Session.Now.MonotonicMicros;
-    private int _firstPart, _answered, _extended, _attempts;
+    private int _firstPart, _answered, _stillHeld, _attempts;
     private readonly List<(Request Request, int At)> _messages = [];
     private ByteWriter? _events;
-    private bool _isExtending;
+    private Asking _asking;
+    private bool _hasFlushed;
     private UnitChanges? _changes; // while they are written
     private byte[]? _error;
     private int _turnPart;
     private bool _awaitsLog;
     private bool _isConfirmed; // since the last key was held
     private Unit? _afterFlush; // writes what was made after a flush
+
+    private enum Asking
+    {
+        ToHold,
+        ToTry,
+        ToExtend,
+    }
 
     public PlanContext Context => context;
 
@@ -83,8 +92,11 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         _messages.Add((message, at));
     }
 
-    /// <summary>A key was used that is not held: the run only shows which keys there are, and all run again with them.</summary>
-    public bool IsLacking { get; private set; }
+    /// <summary>A key was used that is not held, or a command that was not tried: the run only shows which there are, and all run again with them.</summary>
+    public bool IsLacking { get; set; }
+
+    /// <summary>All its runs have to see one time, or a script never comes to the same commands twice.</summary>
+    public bool HasRemoteRows { get; private set; }
 
     /// <summary>The row of a key, to be run on.</summary>
     public UnitRow Find(byte keyspace, ReadOnlySpan<byte> key)
@@ -167,8 +179,8 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
 
     public UnitRows Rows => _rows;
 
-    /// <summary>What a key holds now; empty when it holds nothing of that kind.</summary>
-    public ReadOnlySpan<byte> ValueOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) => _rows.Find(keyspace, key) is { } row ? row.ValueOf(kind) : default;
+    /// <summary>See <see cref="UnitRow.HeaderOf"/>.</summary>
+    public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) => _rows.Find(keyspace, key) is { } row ? row.HeaderOf(kind) : default;
 
     /// <summary>The client is gone: whatever was asked for and not changed yet is let go.</summary>
     public void Close()
@@ -217,18 +229,25 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             _error ??= ReplyReader.ErrorText(reply).ToArray();
         else if (reply.SequenceEqual(HoldCommands.Nothing))
             _error ??= "BUSY another unit of commands holds the key"u8.ToArray(); // the hold ended before it was there
-        else if (!_isExtending)
-            _asked[part - _firstPart].Take(reply);
         else if (!ReplyReader.IsNull(reply))
-            _extended++;
+            Take(_asked[part - _firstPart], reply);
         if (_answered < _asked.Count)
             return;
-        if (_isExtending)
-            EndExtending();
+        if (_asking != Asking.ToHold)
+            EndAskingHeld();
         else if (_error is not null)
             EndHolding();
         else
             HoldNext();
+    }
+
+    private void Take(UnitRow row, ReadOnlySpan<byte> reply)
+    {
+        _stillHeld++;
+        if (_asking == Asking.ToHold)
+            row.Take(reply);
+        else if (_asking == Asking.ToTry)
+            row.TakeTried(reply);
     }
 
     /// <summary>Asks for the next keys that one shard coordinates; when all are held, runs.</summary>
@@ -244,7 +263,8 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         _rows.TakeNext(_asked, out bool mayWait);
         if (_asked.Count == 0)
         {
-            Run();
+            if (!AskToTry())
+                Run();
             return;
         }
         _isConfirmed = false;
@@ -264,8 +284,27 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         _rows.Undo();
         Forget();
         IsLacking = false;
-        Now = context.Session.View.Clock.Correct(context.Session.Now);
+        HasRemoteRows = _rows.Held.Any(static row => row.IsRemote);
+        if (!HasRemoteRows || !_rows.Held.Any(static row => row.Tried is { WereTried: true }))
+            Now = context.Session.View.Clock.Correct(context.Session.Now);
         GoOn(body.Run(this));
+    }
+
+    /// <summary>Has coordinators try what the last run asked of large rows. What is to be written behind a flush is fetched whole. False: there is nothing to ask.</summary>
+    private bool AskToTry()
+    {
+        if (!HasRemoteRows)
+            return false;
+        Expect();
+        _asking = Asking.ToTry;
+        _asked.AddRange(_rows.Held.Where(row => row.IsRemote && (_hasFlushed || !row.Tried!.AreKnown)));
+        foreach (UnitRow row in _asked)
+        {
+            Request request = NewRequest(row, TryCommand.Name);
+            row.Tried!.Ask(request.Arguments, Now, forWhole: _hasFlushed);
+            context.Issue(request);
+        }
+        return _asked.Count > 0;
     }
 
     /// <summary>Goes on after a run, or a part of one.</summary>
@@ -273,7 +312,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     {
         if (outcome == UnitOutcome.Done && IsLacking)
             HoldNext();
-        else if (outcome == UnitOutcome.Done)
+        else if (outcome == UnitOutcome.Done && !AskToTry())
             Keep();
     }
 
@@ -298,12 +337,15 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     /// <summary>The script has flushed one keyspace, or all.</summary>
     public void Flush(byte? keyspace)
     {
+        _hasFlushed = true;
         foreach (UnitRow row in _rows.Held.Where(row => keyspace is null || row.Keyspace == keyspace))
             row.Flush();
     }
 
     private void Keep()
     {
+        foreach (UnitRow row in HasRemoteRows ? _rows.Held : [])
+            row.EndTries();
         if (_rows.ToBeWritten.Any(static row => row.IsFlushed))
         {
             var rows = new RowsAfterFlush(_rows.ToBeWritten, Now.WallMs, End, body);
@@ -335,7 +377,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         if (asked.Length == 0)
             return false;
         Expect();
-        _isExtending = true;
+        _asking = Asking.ToExtend;
         _asked.AddRange(asked);
         foreach (UnitRow row in asked)
         {
@@ -345,12 +387,15 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         return true;
     }
 
-    private void EndExtending()
+    private void EndAskingHeld()
     {
-        _isConfirmed = _extended == _asked.Count;
-        if (_isConfirmed)
+        if (_stillHeld == _asked.Count)
         {
-            Keep();
+            _isConfirmed = _asking == Asking.ToExtend;
+            if (_isConfirmed)
+                Keep();
+            else
+                Run();
             return;
         }
         LetGo();
@@ -372,9 +417,9 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     private void Expect()
     {
         _changes = null;
-        _isExtending = false;
+        _asking = Asking.ToHold;
         _firstPart = context.Issued;
-        _answered = _extended = 0;
+        _answered = _stillHeld = 0;
         _error = null;
         _asked.Clear();
     }

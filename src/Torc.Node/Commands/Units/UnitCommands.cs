@@ -20,7 +20,7 @@ internal sealed class UnitCommands(Unit unit) : IPlanParts
     /// <summary>A command is about the connection: the unit cannot run in a turn of a shard.</summary>
     public bool NeedsSession { get; private set; }
 
-    /// <summary>A key is not held: see <see cref="Unit.IsLacking"/>.</summary>
+    /// <summary>See <see cref="Unit.IsLacking"/>.</summary>
     public bool IsLacking => unit.IsLacking;
 
     /// <summary>Appends the reply.</summary>
@@ -34,7 +34,7 @@ internal sealed class UnitCommands(Unit unit) : IPlanParts
                 NeedsSession = true;
                 break;
             case CommandKind.Session:
-                request.Spec.OnSession!(new SessionContext(Session, request, Session.Now, reply));
+                request.Spec.OnSession!(new SessionContext(Session, request, unit.HasRemoteRows ? unit.Now : Session.Now, reply));
                 break;
             case CommandKind.Broker when request.Spec.Name == "ssubscribe":
                 reply.Error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client"u8); // as Redis, which allows SUBSCRIBE
@@ -81,6 +81,7 @@ internal sealed class UnitCommands(Unit unit) : IPlanParts
             Session.Broker.Reads?.OnReadInUnit(request, unit.Context.Call);
         KeyEventList events = row.Run(request, unit.Now, Session.Node.Shards[0].RecordBytesMax, reply);
         BytesWorkedOn += row.Bytes;
+        unit.IsLacking |= row.Tried is { IsLacking: true };
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);

@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Node.ChangeSets;
 using Torc.Node.Commands.PubSub;
 using Torc.Protocols.Resp;
@@ -6,6 +7,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Commands.Units;
 
 /// <summary>One key of a unit: the row that was read, and what the unit has made of it so far. Nobody else sees that before the unit ends.</summary>
+/// <remarks>A large row is not copied. In a turn of its shard commands run on a <see cref="LargeDraft"/>, elsewhere they are sent there (<see cref="TriedCommands"/>). Either way a patch comes of it.</remarks>
 internal sealed class UnitRow : ITurnRow
 {
     /// <summary>Versions within a unit only tell its own changes apart.</summary>
@@ -13,6 +15,9 @@ internal sealed class UnitRow : ITurnRow
 
     /// <summary>Buffers that grew beyond it are given up before a row is used again.</summary>
     private const int KeptBytesMax = 4096;
+
+    /// <summary>What a record has beside its key and row, at most.</summary>
+    private const int RecordBytes = 64;
 
     private readonly ByteWriter _key = new(32);
     private ByteWriter _bytes = new(64), _delta = new(64);
@@ -22,6 +27,8 @@ internal sealed class UnitRow : ITurnRow
     private long _deadlineMs;
     private bool _isAgreed, _isChanged;
     private int _readBytes;
+    private LargeDraft? _draft;
+    private bool _isPatch; // the value in the bytes
 
     /// <summary>As clients name it.</summary>
     public byte Keyspace { get; private set; }
@@ -41,6 +48,12 @@ internal sealed class UnitRow : ITurnRow
 
     /// <summary>Of the row as it is now.</summary>
     public int Bytes => _bytes.Length;
+
+    /// <summary>Of a large row that stayed with its coordinator.</summary>
+    public TriedCommands? Tried { get; private set; }
+
+    /// <summary>Commands go to <see cref="Tried"/>: the unit has not replaced the row.</summary>
+    public bool IsRemote => _isPatch && Tried is not null;
 
     /// <summary>The number of the last hold that was asked for.</summary>
     public ulong Hold { get; set; }
@@ -81,7 +94,8 @@ internal sealed class UnitRow : ITurnRow
         _value = [];
         (_version, _change, Version) = (Version.None, Version.None, Version.None);
         (_kind, _deadlineMs, Hold, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
-        IsHeld = IsFlushed = _isAgreed = _isChanged = false;
+        Tried = null;
+        IsHeld = IsFlushed = _isAgreed = _isChanged = _isPatch = false;
         FreeList<UnitRow>.Return(this);
     }
 
@@ -90,9 +104,8 @@ internal sealed class UnitRow : ITurnRow
     {
         var reader = new ReplyReader(reply);
         Check.That(reader.ArrayHeader() == 8);
-        _kind = (RowKind)reader.BulkNumber();
-        _value = reader.Bulk().ToArray();
-        _deadlineMs = (long)reader.BulkNumber();
+        _readBytes = (int)reader.BulkNumber();
+        Take(UnitValue.Read(reader.Bulk(), reader.Bulk()));
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _change = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isAgreed = reader.BulkNumber() != 0;
@@ -101,16 +114,43 @@ internal sealed class UnitRow : ITurnRow
         Undo();
     }
 
-    /// <summary>The same from the only copy of the key. Nobody changes that before the turn ends, and nothing is undone: it is read again.</summary>
+    /// <summary>What it answered to <see cref="TryCommand"/>.</summary>
+    public void TakeTried(ReadOnlySpan<byte> reply)
+    {
+        if (!Tried!.Take(reply))
+            Take(Tried.Value);
+    }
+
+    /// <summary>The run is over, and all its commands were tried: the key is to hold what they made.</summary>
+    public void EndTries()
+    {
+        if (IsRemote && Tried!.Change)
+            Replace(Tried.Value);
+    }
+
+    /// <summary>The row from the only copy of the key. Nobody changes that before the turn ends, and nothing is undone: it is read again. <see cref="EndDraft"/> has to follow.</summary>
     public void Read(in RowView row, bool isLive, Version change)
     {
         Version = isLive ? row.MaxVersion : Version.None;
         _change = change;
         _bytes.Clear();
-        _version = isLive ? RowWriter.Copy(_bytes, row) : Version.None;
-        _readBytes = row.Length;
-        _isChanged = false;
+        _draft = isLive && row.Large is LargeRow large ? new LargeDraft(large) : null;
+        _version = isLive && _draft is null ? RowWriter.Copy(_bytes, row) : Version;
+        _readBytes = _draft is null ? row.Length : 0;
+        _isChanged = _isPatch = false;
         IsHeld = _isAgreed = true;
+    }
+
+    /// <summary>No more commands run in this turn. A large row is as it was, and what they made of it is a patch here.</summary>
+    public void EndDraft()
+    {
+        if (_draft is not { } draft)
+            return;
+        RowView head = Head;
+        RowWriter.BeginValue(_bytes, _version, head.Kind, head.DeadlineMs);
+        draft.WritePatch(_bytes);
+        draft.End();
+        (_draft, _isPatch) = (null, true);
     }
 
     /// <summary>The key is held no more.</summary>
@@ -120,6 +160,8 @@ internal sealed class UnitRow : ITurnRow
     public void Undo()
     {
         _isChanged = false;
+        _isPatch = Tried is not null;
+        Tried?.BeginRun();
         _bytes.Clear();
         _version = Version.IsNone ? Version.None : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs);
     }
@@ -129,28 +171,26 @@ internal sealed class UnitRow : ITurnRow
     {
         _bytes.Clear();
         _version = Version.None;
-        _isChanged = false;
+        _isChanged = _isPatch = false;
         IsFlushed = _isAgreed = true;
     }
 
     /// <summary>Gives the key another value, or none.</summary>
     public void Replace(in UnitValue value)
     {
-        Version next = Version.Max(_version, First).Following;
+        EndDraft();
         _bytes.Clear();
-        _version = value.Kind == RowKind.None ? RowWriter.Tombstone(_bytes, next) : RowWriter.Value(_bytes, next, value.Kind, value.Value, value.DeadlineMs);
-        _isChanged = true;
+        _version = value.WriteRow(_bytes, Version.Max(_version, First).Following);
+        (_isChanged, _isPatch) = (true, value.IsPatch);
     }
 
-    public UnitValue ValueAt(long wallMs)
-    {
-        View(out RowView row);
-        return UnitValue.Of(row, wallMs);
-    }
+    public UnitValue ValueAt(long wallMs) => _isPatch ? UnitValue.OfPatch(Head, Version, wallMs) : UnitValue.Of(Head, wallMs);
 
-    /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it.</summary>
+    /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
     public KeyEventList Run(Request request, Instant now, int valueBytesMax, ByteWriter reply)
     {
+        if (IsRemote && Tried!.TryAnswer(request, reply, out KeyEventList told))
+            return told;
         if (request.Kind == CommandKind.Read)
         {
             var read = new ReadContext(request, now, reply);
@@ -160,67 +200,73 @@ internal sealed class UnitRow : ITurnRow
             return default;
         }
         _delta.Clear();
-        var write = new WriteContext(request, now, valueBytesMax, _delta, reply) { IsWhole = true };
+        var write = new WriteContext(request, now, valueBytesMax, _delta, reply) { IsWhole = true, TakesEdits = true };
         View(out write.Found);
         write.Judge(Version.Max(_version, First).Following);
         request.Spec.OnWrite!(ref write);
-        if (!write.Changed)
+        if (!write.Changed || IsRemote)
             return default;
-        bool isRow = RowView.TryDecode(write.DeltaVersion, _delta.Written, out RowView delta);
+        bool isRow = write.TryDelta(out RowView delta);
         Check.That(isRow);
         KeyEventList events = KeyEvents.Of(write, delta);
-        _version = write.DeltaVersion;
-        (_bytes, _delta) = (_delta, _bytes);
-        _isChanged = true;
+        (_version, _isChanged) = (write.DeltaVersion, true);
+        if (write.Edit is { } edit && edit.Length < valueBytesMax - Key.Length - RecordBytes)
+        {
+            _draft!.Take(edit);
+            return events;
+        }
+        if (write.Edit is not null)
+            _delta.Write(delta.Encoded); // in one piece the log refuses it before anything of the unit is made
+        _draft?.End();
+        (_bytes, _delta, _draft) = (_delta, _bytes, null);
         return events;
     }
 
     /// <summary>Adds what the key is to hold now, for <see cref="HoldCommands.Keep"/>.</summary>
     public void AddTo(CommandBuffer arguments, Instant now)
     {
-        View(out RowView row);
-        bool isLive = row.IsLive(now.WallMs);
-        Number.Add(arguments, isLive ? (ulong)row.Kind : 0);
-        arguments.Add(isLive ? row.Value : default);
-        Number.Add(arguments, isLive ? (ulong)row.DeadlineMs : 0);
+        ValueAt(now.WallMs).AddTo(arguments);
         Add(arguments, Version);
         Add(arguments, _change);
     }
 
-    void ITurnRow.WriteTo(ByteWriter to, long wallMs)
-    {
-        View(out RowView row);
-        if (row.IsLive(wallMs))
-            RowWriter.Value(to, _change, row.Kind, row.Value, row.DeadlineMs);
-        else
-            RowWriter.Tombstone(to, _change);
-    }
-
     /// <summary>The same, for <see cref="KeepSetCommand"/>.</summary>
-    public void AddToSet(CommandBuffer arguments, Instant now)
-    {
-        View(out RowView row);
-        KeepSetCommand.Add(arguments, Place, Key, Hold, UnitValue.Of(row, now.WallMs), _change);
-    }
+    public void AddToSet(CommandBuffer arguments, Instant now) => KeepSetCommand.Add(arguments, Place, Key, Hold, ValueAt(now.WallMs), _change);
 
     /// <summary>What it held when it was read, and what it holds now; none: there is no such key.</summary>
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {
-        View(out RowView row);
-        return (_deadlineMs == 0 || _deadlineMs > wallMs ? _kind : RowKind.None, row.IsLive(wallMs) ? row.Kind : RowKind.None);
+        RowKind read = _deadlineMs == 0 || _deadlineMs > wallMs ? _kind : RowKind.None;
+        return (read, IsRemote ? Tried!.Kind ?? read : ValueAt(wallMs).Kind);
     }
 
-    public ReadOnlySpan<byte> ValueOf(RowKind kind)
+    /// <summary>What a value of this kind begins with: at least its header. Empty when the key holds none.</summary>
+    public ReadOnlySpan<byte> HeaderOf(RowKind kind) => Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
+
+    /// <summary>The row, with no more of a large value than there is here.</summary>
+    private RowView Head
     {
-        View(out RowView row);
-        return row.Kind == kind ? row.Value : default;
+        get
+        {
+            RowView row = RowView.Absent;
+            bool isRow = _version.IsNone || RowView.TryDecode(_version, _draft is null ? _bytes.Written : _draft.Summary, out row);
+            Check.That(isRow);
+            return row;
+        }
     }
 
     private void View(out RowView row)
     {
-        row = RowView.Absent;
-        bool isRow = _version.IsNone || RowView.TryDecode(_version, _bytes.Written, out row);
-        Check.That(isRow);
+        if (_draft is not null)
+            _draft.View(_version, out row);
+        else
+            row = _isPatch ? RowView.Absent : Head;
+    }
+
+    private void Take(in UnitValue value)
+    {
+        (_kind, _value, _deadlineMs) = (value.Kind, value.Value.ToArray(), value.DeadlineMs);
+        Tried = value.IsPatch ? new TriedCommands(_readBytes) : null;
     }
 
     private static void Add(CommandBuffer arguments, Version version)

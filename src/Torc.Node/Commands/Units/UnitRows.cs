@@ -155,6 +155,9 @@ internal sealed class UnitRows(PlanContext context)
         return true;
     }
 
+    /// <summary>See <see cref="UnitRow.EndDraft"/>.</summary>
+    public void EndDrafts() => _all.ForEach(static row => row.Row.EndDraft());
+
     /// <summary>All are as they were read.</summary>
     public void Undo() => _all.ForEach(static row => row.Row.Undo());
 

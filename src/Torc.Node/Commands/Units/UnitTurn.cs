@@ -19,7 +19,9 @@ internal sealed class UnitTurn(Unit unit, UnitRows rows)
     {
         for (int run = 0; run < RunsMax; run++)
         {
-            if (!rows.TryReadIn(shard) || !unit.TryRunInTurn(shard.Now))
+            bool isRun = rows.TryReadIn(shard) && unit.TryRunInTurn(shard.Now);
+            rows.EndDrafts();
+            if (!isRun)
                 return false;
             if (!unit.IsLacking)
                 return TryWrite(shard);

@@ -104,7 +104,12 @@ public sealed class LargeCollectionTests
             31 => $"LRANGE l {a} {b}",
             32 => $"LINDEX l {(random.Chance(0.5) ? "-" : "")}{a}",
             33 => $"LSET l {a % 50} set{b}",
-            34 => $"LINSERT l BEFORE e{a} new{b}",
+            34 => random.Below(4) switch
+            {
+                0 => $"LPOS l e{a} RANK {(random.Chance(0.5) ? -1 : 2)} COUNT 3 MAXLEN {b}",
+                1 => random.Chance(0.5) ? "RPOPLPUSH l l" : "LMOVE l l LEFT RIGHT",
+                _ => $"LINSERT l {(random.Chance(0.5) ? "BEFORE" : "AFTER")} e{a} new{b}",
+            },
             35 => random.Chance(0.5) ? $"EXPIRE {"hszl"[random.Below(4)]} 10000" : $"PERSIST {"hszl"[random.Below(4)]}",
             36 => random.Chance(0.5) ? $"COPY {"hszl"[random.Below(4)]} {{copy}} REPLACE" : "SMOVE s s2 m1",
             37 => $"ZCOUNT z {a % 10} {b % 12}",
@@ -116,7 +121,7 @@ public sealed class LargeCollectionTests
             < 48 => $"{(random.Chance(0.5) ? "LPOP" : "RPOP")} l {1 + random.Below(20)}",
             48 => $"{(random.Chance(0.5) ? "ZPOPMIN" : "ZPOPMAX")} z {random.Below(5)}",
             49 => $"ZREMRANGEBYRANK z {a} {b}",
-            50 => random.Chance(0.5) ? $"LTRIM l {random.Below(3)} -{1 + random.Below(3)}" : $"LREM l 1 e{a}",
+            50 => random.Chance(0.5) ? $"LTRIM l {random.Below(3)} -{1 + random.Below(3)}" : $"LREM l {random.Below(5) - 2} e{a}",
             _ => random.Chance(0.2) ? $"DEL {"hszl"[random.Below(4)]}" : $"ZREMRANGEBYSCORE z ({a % 10} {a % 10 + 0.25}",
         };
     }

@@ -1,0 +1,106 @@
+using System.Runtime.InteropServices;
+
+namespace Torc.Core.Cells.Large;
+
+/// <summary>
+/// Several changes of a large row that do not count yet. Each is made on the row itself when somebody looks at it next, and <see cref="End"/> takes all back. Nobody else may look at the row in between.
+/// </summary>
+public sealed class LargeDraft(LargeRow row)
+{
+    /// <summary>A place where the draft differs from the row as it was.</summary>
+    private sealed class Run(int offset)
+    {
+        public int Offset => offset;
+
+        public int Removed { get; set; }
+
+        public List<byte> Added { get; } = [];
+    }
+
+    private readonly List<Run> _runs = [];
+    private readonly Stack<(int Offset, int Added, byte[] Removed)> _made = [];
+    private byte[]? _firstSummary, _next;
+
+    /// <summary>Of the row with all changes.</summary>
+    public byte[] Summary { get; private set; } = row.Summary.ToArray();
+
+    /// <summary>The row with all changes so far.</summary>
+    public void View(Version version, out RowView view)
+    {
+        if (_next is not null)
+            Make(_next);
+        _next = null;
+        row.View(version, out view);
+    }
+
+    /// <summary>One more change, of what <see cref="View"/> gave last.</summary>
+    public void Take(LargeEdit edit)
+    {
+        Check.That(_next is null && edit.Row == row);
+        _next = edit.Difference.ToArray();
+        var pieces = new LargePieces(_next, row.Summary);
+        _firstSummary ??= Summary;
+        Summary = pieces.Summary.ToArray();
+        for (int gained = 0, next = 0, moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
+            Note(pieces.Offset + moved, pieces.Removed, pieces.Added, ref next, ref gained);
+    }
+
+    /// <summary>Writes all changes as one <see cref="ValuePatch"/>.</summary>
+    public void WritePatch(ByteWriter to)
+    {
+        var patch = new PatchWriter(to);
+        foreach (Run run in _runs)
+            patch.Splice(run.Offset, run.Removed).Write(CollectionsMarshal.AsSpan(run.Added));
+        patch.Header().Write(LargeRow.HeaderIn(Summary));
+    }
+
+    /// <summary>The row is as it was.</summary>
+    public void End()
+    {
+        while (_made.TryPop(out (int Offset, int Added, byte[] Removed) made))
+            row.Content.Replace(made.Offset, made.Added, made.Removed);
+        if (_firstSummary is not null)
+            row.Settle(_firstSummary);
+    }
+
+    private void Make(byte[] difference)
+    {
+        var pieces = new LargePieces(difference, row.Summary);
+        for (int moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
+        {
+            byte[] removed = new byte[pieces.Removed];
+            row.Content.CopyTo(pieces.Offset, removed);
+            _made.Push((pieces.Offset + moved, pieces.Added.Length, removed));
+        }
+        row.Apply(difference);
+    }
+
+    /// <param name="offset">In the row with all that was noted before.</param>
+    /// <param name="removed">Bytes that go.</param>
+    /// <param name="added">That come.</param>
+    /// <param name="next">The runs before it lie in front of the offset.</param>
+    /// <param name="gained">By those.</param>
+    private void Note(int offset, int removed, ReadOnlySpan<byte> added, ref int next, ref int gained)
+    {
+        for (; next < _runs.Count && _runs[next].Offset + gained + _runs[next].Added.Count < offset; next++)
+            gained += _runs[next].Added.Count - _runs[next].Removed;
+        if (next == _runs.Count || _runs[next].Offset + gained > offset)
+            _runs.Insert(next, new Run(offset - gained));
+        Run run = _runs[next];
+        int at = offset - gained - run.Offset;
+        while (true)
+        {
+            int ofAdded = Math.Min(removed, run.Added.Count - at);
+            int ofRow = Math.Min(removed - ofAdded, next + 1 < _runs.Count ? _runs[next + 1].Offset - run.Offset - run.Removed : int.MaxValue);
+            run.Added.RemoveRange(at, ofAdded);
+            run.Removed += ofRow;
+            removed -= ofAdded + ofRow;
+            if (removed == 0)
+                break;
+            run.Removed += _runs[next + 1].Removed;
+            run.Added.AddRange(_runs[next + 1].Added);
+            _runs.RemoveAt(next + 1);
+        }
+        run.Added.InsertRange(at, added);
+    }
+}

@@ -1,0 +1,94 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Node.Commands.Units;
+using Torc.Node.Copies;
+using Torc.Node.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.ChangeSets;
+
+/// <summary>One key of a <see cref="ChangeSet"/>, and the row that it is to have.</summary>
+/// <param name="Stamp">The version of that row. A quorum promised it when the key was held: so whatever is older was read by the unit, and whatever is newer came later.</param>
+/// <param name="Base">Not none: in the place of its value the row has a <see cref="ValuePatch"/> for the row of this version.</param>
+internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] Row, Version Base = default)
+{
+    public ulong GateKey { get; } = StableHash.Hash64(Key) ^ ((ulong)Keyspace << 56);
+
+    public bool IsPatch => !Base.IsNone;
+
+    public static SetPart Of(byte keyspace, ReadOnlySpan<byte> key, Version stamp, in UnitValue value)
+    {
+        using var row = new ByteWriter(value.Value.Length + 64);
+        value.WriteRow(row, stamp);
+        return new SetPart(keyspace, key.ToArray(), stamp, row.Written.ToArray(), value.Base);
+    }
+
+    public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, Key);
+
+    public UnitValue ValueAt(long wallMs) => IsPatch ? UnitValue.OfPatch(View(), Base, wallMs) : UnitValue.Of(View(), wallMs);
+
+    /// <summary>It is a patch for that row.</summary>
+    public bool IsFor(in RowView row) => IsPatch && ValueAt(0).IsFor(row);
+
+    /// <summary>It is a patch that a copy with this row needs and cannot apply.</summary>
+    public bool LacksBaseIn(in RowView row) => IsPatch && row.MaxVersion < Stamp && !IsFor(row);
+
+    /// <summary>The same part without a patch, if the row is that before it or after it.</summary>
+    public SetPart WholeOn(in RowView row)
+    {
+        if (IsPatch && row.MaxVersion == Stamp)
+            return this with { Row = row.Encoded.ToArray(), Base = Version.None };
+        if (!IsFor(row))
+            return this;
+        ReadOnlySpan<byte> patch = View().Value;
+        using var whole = new ByteWriter(row.Length + Row.Length);
+        whole.Write(Row.AsSpan(..^patch.Length));
+        ValuePatch.Apply(row.Kind, row.Value, patch, whole);
+        return this with { Row = whole.Written.ToArray(), Base = Version.None };
+    }
+
+    /// <summary>The same by the row of a shard.</summary>
+    public SetPart WholeIn(Shard shard, ushort partition) =>
+        IsPatch && shard.Rows.Read(KeyIn(partition), null, shard.Outbox, out RowView row, out _) == FindOutcome.Found ? WholeOn(row) : this;
+
+    /// <summary>What the patch makes of the row that it is for.</summary>
+    public RowView MadeOf(scoped in RowView row)
+    {
+        if (row.Large is not LargeRow large)
+            return WholeOn(row).View();
+        RowView patch = View();
+        LargeEdit edit = large.Patch(Stamp, patch.DeadlineMs, patch.Value);
+        edit.View(Stamp, out RowView made);
+        if (patch.NamesChanges)
+            edit.NameChanges(Stamp, patch.Changes, out made);
+        return made;
+    }
+
+    /// <summary>Puts the row into place. A patch whose row was replaced, flushed or has expired changes nothing.</summary>
+    /// <param name="shard">That has the copy.</param>
+    /// <param name="partition">Of the key.</param>
+    /// <param name="finished">What was read from disk.</param>
+    /// <param name="counts">It is to be taken as long as there is any room.</param>
+    public ApplyResult Make(Shard shard, ushort partition, ColdRead? finished, bool counts = true)
+    {
+        RecordKey key = KeyIn(partition);
+        RowView made = View();
+        if (IsPatch)
+        {
+            FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out _, out ColdRead? cold, forPart: true);
+            if (found == FindOutcome.Damaged)
+                shard.OnDamagedRecord(partition);
+            if (!IsFor(row))
+                return new ApplyResult(found == FindOutcome.Cold ? ApplyOutcome.Cold : ApplyOutcome.Applied, false, row.MaxVersion, false, cold);
+            made = MadeOf(row);
+        }
+        return counts ? shard.ApplyOfOthers(key, made, finished) : shard.Apply(key, made, finished);
+    }
+
+    public RowView View()
+    {
+        bool isRow = RowView.TryDecode(Stamp, Row, out RowView row);
+        Check.That(isRow);
+        return row;
+    }
+}

@@ -1,0 +1,66 @@
+using Torc.Core.Cells;
+using Torc.Node.Commands.PubSub;
+using Torc.Node.Peers.Messages;
+using Torc.Node.Shards;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Commands.Units;
+
+/// <summary>
+/// <c>torc.try key hold monotonic wall command*</c>: runs a unit's commands on a large row that is held for it, at the unit's time, and changes nothing. Each command is the body of a
+/// <see cref="ForwardMessage"/>. The answer has reply, events and the key's kind after each, then whether they change the key, and what it would hold (<see cref="UnitValue"/>).
+/// Without commands that is the whole value. Null: the key is not held any more.
+/// </summary>
+internal static class TryCommand
+{
+    public const string Name = "torc.try";
+
+    private const int TimeAt = 3, FirstAt = 5, StringsOfCommand = 3;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = Name,
+        Arity = -FirstAt,
+        Kind = CommandKind.Hold,
+        Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+        Keys = KeyPositions.One,
+        Summary = "Tells what commands would make of a held key.",
+    };
+
+    public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
+
+    public static void Answer(Shard shard, Request request, in RowView held, ByteWriter reply)
+    {
+        CommandBuffer arguments = request.Arguments;
+        var now = new Instant((long)Number.At(arguments, TimeAt), (long)Number.At(arguments, TimeAt + 1));
+        reply.ArrayHeader(((arguments.Count - FirstAt) * StringsOfCommand) + 1 + UnitValue.Strings);
+        if (arguments.Count == FirstAt)
+        {
+            reply.BulkInteger(0);
+            new UnitValue(held.Kind, held.Value, held.DeadlineMs).Answer(reply);
+            return;
+        }
+        UnitRow row = UnitRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
+        row.Read(held, isLive: true, Version.None);
+        using var answer = new ByteWriter();
+        Request command = FreeList<Request>.Rent();
+        for (int at = FirstAt; at < arguments.Count; at++)
+        {
+            answer.Clear();
+            KeyEventList events = default;
+            if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
+                events = row.Run(command, now, shard.RecordBytesMax, answer);
+            else
+                answer.Error("ERR the node that has this key does not know the command: upgrade it"u8);
+            reply.Bulk(answer.Written);
+            reply.BulkInteger(events.Numbers);
+            reply.BulkInteger((int)row.KindsAt(now.WallMs).Now);
+            command.Reset();
+        }
+        FreeList<Request>.Return(command);
+        row.EndDraft();
+        reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
+        row.ValueAt(now.WallMs).Answer(reply);
+        row.Return();
+    }
+}

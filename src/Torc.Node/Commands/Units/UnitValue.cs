@@ -1,0 +1,70 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Node.Peers.Messages;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Commands.Units;
+
+/// <summary>What a key holds for a unit of commands. In requests and replies it is two strings: <c>kind u8 | deadline i64 | base 16</c>, and its bytes.</summary>
+/// <param name="kind">None: there is no such key.</param>
+/// <param name="value">All of it, or a <see cref="ValuePatch"/>.</param>
+/// <param name="deadlineMs">Of the key; 0: none.</param>
+/// <param name="patched">The version of the row that the patch is for; none: it is no patch.</param>
+internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, Version patched = default)
+{
+    public const int Strings = 2;
+
+    public RowKind Kind { get; } = kind;
+
+    public ReadOnlySpan<byte> Value { get; } = value;
+
+    public long DeadlineMs { get; } = deadlineMs;
+
+    public Version Base { get; } = patched;
+
+    public bool IsPatch => !Base.IsNone;
+
+    /// <summary>What a row is worth by now.</summary>
+    public static UnitValue Of(scoped in RowView row, long wallMs) => row.IsLive(wallMs) ? new UnitValue(row.Kind, row.Value, row.DeadlineMs) : default;
+
+    /// <summary>The same of a row whose value is a patch.</summary>
+    public static UnitValue OfPatch(scoped in RowView row, Version patched, long wallMs) => row.IsExpired(wallMs) ? default : new UnitValue(row.Kind, row.Value, row.DeadlineMs, patched);
+
+    /// <summary>The same of a large row, as a patch that changes nothing.</summary>
+    public static UnitValue Keeping(scoped in RowView row, long wallMs) => row.IsExpired(wallMs) ? default : new UnitValue(row.Kind, ValuePatch.Keeping(row), row.DeadlineMs, row.MaxVersion);
+
+    public static UnitValue Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> value)
+    {
+        var reader = new ByteReader(head);
+        return new UnitValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion());
+    }
+
+    /// <summary>Whether a patch is for this row. One that has expired is deleted under the version that it has.</summary>
+    public bool IsFor(in RowView row) => row.MaxVersion == Base && row.Kind == Kind;
+
+    /// <summary>Writes a row that holds these bytes.</summary>
+    public Version WriteRow(ByteWriter to, Version version) => Kind == RowKind.None ? RowWriter.Tombstone(to, version) : RowWriter.Value(to, version, Kind, Value, DeadlineMs);
+
+    public void AddTo(CommandBuffer arguments)
+    {
+        using ByteWriter head = Head();
+        arguments.Add(head.Written);
+        arguments.Add(Value);
+    }
+
+    public void Answer(ByteWriter reply)
+    {
+        using ByteWriter head = Head();
+        reply.Bulk(head.Written);
+        reply.Bulk(Value);
+    }
+
+    private ByteWriter Head()
+    {
+        var head = new ByteWriter(32);
+        head.WriteByte((byte)Kind);
+        head.WriteInt64(DeadlineMs);
+        head.WriteVersion(Base);
+        return head;
+    }
+}
