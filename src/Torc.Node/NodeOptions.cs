@@ -24,6 +24,12 @@ public sealed record NodeOptions
     /// <summary>A change on top of this node's last write of a key sends what differs, when the row has so many bytes.</summary>
     public int EditedRowBytesMin { get; init; } = 512;
 
+    /// <summary>A large row of so many bytes is stored in parts; one of half a record always is.</summary>
+    public int PartedRowBytesMin { get; init; } = 4 << 20;
+
+    /// <summary>Of such a part, about.</summary>
+    public int PartBytes { get; init; } = 64 << 10;
+
     /// <summary>A superseded write is stamped again this many times; a hot key fought over by skewed clocks needs a few.</summary>
     public int RestampsMax { get; init; } = 8;
 

@@ -15,6 +15,7 @@ using Torc.Core.Membership;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Scripts;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Control;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Links;
@@ -69,6 +70,9 @@ public sealed class TorcNode
 
     public RespLimits Limits { get; private set; }
 
+    /// <summary>A command with fewer bytes fits a record.</summary>
+    internal int ShortCommandBytes { get; private set; }
+
     public RespLimits LimitsBeforeAuthentication => RespLimits.BeforeAuthentication;
 
     public INodeSurroundings Surroundings { get; }
@@ -119,6 +123,7 @@ public sealed class TorcNode
     {
         Check.That(_shards[index] is null);
         var shard = new Shard(this, index, store, report, disk, storage);
+        ShortCommandBytes = storage.RecordBytesMax - LongSet.HeadBytes;
         _shards[index] = shard;
         return shard;
     }

@@ -39,6 +39,7 @@ public sealed class ColdRead
 
     private readonly Dictionary<long, ColdRecord> _records = [];
     private readonly ulong _logId;
+    private Action? _work;
 
     internal ColdRead(ulong logId, ColdRead? earlier)
     {
@@ -49,12 +50,16 @@ public sealed class ColdRead
             _records.Add(address, record);
     }
 
+    /// <summary>Reads nothing, and does other work that takes too long for a turn. That must touch nothing of the shard.</summary>
+    public static ColdRead Aside(Action work) => new(0, null) { _work = work };
+
     /// <summary>It was counted: the call that it is passed back to may look twice.</summary>
     internal bool IsCounted { get; set; }
 
     /// <summary>Reads. Never throws for a record that cannot be read: the call it is passed back to says <see cref="FindOutcome.Damaged"/>.</summary>
     public void Run(IDisk disk)
     {
+        _work?.Invoke();
         foreach (ColdRecord record in _records.Values)
         {
             if (record.State == ColdState.Pending)
@@ -68,7 +73,7 @@ public sealed class ColdRead
     /// </summary>
     public bool TryRunAtOnce()
     {
-        if (_records.Count > AtOnceMax)
+        if (_records.Count > AtOnceMax || _work is not null)
             return false;
         foreach (ColdRecord record in _records.Values)
         {

@@ -221,7 +221,8 @@ public sealed unsafe class ShardStore : IDisposable
         LargeRecord? large = old.Segment?.Large;
         if (_budget != null && old.Segment != null && size <= old.Size && large == null)
         {
-            Overwrite(old, header, key.Key, row);
+            RecordOverwrite.Run(_segments, _budget, old, header, key.Key, row);
+            _changes++;
             return PutOutcome.Done;
         }
         if (_budget != null && old.Segment != null && size <= old.Size + RecordCodec.HeaderBytes)
@@ -262,7 +263,9 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Makes a row large (<see cref="ILargeRow"/>) that a Find of this turn gave, if it is one for that. Then the next Find gives it so.</summary>
     public bool TryEnlarge(in RecordKey key, in RecordView found)
     {
-        bool isDone = found.Row.Length >= LargeBytesMin && IsCurrent(key, found.FoundAt) && _edited.Large.TryTake(_log, key, found, _edited);
+        if (_supply.TakesEdits && _log.Active is { TakesEdits: false } && _options.LargeRows!.IsStub(found.Row))
+            _log.TryTakeNext();
+        bool isDone = IsCurrent(key, found.FoundAt) && _edited.Large.TryTake(_log, key, found, _edited);
         _changes += isDone ? 1 : 0;
         return isDone;
     }
@@ -276,6 +279,12 @@ public sealed unsafe class ShardStore : IDisposable
         _changes++;
         return Refused(_edited.Large.Edit(_log, found, flags, version, difference, isElsewhere && _budget != null ? AppendUse.Delete : AppendUse.Put));
     }
+
+    /// <summary>The large row at a place has other bytes for the same content, or takes other memory.</summary>
+    public PutOutcome Rewrite(in RecordPlace found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendUse.Put);
+
+    /// <summary>So many bytes that were just put need not stay in memory.</summary>
+    public void NoteSeldomRead(int bytes) => _log.Active!.SeldomReadBytes += bytes;
 
     /// <summary>Drops a record for good (a collected tombstone, a moved key) and logs that. Done too when there is none.</summary>
     public PutOutcome Forget(in RecordKey key)
@@ -433,23 +442,6 @@ public sealed unsafe class ShardStore : IDisposable
                 break;
         }
         return outcome;
-    }
-
-    /// <summary>
-    /// Nothing of a memory store's log is ever read again in its order, so a row that is no longer than the one before goes into its place: little is left
-    /// behind to compact, and no memory is needed, which lets deletes go on when there is none.
-    /// </summary>
-    private void Overwrite(in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row)
-    {
-        Segment segment = _segments.At(old.Address, out int offset);
-        int size = header.Size, rest = RecordCodec.RestBytes(segment.Bytes(offset, old.Size));
-        RecordCodec.WriteOver(segment.Overwritable(offset, old.Size + rest), header, key, row);
-        segment.ShrinkLive(old.Size - size);
-        if (size < old.Size)
-            _budget!.NoteFreed();
-        old.Partition!.Remove(old.Flags, old.Size);
-        old.Partition.Add(header.Flags, size, header.Version);
-        _changes++;
     }
 
     /// <summary>Whether a place still holds. All others are looked up again.</summary>

@@ -148,7 +148,7 @@ public sealed record RunSettings
             WriteLevel = dataCentres == 1 ? ConsistencyLevel.Quorum : across[places.Below(across.Length)],
             Partitions = 1 << random.Below(6),
             Shards = 1 + random.Below(3),
-            Node = DrawNode(random.Fork("node")),
+            Node = WithParts(DrawNode(random.Fork("node")), DrawStorage(random.Fork("storage")), root.Fork("parts")),
             Storage = DrawStorage(random.Fork("storage")),
             Network = NetworkOptions.Draw(random.Fork("network")),
             Workload = WorkloadOptions.Draw(random.Fork("workload")),
@@ -181,6 +181,10 @@ public sealed record RunSettings
         }
         return CopiesWanted.Of(drawn, out string problem) ?? throw new InvariantException(problem);
     }
+
+    /// <summary>Values are short here, so parts have to be. Their ids then take as much room as they do, which small records do not have.</summary>
+    private static NodeOptions WithParts(NodeOptions node, StorageOptions storage, SeededRandom random) =>
+        storage.SegmentBytes < 1 << 15 || random.Chance(0.2) ? node : node with { PartedRowBytesMin = (int)random.Between(16, 300), PartBytes = (int)random.Between(32, 200) };
 
     private static NodeOptions DrawNode(SeededRandom random) => new()
     {

@@ -32,6 +32,12 @@ public static class RowMerge
             return MergeOutcome.TookRight;
         if (left.BaseVersion > right.MaxVersion)
             return MergeOutcome.KeptLeft;
+        if (left.IsInParts || right.IsInParts)
+        {
+            bool isRight = left.IsInParts ? Replaces(right, left) : left.Digest != right.Digest && !Replaces(left, right);
+            max = isRight ? right.MaxVersion : left.MaxVersion;
+            return isRight ? MergeOutcome.TookRight : MergeOutcome.KeptLeft;
+        }
 
         RowHead head = MergeHeads(left.Head, right.Head, max);
         Survey survey = default;
@@ -43,6 +49,13 @@ public static class RowMerge
         Write(left, right, head, survey, into);
         return MergeOutcome.Combined;
     }
+
+    /// <summary>
+    /// A row in parts is never combined with another. It gives way to its own delete, and to a row with a value that was built on it. What another data centre built on an older base meanwhile
+    /// counts as having come before it. Copies that met these in different orders may differ, and agree when they have exchanged their rows.
+    /// </summary>
+    private static bool Replaces(in RowView other, in RowView inParts) =>
+        other.BaseVersion == inParts.MaxVersion && (other.IsDeleted || (other.MaxVersion > inParts.MaxVersion && other.HasValue));
 
     /// <summary>
     /// Whether a write took effect in <paramref name="merged"/>: every part of the delta that has its greatest version

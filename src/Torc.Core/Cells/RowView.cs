@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
 
 namespace Torc.Core.Cells;
 
@@ -44,7 +45,13 @@ public ref struct RowView
     /// <summary>The bytes that travel and are stored beside <see cref="MaxVersion"/>.</summary>
     public readonly ReadOnlySpan<byte> Encoded => Large is null ? _encoded : Large.Encoded;
 
-    /// <summary>Bytes of <see cref="Encoded"/>.</summary>
+    /// <summary>Its value is stored in parts, and <see cref="Encoded"/> is a stub (<see cref="RowParts"/>).</summary>
+    public readonly bool IsInParts => Large?.Parts is not null;
+
+    /// <summary>Its value can be looked at: it is not in parts alone.</summary>
+    public readonly bool IsLoaded => Large is not LargeRow { IsLoaded: false };
+
+    /// <summary>Bytes of the row in one piece.</summary>
     public readonly int Length => Large is null ? _encoded.Length : Large.Length;
 
     /// <summary>Bytes of <see cref="Value"/>.</summary>
@@ -164,7 +171,7 @@ public ref struct RowView
             if (Large is not null)
             {
                 Read(out _, out ByteReader header, out _);
-                return Large.Encoded[(_encoded.Length - header.Remaining)..];
+                return Large.Whole[(_encoded.Length - header.Remaining)..];
             }
             TryFindValueCell(out RowCell cell);
             return HasTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
@@ -187,7 +194,7 @@ public ref struct RowView
         }
     }
 
-    public readonly CellEnumerator Cells => Large is null ? new(this) : new(new RowView(MaxVersion, Large.Encoded));
+    public readonly CellEnumerator Cells => Large is null ? new(this) : new(new RowView(MaxVersion, Large.Whole));
 
     /// <summary>The same without the bytes of large values.</summary>
     private readonly CellEnumerator CellHeads => new(this);
@@ -232,7 +239,9 @@ public ref struct RowView
         if (!max.IsValid || (bytes[0] != RowCodec.PlainString && !IsCanonical(max, bytes)))
         {
             row = default;
-            return false;
+            if (RowParts.IsStub(bytes))
+                LargeRow.OfStub(max, bytes)?.View(max, out row);
+            return !row.IsAbsent;
         }
         Unsafe.SkipInit(out row);
         row.MaxVersion = max;

@@ -1,4 +1,5 @@
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
 
 namespace Torc.Core.Cells;
 
@@ -99,6 +100,13 @@ public static class RowWriter
     /// <summary>The same row, which one write made, naming changes (<see cref="RowChanges"/>), or none.</summary>
     public static void WithChanges(ByteWriter to, in RowView row, ReadOnlySpan<byte> changes)
     {
+        if (row.IsInParts)
+        {
+            using var summary = new ByteWriter();
+            WithChanges(summary, row.WithoutElements, changes);
+            RowParts.Rewrite(to, row.Encoded, summary.Written);
+            return;
+        }
         Check.That(row.IsWhole && !RowCodec.HasChanges(row.Encoded[0]) && !RowCodec.IsGeneral(row.Encoded[0]));
         var rest = new ByteReader(row.Encoded);
         RowCodec.TryReadHead(ref rest, row.MaxVersion, out _, out _, out _);

@@ -12,6 +12,9 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>Users' keyspaces are 0 to 15.</summary>
     public const int UserKeyspacesMax = 16;
 
+    /// <summary>Records of this node only: the parts of values that no single record holds.</summary>
+    public const byte PartsId = 252;
+
     /// <summary>Rows of this node only: writes that it keeps for replicas that are down.</summary>
     public const byte HintsId = 253;
 

@@ -103,10 +103,8 @@ internal sealed class PendingSets(Shard shard)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
                 promised = row.NamesChanges ? row.MaxVersion : Version.None; // a plain write counts as one that came later
                 bytesMore += BytesMore(part.Key.Length, part.Row.Length, part.IsPatch ? 0 : row.Length);
-                if (part.LacksBaseIn(row))
-                    return new ApplyResult(ApplyOutcome.LacksBase, false, Version.None, false, null);
-                if (part.IsFor(row) && part.MadeOf(row).Length > shard.RecordBytesMax - part.Key.Length - RecordBytes)
-                    return new ApplyResult(ApplyOutcome.TooLarge, false, Version.None, false, null);
+                if (part.Prepare(shard, set.Partition, row) is var outcome and not ApplyOutcome.Applied)
+                    return new ApplyResult(outcome, false, Version.None, false, null);
             }
             if (promised > part.Stamp)
                 return new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
@@ -132,7 +130,7 @@ internal sealed class PendingSets(Shard shard)
         while (kept.Next is { } part)
         {
             ApplyResult applied = part.Make(shard, kept.Set.Partition, finished);
-            if (applied.Outcome == ApplyOutcome.Cold)
+            if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.LacksBase)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
                 return Waits(null);

@@ -40,6 +40,8 @@ internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] 
             return this with { Row = row.Encoded.ToArray(), Base = Version.None };
         if (!IsFor(row))
             return this;
+        if (row.IsInParts)
+            return this with { Row = MadeOf(row).Encoded.ToArray(), Base = Version.None };
         ReadOnlySpan<byte> patch = View().Value;
         using var whole = new ByteWriter(row.Length + Row.Length);
         whole.Write(Row.AsSpan(..^patch.Length));
@@ -62,6 +64,20 @@ internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] 
         if (patch.NamesChanges)
             edit.NameChanges(Stamp, patch.Changes, out made);
         return made;
+    }
+
+    /// <summary>Whether a copy with this row will be able to <see cref="Make"/> it.</summary>
+    public ApplyOutcome Prepare(Shard shard, ushort partition, in RowView row)
+    {
+        if (LacksBaseIn(row))
+            return ApplyOutcome.LacksBase;
+        RowView made = IsFor(row) ? MadeOf(row) : View();
+        return made.Large switch
+        {
+            LargeEdit edit => shard.Parted.MayGrow(Key, edit) ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
+            LargeRow stub => shard.Parted.Gather(KeyIn(partition), stub.Parts!),
+            _ => PendingSets.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
+        };
     }
 
     /// <summary>Puts the row into place. A patch whose row was replaced, flushed or has expired changes nothing.</summary>

@@ -50,7 +50,7 @@ internal sealed class SetRequests(Shard shard)
         {
             ApplyOutcome.Applied => WriteStatus.Applied,
             ApplyOutcome.Promised => WriteStatus.Promised,
-            ApplyOutcome.LacksBase => WriteStatus.NeedsWhole,
+            ApplyOutcome.LacksBase when step.Set is { HasPatches: true } => WriteStatus.NeedsWhole,
             _ => WriteStatus.Refused,
         };
         Answer(from, message, step.Operation, status, result.Winner);

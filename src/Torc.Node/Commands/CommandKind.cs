@@ -35,4 +35,7 @@ public enum CommandKind
 
     /// <summary>Internal, and never sent to another node: answered with the next tick.</summary>
     Tick = 10,
+
+    /// <summary>Internal: stores or answers a part of a long value, whatever row its key has.</summary>
+    Part = 11,
 }

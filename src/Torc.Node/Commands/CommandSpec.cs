@@ -155,7 +155,7 @@ public sealed record CommandSpec
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && Blocking.TimeoutMs(call.Arguments) >= 0 ? new Units.BlockingPlan(Blocking)
         : IsUnit is not null && IsUnit(call.Arguments) && map.Level >= ClusterLevel.Collections && !Levels.IsLocal(call.WriteLevel) ? new Units.UnitPlan()
-        : MakePlan!();
+        : MakePlan?.Invoke() ?? new Strings.Long.LongSet();
 
     public ArgumentCheck? Check { get; init; }
 

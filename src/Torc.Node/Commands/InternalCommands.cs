@@ -1,7 +1,9 @@
 using System.Buffers.Text;
 using System.Globalization;
 using Torc.Core.Cells;
+using Torc.Node.Commands.Collections;
 using Torc.Node.Commands.Strings;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands;
@@ -49,6 +51,8 @@ public static class InternalCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         new() { Name = Tick, Arity = 1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Is answered with the next tick." },
+        PartCommand.Spec,
+        LongSet.Spec,
         SetCommands.Specs.First() with { Name = Set, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory },
         new()
         {
@@ -127,6 +131,8 @@ public static class InternalCommands
             context.Reply.NullArray(context.Request.Protocol);
             return;
         }
+        if (context.Request.Spec.Name != Head && !WholeValue.Fits(context.Row, context.Reply))
+            return;
         context.Reply.ArrayHeader(5);
         context.Reply.BulkInteger((int)context.Row.Kind);
         context.Reply.Bulk(context.Request.Spec.Name == Head ? default : context.Row.Value);

@@ -128,7 +128,7 @@ public sealed class Request
     public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan or CommandKind.PartitionFlush;
 
     /// <summary>Whether it keeps its place among the connection's requests for its key. A hold may last; what ends it must not wait behind it.</summary>
-    internal bool IsOrdered => !IsPartitionRequest && Kind is not (CommandKind.Hold or CommandKind.Tick);
+    internal bool IsOrdered => !IsPartitionRequest && Kind is not (CommandKind.Hold or CommandKind.Tick or CommandKind.Part);
 
     /// <summary>Names the key and computes what routing needs of it.</summary>
     public void RouteByKey(int keyIndex, ClusterMap map)

@@ -2,6 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
+using Torc.Node.Commands.Collections;
+using Torc.Node.Commands.Strings.Long;
+using Torc.Node.Parts;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands;
@@ -13,6 +17,12 @@ namespace Torc.Node.Commands;
 /// <remarks>Its maker fills the row in where it lies, and calls <see cref="Judge"/>.</remarks>
 public ref struct WriteContext(Request request, Instant now, int valueBytesMax, ByteWriter delta, ByteWriter reply)
 {
+    /// <summary>As in Redis.</summary>
+    private const int LongestString = 512 << 20;
+
+    /// <summary>Zeros in front of what is written are left out when they are above this part of a record.</summary>
+    private const int GapOneIn = 4;
+
     private readonly ByteWriter _delta = delta;
     private RowView _row;
     private Version _stamp;
@@ -27,6 +37,12 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
 
     /// <summary>A longer value is sure to be refused by the store: checked before one is built.</summary>
     public readonly int ValueBytesMax { get; } = valueBytesMax;
+
+    /// <summary>Null: the change may not be the stub of a row in parts.</summary>
+    internal PartedRows? Parted { get; init; }
+
+    /// <summary>How long <see cref="UpdatePart"/> may make the string.</summary>
+    public readonly int StringBytesMax => Math.Min(LongestString, Parted?.BytesMaxOf(Request.Key) ?? (IsLive && Row.IsInParts ? Row.ValueLength + ValueBytesMax / GapOneIn : ValueBytesMax));
 
     public bool Changed { readonly get; private set; }
 
@@ -73,7 +89,9 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     public void SetString(scoped ReadOnlySpan<byte> value, long deadlineMs)
     {
         Check.That(!Changed);
-        DeltaVersion = RowWriter.String(_delta, _stamp, value, deadlineMs);
+        DeltaVersion = RowParts.IsStub(value) && Request.Spec.Name == LongSet.Name
+            ? RowParts.Renew(_delta, value, _stamp, RowKind.String, deadlineMs)
+            : RowWriter.String(_delta, _stamp, value, deadlineMs);
         Changed = true;
     }
 
@@ -122,6 +140,12 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     /// <summary>SETRANGE, SETBIT, APPEND: some bytes of a string, or of a new one. Zeros fill what is missing in front of them.</summary>
     public void UpdatePart(int offset, scoped ReadOnlySpan<byte> part)
     {
+        if (offset - (IsLive ? Row.ValueLength : 0) > ValueBytesMax / GapOneIn && Parted?.BytesMaxOf(Request.Key) > ValueBytesMax)
+        {
+            RowParts.WriteExtended(_delta, IsLive ? Row : RowView.Absent, _stamp, offset, part);
+            (DeltaVersion, Changed, IsRelative) = (_stamp, true, true);
+            return;
+        }
         if (TryLarge(RowKind.String, out LargeRow? large))
         {
             Take(large.Overwrite(_stamp, Row.DeadlineMs, offset, part));
@@ -163,6 +187,8 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             Reply.Error(CommandErrors.WrongType);
             return false;
         }
+        if (IsLive && !WholeValue.Fits(_row, Reply))
+            return false;
         if (IsLive)
             packed = _row.Value;
         return true;

@@ -1,7 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
 using Torc.Core.Maps;
+using Torc.Node.Shards;
 using Torc.Storage.Large;
 
 namespace Torc.Node.Copies;
@@ -9,15 +11,33 @@ namespace Torc.Node.Copies;
 /// <summary>A <see cref="LargeRow"/> as the store wants it.</summary>
 internal sealed class LargeCollection(LargeRow row) : ILargeRow
 {
+    /// <summary>For so long after its last use a row in parts stays loaded.</summary>
+    private const int StaysMs = 5_000;
+
+    private Shard? _shard;
+    private long _staysUntilMicros;
+
     public LargeRow Row => row;
 
-    public int Length => row.Length;
+    public int Length => row.Parts is { } parts ? parts.StubBytes + row.Summary.Length : row.Length;
+
+    public bool IsStub => row.Parts is not null;
+
+    public bool Stays => _shard?.Now.MonotonicMicros < _staysUntilMicros;
 
     public long MemoryBytes => row.MemoryBytes;
 
     public ReadOnlySpan<byte> Summary => row.Summary;
 
-    public void CopyTo(Span<byte> to) => row.CopyTo(to);
+    public void NoteUse(Shard shard) => (_shard, _staysUntilMicros) = (shard, shard.Deadline(StaysMs));
+
+    public void CopyTo(Span<byte> to)
+    {
+        if (IsStub)
+            row.Encoded.CopyTo(to);
+        else
+            row.CopyTo(to);
+    }
 
     public void Rest() => row.Rest();
 
@@ -34,6 +54,8 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
     public const int RowBytesMin = 16 * 1024;
 
     public int BytesMin => rowBytesMin;
+
+    public bool IsStub(ReadOnlySpan<byte> row) => RowParts.IsStub(row);
 
     public bool IsFor(byte keyspace) => keyspace < KeyspaceSettings.UserKeyspacesMax;
 

@@ -13,45 +13,21 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Node.Parts;
 using Torc.Node.Repair;
 using Torc.Storage;
 
 namespace Torc.Node.Copies;
 
-/// <summary>How applying a delta to the local copy went.</summary>
-internal enum ApplyOutcome
-{
-    Applied,
-
-    /// <summary>The old row has to be read from disk first.</summary>
-    Cold,
-
-    /// <summary>The log takes nothing at the moment; try again after maintenance.</summary>
-    Stalled,
-    DiskFull,
-
-    /// <summary>This node keeps its data in memory, and has none left for what the delta adds.</summary>
-    MemoryFull,
-    TooLarge,
-
-    /// <summary>This copy promised to take nothing so old of the key; the result's winner is the promise.</summary>
-    Promised,
-
-    /// <summary>It tells only what differs from a row that this copy lacks.</summary>
-    LacksBase,
-}
-
-/// <summary>What became of a delta.</summary>
-/// <param name="Reflected">The merged row shows the delta; false: something later covers it.</param>
-/// <param name="Winner">The merged row's greatest version; of a floor the greatest in its keyspace, which may hold rows that the floor does not cover.</param>
-internal readonly record struct ApplyResult(ApplyOutcome Outcome, bool Reflected, Version Winner, bool WasDamaged, ColdRead? Cold);
-
-internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees, GarbageFloors garbage, Completeness completeness, Promises promises, ReplacedChanges replaced, AwaitedKeys awaited)
+internal sealed class LocalRows(
+    ShardStore store, Floors floors, RowTrees trees, GarbageFloors garbage, Completeness completeness, Promises promises, ReplacedChanges replaced, AwaitedKeys awaited, PartedRows parted)
 {
     private bool _isElsewhere; // what is applied just now is on other nodes already
     private readonly DamagedRecords _damaged = new();
     private readonly ByteWriter _joined = new();
     private readonly ByteWriter _merged = new();
+
+    public PartedRows Parted => parted;
 
     /// <summary>Null while nobody wants to hear.</summary>
     public IStoredKeys? Listener { get; set; }
@@ -83,6 +59,7 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
                 return false;
             trees.OnDropped(keyspace, partition);
         }
+        parted.OnEmptied(partition);
         return true;
     }
 
@@ -108,12 +85,17 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
         {
             outbox.Observe(record.EndOffset);
             bool isRow = TryDecode(record, out row);
-            if (isRow && record.Row.Length >= store.LargeBytesMin && (forPart || row.Kind != RowKind.String) && IsOfUsers(key.Keyspace) && store.TryEnlarge(key, record))
+            bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && (forPart || row.Kind != RowKind.String) : record.Large is null;
+            if (isRow && isToBeLarge && IsOfUsers(key.Keyspace) && store.TryEnlarge(key, record))
             {
                 store.Find(key, finished, out record, out cold);
                 isRow = TryDecode(record, out row);
+                if (row.Large is LargeRow { Parts: null } enlarged)
+                    parted.Tend(key, enlarged);
             }
-            if (!isRow)
+            if (row.IsInParts && record.Large is LargeCollection used)
+                parted.NoteUse(used);
+            if (!isRow || IsDamaged(key, ref row))
                 outcome = FindOutcome.Damaged;
             else if (!_damaged.IsEmpty)
                 OnRead(key, record);
@@ -129,7 +111,16 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
         return outcome;
     }
 
-    private static bool TryDecode(scoped in RecordView record, out RowView row)
+    /// <summary>A row whose parts cannot be read is as a record that cannot.</summary>
+    private bool IsDamaged(scoped in RecordKey key, ref RowView row)
+    {
+        if (row.IsLoaded || !parted.IsDamaged(key))
+            return false;
+        row = RowView.Absent;
+        return true;
+    }
+
+    public static bool TryDecode(scoped in RecordView record, out RowView row)
     {
         if (record.Large is not LargeCollection large)
             return RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out row);
@@ -352,7 +343,7 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
     /// <summary>A scan reads a record. False: it is no row. Then, as when the record could not be read at all, see <see cref="OnUnreadable"/>.</summary>
     public bool TryDecodeScanned(byte keyspace, ushort partition, in RecordView record, out RowView row)
     {
-        if (!TryDecode(record, out row))
+        if (!TryDecode(record, out row) || (!row.IsLoaded && IsDamaged(new RecordKey(keyspace, partition, record.Hash, record.Key), ref row)))
             return false;
         if (!_damaged.IsEmpty)
             OnRead(new RecordKey(keyspace, partition, record.Hash, record.Key), record);
@@ -383,8 +374,10 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
     {
         Version before = floors.Of(keyspace, partition).Version;
         floors.Raise(keyspace, partition, version, store.AppendedOffset);
-        if (floors.Of(keyspace, partition).Version != before)
-            trees.OnFloorRaised(keyspace, partition);
+        if (floors.Of(keyspace, partition).Version == before)
+            return;
+        trees.OnFloorRaised(keyspace, partition);
+        parted.OnEmptied(partition);
     }
 
     private ApplyOutcome Store(in RecordKey key, in RecordPlace place, in RowView current, in RowView row, Outbox outbox)
@@ -395,22 +388,33 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
             replaced.Add(key, current.Changes);
         if (forgets)
             replaced.Add(key, row.Changes);
-        PutOutcome put = forgets
-            ? store.Forget(key)
-            : row.Large is LargeEdit edit && IsEditOf(key, place, edit)
-            ? store.Edit(place, FlagsOf(row), row.MaxVersion.ToUInt128(), edit.Difference, _isElsewhere)
-            : store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isElsewhere);
+        ApplyOutcome outcome = forgets ? OutcomeOf(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, row);
         outbox.Observe(store.AppendedOffset);
-        if (put == PutOutcome.Done)
+        if (outcome == ApplyOutcome.Applied)
         {
             trees.Changed(key, before, after);
+            if (row.Large is not LargeEdit)
+                parted.OnReplaced(key);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
             _damaged.OnStored(key);
             if (Listener is { } listener && IsOfUsers(key.Keyspace))
                 listener.OnStored(key.Key, Author, outbox);
         }
-        return OutcomeOf(put);
+        return outcome;
+    }
+
+    private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row) => OutcomeOf(store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isElsewhere));
+
+    private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView row)
+    {
+        if (row.Large is not LargeEdit edit || !IsEditOf(key, place, edit))
+            return row.Large!.Parts is { } parts && parted.Gather(key, parts) is var lack and not ApplyOutcome.Applied ? lack : Put(key, place, row);
+        if (!parted.MayGrow(key.Key, edit))
+            return ApplyOutcome.TooLarge;
+        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToUInt128(), edit.Difference, _isElsewhere);
+        parted.Tend(key, edit.Row);
+        return put == PutOutcome.TooLarge ? parted.MakeRoom(key, edit.Row) : OutcomeOf(put);
     }
 
     public static ApplyOutcome OutcomeOf(PutOutcome put) => put switch
@@ -424,7 +428,7 @@ internal sealed class LocalRows(ShardStore store, Floors floors, RowTrees trees,
 
     /// <summary>The edit is of the row that lies there, which stays large.</summary>
     private bool IsEditOf(in RecordKey key, in RecordPlace place, LargeEdit edit) =>
-        edit.Length >= store.LargeBytesMin / 2 && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
+        (edit.Length >= store.LargeBytesMin / 2 || edit.Parts is not null) && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
 
     private static RecordFlags FlagsOf(in RowView row)
     {

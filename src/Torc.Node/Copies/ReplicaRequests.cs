@@ -16,11 +16,15 @@ namespace Torc.Node.Copies;
 /// </summary>
 internal sealed class ReplicaRequests(Shard shard)
 {
+    /// <summary>A shard asks for one row whose edits it cannot follow in so long.</summary>
+    private const int WantedApartMs = 100;
+
     private readonly RangeScan _scan = new(shard);
     private readonly RangeListing _listing = new();
     private readonly ByteWriter _hashes = new();
     private readonly ByteWriter _edited = new();
     private readonly SetRequests _sets = new(shard);
+    private long _wantsFromMicros;
 
     public PendingSets Sets { get; } = new(shard);
 
@@ -40,6 +44,7 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Promise => TryPromise(from, message, finished),
             PeerMessageKind.ChangeSet => _sets.TryHandle(from, message, finished),
             PeerMessageKind.Read => TryRead(from, message, finished),
+            PeerMessageKind.RowWanted => TrySendRow(from, message),
             PeerMessageKind.Hint => TryHint(from, message, finished),
             PeerMessageKind.Scan => TryScan(from, message, finished),
             PeerMessageKind.List => TryList(from, message, finished),
@@ -137,8 +142,34 @@ internal sealed class ReplicaRequests(Shard shard)
             AnswerWrite(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Applied, true, row.MaxVersion, false, null)); // an exchange was faster
         else if (row.MaxVersion == edit.Last && TryEdit(row, edit, out RowView delta))
             AnswerApplied(from, message, edit.Operation, shard.Rows.ApplyOfOthers(key, delta, row, record.Place, shard.Outbox));
-        else
-            Answer(from, message, new WriteReply(edit.Operation, WriteStatus.NeedsWhole, shard.IsComplete(message.Partition), row.MaxVersion));
+        else if (!TryWaitForParts(from, message, key))
+            AskForWhole(from, message, edit, row.MaxVersion);
+        return true;
+    }
+
+    /// <summary>A row of the key waits for its parts. What came behind it stays behind it, or a copy would never catch up with a row that changes all the time.</summary>
+    private bool TryWaitForParts(ushort from, in PeerMessage message, in RecordKey key) => shard.Parted.IsFetching(key) && Parked < shard.Options.ParkedMessagesMax / 2 && TryPark(from, message, null);
+
+    /// <summary>The write may have its quorum already, and not look at the answer.</summary>
+    private void AskForWhole(ushort from, in PeerMessage message, in EditMessage edit, Version here)
+    {
+        Answer(from, message, new WriteReply(edit.Operation, WriteStatus.NeedsWhole, shard.IsComplete(message.Partition), here));
+        if (!edit.IsLarge || shard.Now.MonotonicMicros < _wantsFromMicros || shard.Parted.IsFetching(new RecordKey(edit.Keyspace, message.Partition, edit.Key)))
+            return;
+        _wantsFromMicros = shard.Deadline(WantedApartMs);
+        PeerBuffer to = shard.Outbox.Immediate(from);
+        ReadMessage.WriteBody(to.Begin(PeerMessageKind.RowWanted, message.Partition), HintMessage.NoOperation, edit.Keyspace, wantsData: true, edit.Key);
+        to.End();
+    }
+
+    /// <summary>It goes the way of the edits, so that the next one builds on it.</summary>
+    private bool TrySendRow(ushort from, in PeerMessage message)
+    {
+        if (!ReadMessage.TryRead(message.Body, out ReadMessage read) || !IsReplicated(read.Keyspace))
+            return false;
+        shard.Rows.Read(new RecordKey(read.Keyspace, message.Partition, read.Key), null, shard.Outbox, out RowView row, out _);
+        if (row.IsInParts)
+            WriteMessage.Write(shard.Outbox.Immediate(from), message.Partition, HintMessage.NoOperation, read.Keyspace, read.Key, row.MaxVersion, row.Encoded);
         return true;
     }
 
@@ -147,11 +178,12 @@ internal sealed class ReplicaRequests(Shard shard)
     {
         delta = default;
         uint checksum = edit.IsLarge ? LargeRow.ChecksumOf(row) : Crc32C.Compute(row.Encoded);
-        if (checksum != edit.LastChecksum)
+        bool isUnchecked = edit.IsLarge && row.HasValue && (checksum == LargeRow.NoChecksum || edit.LastChecksum == LargeRow.NoChecksum);
+        if (checksum != edit.LastChecksum && !isUnchecked)
             return false;
         if (row.Large is LargeRow large && large.TryEdit(edit.Version, edit.Difference, out delta))
             return true;
-        return Difference.TryApply(row.Encoded, edit.Difference, _edited) && RowView.TryDecode(edit.Version, _edited.Written, out delta);
+        return !row.IsInParts && Difference.TryApply(row.Encoded, edit.Difference, _edited) && RowView.TryDecode(edit.Version, _edited.Written, out delta);
     }
 
     private void AnswerApplied(ushort from, in PeerMessage message, ulong operation, in ApplyResult applied)
@@ -206,6 +238,8 @@ internal sealed class ReplicaRequests(Shard shard)
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         if (!Sets.IsEmpty && Sets.HasNoVote(Promises.GateOf(key), promise.Change) && TryDefer(from, message, key))
+            return true;
+        if (TryWaitForParts(from, message, key))
             return true;
         switch (shard.Promises.Give(key, promise.Stamp, finished, shard.Outbox, out ColdRead? cold))
         {

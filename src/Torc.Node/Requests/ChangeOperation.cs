@@ -46,9 +46,9 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
         int replyStart = reply.Length;
-        var context = new WriteContext(request, shard.Now, shard.RecordBytesMax, shard.Delta, reply) { TakesEdits = true };
+        var context = new WriteContext(request, shard.Now, shard.RecordBytesMax, shard.Delta, reply) { TakesEdits = true, Parted = shard.Parted };
         FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _, request.Spec.Has(CommandFlags.ChangesPart));
-        if (found is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue)
+        if (found is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
         Version stamp = shard.Clock.Stamp(shard.Now, context.Row.MaxVersion);
         shard.Delta.Clear();
@@ -104,6 +104,8 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
 
     /// <summary>Once peers may hold an attempt, no failure proves that nothing was applied.</summary>
     protected bool WasSent => _wasSent;
+
+    protected override bool IsUnbegun => !_wasSent && base.IsUnbegun;
 
     /// <summary>Of the last attempt.</summary>
     protected Version Stamp => _stamp;
@@ -241,7 +243,8 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         Version stamp = Shard.Clock.Stamp(Shard.Now, Version.Max(Above, row.MaxVersion));
         _delta.Clear();
         _reply.Clear();
-        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, _delta, _reply) { CountsAbove = CountsAbove };
+        bool isOnlyCopy = isLocal && Replicas.Length == 1;
+        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, _delta, _reply) { CountsAbove = CountsAbove, TakesEdits = isOnlyCopy, Parted = isOnlyCopy ? Shard.Parted : null };
         context.Found = row;
         context.Judge(stamp);
         Request.Spec.OnWrite!(ref context);
@@ -259,7 +262,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
                 Answer(_reply.Written);
             return;
         }
-        DecodeDelta(Request, context.DeltaVersion, _delta, out RowView delta);
+        DecodeDelta(context, out RowView delta);
         if (Shard.WantedEvents != KeyEventKinds.None)
             Events = KeyEvents.Of(context, delta);
         if (!HasRoom(delta, row))
@@ -349,7 +352,8 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
     {
         ApplyOutcome.DiskFull => DiskFullError,
         ApplyOutcome.MemoryFull => MemoryFullError,
-        _ => $"ERR the value is too large: a key with its value, or all its elements, may take {shard.RecordBytesMax} bytes here",
+        ApplyOutcome.LacksBase => "UNAVAILABLE parts of this value are on no copy that is up; wait for nodes to come back, and try again",
+        _ => $"ERR the value is too large: a command may write {shard.RecordBytesMax} bytes of a key here, half of that into a large one, which may grow to {shard.Parted.BytesMaxOf(default)}",
     };
 
     /// <summary>False: it was refused, since replicas are full.</summary>

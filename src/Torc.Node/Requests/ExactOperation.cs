@@ -17,6 +17,7 @@ using Torc.Core.Cells.Large;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Copies;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Requests.Exact;
@@ -140,8 +141,22 @@ internal class ExactOperation : ReadThenWriteOperation
             Again(row.MaxVersion);
         else if (IsReplacedBy(row))
             AnswerTimeout("write outranked by another, and replaced by a later one", 0, RuleOf(Request.WriteLevel).Required);
+        else if (Shard.Parted.Lacks(Request, row))
+            Adopt(row);
         else
             OnReady(row, _promise);
+    }
+
+    /// <summary>Another copy has a newer row in parts. It has to be this copy's to be loaded, which has promised to take nothing so old: so it is written again.</summary>
+    private void Adopt(in RowView row)
+    {
+        LargeEdit edit = RowWriter.Again(Delta, _promise, row)!;
+        NamedChanges.Write(Shard, Request, row, null, _changes);
+        edit.NameChanges(_promise, _changes.Written, out RowView made);
+        LastWrite follows = LastWriter.Of(Shard, row, made, Version.None, edit, _difference);
+        if (Shard.ApplyOfOthers(RecordKey, made, Finished).Outcome == ApplyOutcome.Applied)
+            Writing.SendAhead(_promise, follows);
+        Wait();
     }
 
     protected virtual bool IsReplacedBy(in RowView row) => false;
@@ -253,7 +268,7 @@ internal class ExactOperation : ReadThenWriteOperation
         // Nobody counts on a promise that is older than any operation: see Copies/Promises.
         if (IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros)
         {
-            OnTimeout();
+            Park(null); // until the next tick ends it
             return;
         }
         if (!IsRead && !Request.MayBeMade && !MayStamp())
@@ -321,7 +336,8 @@ internal class ExactOperation : ReadThenWriteOperation
         NamedChanges.Translate(Reply, Request.Protocol);
         _edit = null;
         bool changes = !isMade && TryMake(row, stamp, out isRelative);
-        if (!IsRead && (IsMixed(row) || (isMade ? answer.IsEmpty : IsUntold(row, changes))))
+        var earlier = new EarlierRun(Request.Change, MayBeMade, IsFresh, WasSent ? Stamp.Stamp : Request.Change.Number);
+        if (!IsRead && (earlier.IsMixedInto(row) || (isMade ? answer.IsEmpty : earlier.IsUntoldBy(row, changes))))
         {
             AnswerUntold();
             return;
@@ -387,22 +403,6 @@ internal class ExactOperation : ReadThenWriteOperation
     private void AnswerUntold() =>
         AnswerUnknown("change that was run again, or met a FLUSHDB on its way: whether it counts cannot be told any more; read the key before you write again");
 
-    /// <summary>An earlier run may have made the change, and something was written on top at a level of one data centre, perhaps without what the row names.</summary>
-    private bool IsMixed(in RowView row) => MayBeMade && !row.IsAbsent && !row.IsWhole;
-
-    /// <summary>An earlier run may have made the change, and a row that does not name it cannot tell: it has no place for names, and came later.</summary>
-    private bool IsUntold(in RowView row, bool changes)
-    {
-        if (row.NamesChanges)
-            return false;
-        // Others know of a flush that has not come here yet.
-        if (row.IsDeleted && Request.Change.HasTime && (MayBeMade || !IsFresh) && row.MaxVersion.Stamp > Request.Change.Number)
-            return true;
-        // A plain write may have come on top of the change. What changes something on top of that is made again. But a command that finds nothing to do any more (SET NX finds the key
-        // there, DEL finds it gone) cannot say what came of its first run.
-        return !changes && MayBeMade && row.MaxVersion.Stamp > (WasSent ? Stamp.Stamp : Request.Change.Number);
-    }
-
     /// <summary>Runs the command's handler; whether it changed the row.</summary>
     private bool TryMake(in RowView row, Version stamp, out bool isRelative)
     {
@@ -412,10 +412,10 @@ internal class ExactOperation : ReadThenWriteOperation
             var read = new ReadContext(Request, Shard.Now, Reply);
             read.Found = row;
             read.Judge();
-            Request.Spec.OnRead!(read);
+            LongGet.Read(Shard, read);
             return false;
         }
-        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Delta, Reply) { IsWhole = true, TakesEdits = true };
+        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Delta, Reply) { IsWhole = true, TakesEdits = true, Parted = Shard.Parted };
         context.Found = row;
         context.Judge(stamp);
         Request.Spec.OnWrite!(ref context);

@@ -28,7 +28,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     /// <summary>It is not under way: see <see cref="RefusedForwards"/>.</summary>
     public bool IsWaiting { get; private set; }
 
-    public bool ChangesNothing => request.Kind is CommandKind.Read or CommandKind.Hold or CommandKind.PartitionCount or CommandKind.PartitionScan;
+    public bool ChangesNothing => request.Kind is CommandKind.Read or CommandKind.Hold or CommandKind.Part or CommandKind.PartitionCount or CommandKind.PartitionScan;
 
     /// <summary>It is a change that may be run by several, and made once.</summary>
     public void Name()

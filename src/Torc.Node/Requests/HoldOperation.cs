@@ -55,6 +55,8 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     /// <summary>Its unit may be waiting for another key. Once that has changed this one, it ends by itself.</summary>
     public bool MayWaitForOthers => _state is not (State.Keeping or State.InSet);
 
+    protected override bool IsUnbegun => _state == State.Coming;
+
     /// <summary>Of a hold that a part of this shard asked for.</summary>
     protected override ChangeName Asker => Request.Change;
 
@@ -100,7 +102,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     /// <summary>See <see cref="TryCommand"/>.</summary>
     public static void Try(Shard shard, Request request)
     {
-        if (Find(shard, request) is { } held && held.TryReadHeld(out RowView row))
+        if (Find(shard, request) is { } held && held.TryReadHeld(out RowView row) && row.IsLoaded)
             TryCommand.Answer(shard, request, row, shard.Replies.Begin(request));
         else
             shard.Replies.Begin(request).Write("$-1\r\n"u8);
@@ -222,8 +224,8 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     {
         Request asked = Request;
         _stamp = stamp;
-        _isLarge = row.Large is not null;
-        _version = RowWriter.Copy(_row, row.WithoutElements);
+        _isLarge = row is { Large: not null, IsLoaded: true };
+        _version = RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
         _state = State.Holding;
         Register();
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);

@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
+using Torc.Node.Parts;
 using Torc.Node.Shards;
 using Torc.Storage;
 
@@ -18,6 +19,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
 
     protected const string ValueOutOfReachError =
         "UNAVAILABLE the value of this key is on replicas that are down or catching up: those that can be asked have only heard of a change of its expiry; wait for nodes to come back (torc status shows them)";
+
+    internal const string DamagedError =
+        "DAMAGED the record of this key cannot be read from disk and no other replica has it; torc inspect says what is wrong, writing the key again replaces it";
 
     public Request Request { get; protected set; } = null!;
 
@@ -96,7 +100,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public virtual bool HintsCount => false;
 
     /// <summary>Enters the key's gate and runs when nobody is in front.</summary>
-    public void Begin(Request request)
+    /// <param name="request">To be run.</param>
+    /// <param name="isNext">It takes over from the key's holder, whoever queues.</param>
+    public void Begin(Request request, bool isNext = false)
     {
         Check.That(IsReusable);
         IsPutBack = IsEnded = false;
@@ -105,7 +111,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         Map = Shard.View.Map!;
         GateKey = request.GateKey;
         Reset();
-        switch (Shard.Gate.Enter(this))
+        switch (isNext ? Shard.Gate.EnterFirst(this) : Shard.Gate.Enter(this))
         {
             case KeyGate.Entry.Entered:
                 OnStart();
@@ -161,6 +167,27 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>This node is no replica any more, or cannot read its copy.</summary>
     protected virtual void OnMovedAway() => HandOver();
 
+    /// <summary>Nothing of it can have been made, and its client has no answer.</summary>
+    protected virtual bool IsUnbegun => !Request.MayBeMade;
+
+    /// <summary>Its time is over. While the parts of its key come, a client of this node goes on waiting as if it had just asked; another node does not wait for so long.</summary>
+    public override void OnDeadline()
+    {
+        if (!IsUnbegun || (HoldsKey && !IsParked) || !Shard.Parted.IsComing(RecordKey))
+        {
+            OnTimeout();
+        }
+        else if (Request.Session is null || !Request.Change.HasTime)
+        {
+            Refuse(PartedRows.LoadingError);
+        }
+        else
+        {
+            Request.Change = Request.Change.IsNone ? ChangeName.None : Shard.Unsettled.NextName();
+            DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        }
+    }
+
     /// <summary>Forgets the request before.</summary>
     protected abstract void Reset();
 
@@ -195,6 +222,11 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     protected bool TryRead(ColdRead? finished, out RowView row, out RecordView record)
     {
         FindOutcome outcome = Shard.Rows.Read(RecordKey, finished, Shard.Outbox, out row, out record, out ColdRead? cold, Request.Spec.Has(CommandFlags.ChangesPart));
+        if (row.Large is not null && Shard.Parted.Lacks(Request, row))
+        {
+            Shard.Parted.Load(RecordKey);
+            outcome = FindOutcome.Cold;
+        }
         if (outcome == FindOutcome.Cold)
             Park(cold);
         else if (outcome == FindOutcome.Damaged)
@@ -207,7 +239,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     {
         Shard.OnDamagedRecord(Request.Partition);
         if (Replicas.Length == 1)
-            Refuse(Shard.DamagedError);
+            Refuse(DamagedError);
         else
             OnMovedAway();
     }

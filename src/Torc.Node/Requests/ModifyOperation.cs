@@ -41,7 +41,27 @@ internal sealed class ModifyOperation(Shard shard) : ReadThenWriteOperation(shar
 
     protected override void OnResume(ColdRead? finished) => Run(finished);
 
-    protected override void OnRead(in RowView row) => Change(row);
+    protected override void OnRead(in RowView row)
+    {
+        if (!TryPassOn(row))
+            Change(row);
+    }
+
+    /// <summary>A row in parts merges with nothing: it is changed in one order in all data centres, as collections are.</summary>
+    private bool TryPassOn(in RowView row)
+    {
+        if (!row.IsInParts || Replicas.Length == 1 || Request.Owner is not null)
+            return false;
+        if (WasSent)
+        {
+            OnReadLost(RuleOf(Request.WriteLevel).Required);
+            return true;
+        }
+        Request.WriteLevel = Levels.AtLeastQuorumOfAll(Request.WriteLevel);
+        Shard.Pool.TakeExact().Begin(Request, isNext: true);
+        End();
+        return true;
+    }
 
     protected override void OnReadLost(int required) => AnswerTimeout("write", 0, required);
 
@@ -66,7 +86,7 @@ internal sealed class ModifyOperation(Shard shard) : ReadThenWriteOperation(shar
     {
         if (!MayStamp())
             return;
-        if (!TryRead(finished, out RowView row, out RecordView record))
+        if (!TryRead(finished, out RowView row, out RecordView record) || TryPassOn(row))
             return;
         QuorumRule rule = RuleOf(ReadLevel);
         if (rule.Required == 1 && !row.LacksValue)

@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
 using Torc.Node.Subscriptions;
@@ -24,7 +25,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private readonly List<(ReadOperation Operation, ulong Id)> _followers = [];
     private readonly ByteWriter _ahead = new(0); // what a large row answers, which may have changed when others have answered
     private ulong _rowDigest;
-    private bool _isLiveAhead;
+    private bool _isLiveAhead, _lacksAhead;
     private int _followersEnded;
     private bool _isFollowing;
     private int _outbids, _looks;
@@ -39,7 +40,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _ahead.ClearAndKeep(KeptBytesMax);
         _followers.Clear();
         _followersEnded = 0;
-        _isFollowing = false;
+        _isFollowing = _lacksAhead = false;
         _outbids = _looks = 0;
         _seen = Version.None;
     }
@@ -68,14 +69,14 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         var context = new ReadContext(request, shard.Now, shard.Replies.Begin(request));
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
-        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue)
+        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
         context.Judge();
         if (KeyUses.Counts(request))
             shard.Store.NoteUse(record.Place, shard.Uses.Second);
         else
             context.UnusedSeconds = shard.Uses.SecondsSince(shard.Store.LastUse(record.Place));
-        request.Spec.OnRead!(context);
+        LongGet.Read(shard, context);
         Count(shard, request, context.IsLive);
         shard.Replies.End(request);
         return true;
@@ -107,9 +108,16 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     public void OnRow(in RowView row)
     {
+        bool isAhead = _ahead.Length > 0 && row.Digest == _rowDigest;
+        if (!isAhead && (_lacksAhead || Shard.Parted.Lacks(Request, row)))
+        {
+            _isFollowing = _lacksAhead = false;
+            OnOutbid(row.MaxVersion); // it can be loaded when it is the row here
+            return;
+        }
         ByteWriter reply = Shard.Replies.Begin(Request);
         bool isLive = _isLiveAhead;
-        if (_ahead.Length > 0 && row.Digest == _rowDigest)
+        if (isAhead)
             reply.Write(_ahead.Written);
         else
             isLive = Answer(row, reply);
@@ -131,7 +139,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         context.Judge();
         if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, Finished, out RecordView record, out _) == FindOutcome.Found)
             context.UnusedSeconds = Shard.Uses.SecondsSince(Shard.Store.LastUse(record.Place));
-        Request.Spec.OnRead!(context);
+        LongGet.Read(Shard, context);
         return context.IsLive;
     }
 
@@ -142,7 +150,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     {
         _rowDigest = row.Digest;
         _ahead.Clear();
-        if (row.Large is not null)
+        _lacksAhead = Shard.Parted.Lacks(Request, row);
+        if (row.Large is not null && !_lacksAhead)
             _isLiveAhead = Answer(row, _ahead);
         for (int next = _followersEnded; next < _followers.Count; next++)
         {

@@ -73,7 +73,9 @@ internal abstract class ReadThenWriteOperation : ChangeOperation, IReadPhaseOwne
     {
         IsReading = false;
         Shard.Operations.Renew(this);
-        if (!Reading.LacksElements)
+        if (row.IsInParts && Shard.Rows.Read(RecordKey, Finished, Shard.Outbox, out RowView here, out _) == Storage.FindOutcome.Found && here.Digest == row.Digest)
+            OnRead(here);
+        else if (!Reading.LacksElements)
             OnRead(row);
         else if (TryRead(Finished, out RowView large, out _) && large.MaxVersion == row.MaxVersion)
             OnRead(large);

@@ -1,4 +1,5 @@
 using Torc.Node.Commands;
+using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
 using Torc.Protocols.Resp;
 
@@ -39,7 +40,7 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
             owner.OnEnded(request, _forwarded.Written);
             return;
         }
-        if (shard.Outbox.Gated(request.OriginNode).Length > _bytesMax)
+        if (shard.Outbox.Gated(request.OriginNode).Length > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
             Drop(request, _forwarded, 0);
         routing.AnswerForwarded(request, refused, _forwarded.Written);
     }

@@ -54,7 +54,7 @@ internal sealed class RequestRouting(Shard shard)
         }
         bool forwarded = request.Session is null && request.Owner is null;
         int coordinator = Router.Coordinator(shard.View, request.Kind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
-        bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && CanRunForwarded(request));
+        bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Part || CanRunForwarded(request)));
         if (here)
             shard.RunHere(request);
         else if (forwarded && !(maySendOn && coordinator != Router.None))
@@ -64,6 +64,8 @@ internal sealed class RequestRouting(Shard shard)
                 request,
                 $"UNAVAILABLE no replica of this key{(request.IsLocal ? " in this data centre" : "")} is up and whole; wait for nodes to come back (torc status shows them)",
                 refused: true);
+        else if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
+            shard.Replies.Error(request, $"ERR a command that another node runs may have {PeerFrame.PayloadBytesMax} bytes: send less at a time", refused: true);
         else
             Forward(request, (ushort)coordinator);
     }

@@ -2,6 +2,7 @@ using Torc.Node.ChangeSets;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
+using Torc.Node.Parts;
 using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
 
@@ -14,7 +15,7 @@ internal sealed class RequestRuns(Shard shard)
     public void Run(Request request)
     {
         bool isOfHold = HoldCommands.IsOfHeld(request.Spec) || KeepSetCommand.Is(request.Spec) || HoldOperation.IsHeldFor(shard, request);
-        if (!shard.Sets.IsEmpty && !request.IsPartitionRequest && !isOfHold && shard.Sets.TryDefer(request))
+        if (!shard.Sets.IsEmpty && !request.IsPartitionRequest && !isOfHold && request.Kind != CommandKind.Part && shard.Sets.TryDefer(request))
             return;
         switch (request.Kind)
         {
@@ -61,6 +62,9 @@ internal sealed class RequestRuns(Shard shard)
                 var scan = new ScanOperation(shard, request);
                 shard.Operations.Add(scan, shard.Deadline(shard.Options.OperationTimeoutMs));
                 scan.Begin();
+                break;
+            case CommandKind.Part:
+                PartRequest.Begin(shard, request);
                 break;
             case CommandKind.Tick:
                 shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));

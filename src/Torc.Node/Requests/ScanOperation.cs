@@ -99,7 +99,7 @@ internal sealed class ScanOperation : Operation, IResumable
         {
             if (Replicas.Length == 1)
             {
-                Shard.Replies.Error(_request, Shard.DamagedError, refused: true);
+                Shard.Replies.Error(_request, KeyOperation.DamagedError, refused: true);
                 End();
                 return;
             }

@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Parts;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Peers.Messages;
@@ -215,7 +216,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     private bool SendHint(int replica)
     {
         // A hint has all of the row. What a copy missed of a large one an exchange brings back, once.
-        if (_last.IsLarge)
+        if (_last.IsLarge || RowParts.IsStub(_delta.Written))
             return false;
         if (!_hasHints)
         {

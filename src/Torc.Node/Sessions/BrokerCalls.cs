@@ -24,6 +24,11 @@ public sealed class BrokerCalls(Session session)
     /// <summary>What keyspace notifications tell of commands that this connection's node has put together, and what MONITOR shows.</summary>
     public ByteWriter? KeyEvents { get; private set; }
 
+    /// <summary>While a reply leaves in slices: its end, behind which messages wait.</summary>
+    internal ByteWriter? BehindReply { get; set; }
+
+    private ByteWriter Output => BehindReply ?? session.Output;
+
     /// <summary>Whether <see cref="Take"/> or <see cref="KeyEvents"/> gives anything.</summary>
     public bool HasDispatched => _dispatched.Count > 0 || _left is not null || KeyEvents is { Length: > 0 };
 
@@ -50,9 +55,9 @@ public sealed class BrokerCalls(Session session)
             PushOfTracking(delivery, rest);
             return;
         }
-        session.Output.WriteByte(head[0] == (byte)'>' && session.Protocol == RespProtocol.Resp2 ? (byte)'*' : head[0]);
-        session.Output.Write(head[1..]);
-        session.Output.Write(rest);
+        Output.WriteByte(head[0] == (byte)'>' && session.Protocol == RespProtocol.Resp2 ? (byte)'*' : head[0]);
+        Output.Write(head[1..]);
+        Output.Write(rest);
     }
 
     /// <summary>In RESP2 only a subscriber can be told, and only of what other connections track.</summary>
@@ -60,10 +65,10 @@ public sealed class BrokerCalls(Session session)
     {
         if (delivery.To is not null || Subscriber is not { All: > 0 })
             return;
-        session.Output.ArrayHeader(3);
-        session.Output.Bulk("message"u8);
-        session.Output.Bulk("__redis__:invalidate"u8);
-        session.Output.Write(keys.SequenceEqual("_\r\n"u8) ? "$-1\r\n"u8 : keys);
+        Output.ArrayHeader(3);
+        Output.Bulk("message"u8);
+        Output.Bulk("__redis__:invalidate"u8);
+        Output.Write(keys.SequenceEqual("_\r\n"u8) ? "$-1\r\n"u8 : keys);
     }
 
     /// <summary>Ends all subscriptions, and tells nobody but the broker.</summary>

@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Connection;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
@@ -71,7 +72,7 @@ internal static class CommandGate
         request.WriteLevel = session.WriteLevel ?? settings.Write;
         if (request.Spec.Level > 0 && !TryAdmitNew(request, map, reply))
             return false;
-        return IsWellFormed(session, request, reply);
+        return IsWellFormed(session, request, reply) && (request.Arguments.HeldBytes < session.Node.ShortCommandBytes || LongSet.TryAdmit(session, request, reply));
     }
 
     /// <summary>In a transaction the values of arguments are judged when the command runs: a wrong one is the answer of that command alone, as in Redis.</summary>

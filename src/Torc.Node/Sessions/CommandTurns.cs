@@ -1,4 +1,6 @@
+using Torc.Core.Cells.Parts;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Units;
 
@@ -104,8 +106,27 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
         EndPause();
     }
 
+    /// <summary>The reply to a command, or to a request of its plan. A stub in its place tells of a long string, which a plan fetches.</summary>
+    public void Deliver(Request request, ReadOnlySpan<byte> reply)
+    {
+        if (request.Call is { } call)
+        {
+            Deliver(request, call, RowParts.IsStub(reply) ? LongGet.Refusal : reply);
+        }
+        else if (RowParts.IsStub(reply))
+        {
+            var plan = request.Plan = new PlanContext(session, request, new LongGet(reply));
+            plan.Plan.Start(plan);
+            FinishIfDone(plan);
+        }
+        else
+        {
+            session.Finish(request, reply);
+        }
+    }
+
     /// <summary>A plan may have finished without the request; its call is used again then, by another command or session.</summary>
-    public void Deliver(Request request, Request call, ReadOnlySpan<byte> reply)
+    private void Deliver(Request request, Request call, ReadOnlySpan<byte> reply)
     {
         if (call.Session == session && call.Ticket == request.Ticket && !call.IsAnswered)
         {

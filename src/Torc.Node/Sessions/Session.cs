@@ -10,6 +10,7 @@
 // overtake, needs to know which keys a plan may touch, and for most of these that is all.
 
 using System.Buffers;
+using Torc.Core.Cells.Parts;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Cluster;
@@ -262,7 +263,7 @@ public sealed class Session
                 _turns.OnBrokerAnswered();
             else if (request.IsOrdered)
                 Release(request);
-            bool isDue = request.Call is null && _queue.Peek() == request && !request.IsMuted && !(IsOfCluster && ReplyReader.IsError(shown));
+            bool isDue = request.Call is null && _queue.Peek() == request && !request.IsMuted && !RowParts.IsStub(shown) && !(IsOfCluster && ReplyReader.IsError(shown));
             if (!isDue || reply.Start != end)
             {
                 Output.Write(bytes[start..end]);
@@ -279,13 +280,9 @@ public sealed class Session
                 Output.Write(bytes[start..end]);
                 start = end;
             }
-            else if (request.Call is { } call)
-            {
-                _turns.Deliver(request, call, shown);
-            }
             else
             {
-                Finish(request, shown);
+                _turns.Deliver(request, shown);
             }
             FlushReady();
         }
@@ -449,6 +446,9 @@ public sealed class Session
         Output.Write(shown);
         LeaveQueue();
     }
+
+    /// <summary>The replies to all commands before it have left.</summary>
+    internal bool IsNext(Request request) => _queue.Peek() == request;
 
     private bool HeadIsAnswered => _queue.TryPeek(out Request? head) && head.IsAnswered;
 

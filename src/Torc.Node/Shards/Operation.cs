@@ -89,6 +89,9 @@ internal abstract class Operation(Shard shard)
 
     public abstract void OnTimeout();
 
+    /// <summary>Its deadline has come.</summary>
+    public virtual void OnDeadline() => OnTimeout();
+
     public virtual void OnTick()
     {
     }

@@ -132,7 +132,7 @@ internal sealed class OperationTable(int operationsMax)
             if (Find(operation.Id) != operation)
                 continue;
             if (operation.DeadlineMicros <= now.MonotonicMicros)
-                operation.OnTimeout();
+                operation.OnDeadline();
             else
                 operation.OnTick();
             pool.PutBack(operation);

@@ -14,6 +14,7 @@ using Torc.Node.Control;
 using Torc.Node.Copies;
 using Torc.Node.Hints;
 using Torc.Node.Monitoring;
+using Torc.Node.Parts;
 using Torc.Node.Peers.Links;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Repair;
@@ -26,9 +27,6 @@ namespace Torc.Node.Shards;
 
 public sealed class Shard
 {
-    internal const string DamagedError =
-        "DAMAGED the record of this key cannot be read from disk and no other replica has it; torc inspect says what is wrong, writing the key again replaces it";
-
     private readonly TorcNode _node;
     private readonly StorageOptions _storage;
     private readonly Completeness _completeness;
@@ -47,8 +45,7 @@ public sealed class Shard
 
     internal Shard(TorcNode node, int index, ShardStore store, RecoveryReport report, IDisk disk, StorageOptions storage)
     {
-        _node = node;
-        _storage = storage;
+        (_node, _storage) = (node, storage);
         Index = index;
         RecordBytesMax = storage.RecordBytesMax;
         Store = store;
@@ -64,7 +61,7 @@ public sealed class Shard
         Promises = new Promises(store, disk, node.Options);
         Clock.Observe(Promises.Floor);
         Replaced = new ReplacedChanges(node.Options.ChangeLifeMs * Instant.MicrosPerMs, UnsettledChanges.ClientsLifeMs * Instant.MicrosPerMs);
-        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited);
+        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this));
         _told = new ToldKeys(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);
         Placement = new PlacementGate(this);
@@ -167,6 +164,8 @@ public sealed class Shard
 
     internal LocalRows Rows { get; }
 
+    internal PartedRows Parted => Rows.Parted;
+
     internal RowTrees Trees { get; }
 
     internal GarbageFloors Garbage { get; }
@@ -265,7 +264,7 @@ public sealed class Shard
         switch (message.Kind)
         {
             case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
-                or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor or PeerMessageKind.Relay or PeerMessageKind.ChangeSet:
+                or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
                 Replicas.Handle(from, message, null);
                 break;
             case PeerMessageKind.PassedWrite:
@@ -348,6 +347,7 @@ public sealed class Shard
         Tombstones.Run();
         _former.Run();
         Sets.OnTick();
+        Parted.OnTick();
         HintReplay.Run();
         Relays.Run();
         if (!RemoteWrites.IsEmpty)

@@ -37,7 +37,7 @@ internal static class RespErrors
         : Unauthenticated($"unauthenticated multibulk length is limited to {limits.ArgumentsMax} arguments");
 
     internal static RespError BulkTooLong(long bytes, RespLimits limits) => limits.Authenticated
-        ? Refused($"argument too long: {bytes} bytes are over the limit of {limits.BulkBytesMax} bytes, which proto-max-bulk-len and half of segment-bytes set")
+        ? Refused($"argument too long: {bytes} bytes are over the limit of {limits.BulkBytesMax} bytes, which proto-max-bulk-len sets")
         : Unauthenticated($"unauthenticated bulk length is limited to {limits.BulkBytesMax} bytes");
 
     internal static RespError CommandTooLong(RespLimits limits) => limits.Authenticated

@@ -86,10 +86,10 @@ internal static class NodeConfiguration
         _ => Torc.Storage.Durability.OperatingSystem,
     };
 
-    internal static RespLimits Limits(SettingValues settings, long segmentBytes) => new()
+    internal static RespLimits Limits(SettingValues settings) => new()
     {
-        BulkBytesMax = (int)settings.BulkBytesMax(segmentBytes),
-        CommandBytesMax = (int)Math.Min(settings.CommandBytesMax(segmentBytes), int.MaxValue / 2),
+        BulkBytesMax = (int)settings.BulkBytesMax,
+        CommandBytesMax = (int)Math.Min(settings.CommandBytesMax, int.MaxValue / 2),
     };
 
     /// <summary>Every setting by name, with the names that Redis's clients and tools ask for.</summary>

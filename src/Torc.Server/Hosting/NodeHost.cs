@@ -64,9 +64,9 @@ internal sealed class NodeHost : IDisposable
         var node = new TorcNode(
             new NodeIdentity(self, identity.Incarnation, home.Map, identity.ShardCount, home.Vote) { ClusterPort = settings.AdvertisedClusterPort(clusterPort) },
             NodeConfiguration.Formation(settings, home.Map is null ? null : identity.FirstNodes), NodeConfiguration.Options(settings),
-            NodeConfiguration.Limits(settings, identity.SegmentBytes), Surroundings, TorcNode.MakeCommandTable());
+            NodeConfiguration.Limits(settings), Surroundings, TorcNode.MakeCommandTable());
         live.Changed += (_, now) => clients.LimitOutput(now.Get(SettingTable.OutputBufferLimit));
-        live.Changed += (_, now) => node.Configure(NodeConfiguration.Options(now), NodeConfiguration.Limits(now, identity.SegmentBytes));
+        live.Changed += (_, now) => node.Configure(NodeConfiguration.Options(now), NodeConfiguration.Limits(now));
         Surroundings.Metrics = node.Metrics;
         var links = new PeerLinks(OnLinkUp, OnLinkDown);
         _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fate);

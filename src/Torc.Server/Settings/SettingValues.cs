@@ -65,14 +65,12 @@ public sealed class SettingValues
     /// <summary>Threads that serve clients and peers. With one for two processors the others are free for clients, disks and requests over HTTP.</summary>
     public int EventLoops => Get(SettingTable.EventLoops) is > 0 and int given ? given : Math.Max(1, Environment.ProcessorCount / 2);
 
-    /// <summary>The greatest argument, for a data directory with segments of the given size.</summary>
-    public long BulkBytesMax(long segmentBytes) => Get(SettingTable.BulkLengthMax) is > 0 and long given
-        ? Math.Min(given, segmentBytes / 2)
-        : segmentBytes / 2;
+    /// <summary>The greatest argument.</summary>
+    public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Protocols.Resp.RespLimits.RefusedBulkBytesMax;
 
     /// <summary>All arguments of one command. What nobody gave leaves room for two of the greatest.</summary>
-    public long CommandBytesMax(long segmentBytes) => IsDefault(SettingTable.QueryBufferLimit)
-        ? Math.Max(Get(SettingTable.QueryBufferLimit), 2 * BulkBytesMax(segmentBytes))
+    public long CommandBytesMax => IsDefault(SettingTable.QueryBufferLimit)
+        ? Math.Max(Get(SettingTable.QueryBufferLimit), 2 * BulkBytesMax)
         : Get(SettingTable.QueryBufferLimit);
 
     public T Get<T>(Setting<T> setting)
@@ -152,8 +150,8 @@ public sealed class SettingValues
             throw Refused(SettingTable.PeerDownMs, $"it must be at least two heartbeats ({Get(SettingTable.HeartbeatIntervalMs)} ms each). Raise it, or lower heartbeat-interval-ms");
         if (!long.IsPow2(Get(SettingTable.SegmentBytes)))
             throw Refused(SettingTable.SegmentBytes, "it must be a power of two. Give 64mb, for example");
-        long bulkBytesMax = BulkBytesMax(Get(SettingTable.SegmentBytes));
-        if (CommandBytesMax(Get(SettingTable.SegmentBytes)) < bulkBytesMax)
+        long bulkBytesMax = Math.Min(BulkBytesMax, Get(SettingTable.SegmentBytes) / 2);
+        if (CommandBytesMax < bulkBytesMax)
             throw Refused(SettingTable.QueryBufferLimit, $"it must hold the greatest argument, {bulkBytesMax} bytes. Raise it, or lower proto-max-bulk-len");
     }
 

@@ -11,6 +11,12 @@ public interface ILargeRow
     /// <summary>Bytes of the row.</summary>
     int Length { get; }
 
+    /// <summary>Its bytes only name other records. A difference speaks of what those make, and adds no more to its bytes than it has itself.</summary>
+    bool IsStub => false;
+
+    /// <summary>To make it again would take long, and it is in use: it stays however short memory is.</summary>
+    bool Stays => false;
+
     /// <summary>That it takes in memory.</summary>
     long MemoryBytes { get; }
 
@@ -35,6 +41,9 @@ public interface ILargeRowMaker
 {
     /// <summary>Shorter rows stay as they are, and one that was large does when it has less than half of it.</summary>
     int BytesMin { get; }
+
+    /// <summary>Such a row can be changed only as a large one, however short it is (<see cref="ILargeRow.IsStub"/>).</summary>
+    bool IsStub(ReadOnlySpan<byte> row) => false;
 
     /// <summary>Rows of other keyspaces are read where they lie.</summary>
     bool IsFor(byte keyspace);

@@ -61,29 +61,24 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
         for (int step = 0; step <= rows.All.Count; step++)
         {
             _next = _next + 1 < rows.All.Count ? _next + 1 : 0;
-            if (!rows.All[_next].IsUsed)
+            if (rows.All[_next] is { IsUsed: false, Row.Stays: false })
                 return rows.All[_next];
             rows.All[_next].IsUsed = false;
         }
         return null;
     }
 
-    private bool HasRoom(LargeRecord record)
-    {
-        record.Bytes(out RecordHeader header);
-        return log.Reserve((int)RecordCodec.SizeOf(header.KeyLength, record.Row.Length), AppendUse.Compaction) == PutOutcome.Done;
-    }
+    private bool HasRoom(LargeRecord record) => rows.Reserve(log, record, AppendUse.Compaction) == PutOutcome.Done;
 
     private void Settle(LargeRecord record, bool letsGo)
     {
         if (!rows.All.Contains(record) || !HasRoom(record))
             return;
         ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
-        long address = rows.WriteWhole(log, record, header, key, letsGo);
         if (letsGo)
-            rows.LetGo(record, address, header, key);
+            rows.LetGo(record, rows.WriteWhole(log, record, header, key, letsGo), header, key);
         else
-            record.Write(header, key, log.AppendedOffset);
+            rows.Rewrite(log, record, AppendUse.Compaction);
     }
 
     private sealed class SettleTask(LargeRowSettler settler, LargeRecord record, bool letsGo) : MaintenanceTask

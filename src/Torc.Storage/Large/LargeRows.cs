@@ -12,7 +12,7 @@ namespace Torc.Storage.Large;
 /// The rows that are kept in a form of their own (<see cref="ILargeRow"/>). A change appends an edit to the log, and touches little of the row. The whole row is written again when the log has gone on, so that
 /// the segments which recovery would need can go (<see cref="LargeRowSettler"/>).
 /// </summary>
-/// <remarks>Why not a record for each element: the log would have more than twice as much for a change, memory too, and repair, units and deletes would need a second way. The price is that a row has to fit a record.</remarks>
+/// <remarks>Why not a record for each element: the log would have more than twice as much for a change, memory too, and repair, units and deletes would need a second way.</remarks>
 internal sealed class LargeRows(StorageOptions options, SegmentTable segments, PartitionTable partitions) : IDisposable
 {
     /// <summary>So many segments are kept for a row at least before it is written again.</summary>
@@ -71,11 +71,9 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited)
     {
         RecordPlace place = found.Place;
-        if (place.Segment is not { IsResident: true, Large: null } segment || !segments.HasFreeSlot || found.Row.Length > options.LargeBytesMax / 2)
+        if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot || !(options.LargeRows!.IsStub(found.Row) || (segment.IsResident && Admits(found.Row.Length))))
             return false;
-        if (!IsMemoryOnly && Bytes + found.Row.Length > options.LargeBytesMax && ++_notAdmitted % AdmittedOneIn != 0)
-            return false;
-        if ((!IsMemoryOnly && log.Active is not { TakesEdits: true }) || !options.LargeRows!.TryMake(found.Version, found.Row, out ILargeRow? row))
+        if ((!IsMemoryOnly && log.Active is not { TakesEdits: true }) || !options.LargeRows.TryMake(found.Version, found.Row, out ILargeRow? row))
             return false;
         int offset = segments.OffsetOf(place.Address);
         var header = new RecordHeader(RecordKind.Put, place.Flags, key.Keyspace, key.Partition, found.Version, key.Key.Length, row.Summary.Length);
@@ -89,6 +87,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         Check.That(place.Partition.Directory.Replace(key.Hash, place.Address, record.Address));
         return true;
     }
+
+    /// <summary>A row that is about to outgrow a record can do so only as a large one, however short memory is.</summary>
+    private bool Admits(int rowBytes) => rowBytes >= options.LargeRows!.BytesMin && (rowBytes > options.RecordBytesMax / 2
+        || (rowBytes <= options.LargeBytesMax / 2 && (IsMemoryOnly || Bytes + rowBytes <= options.LargeBytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
 
     /// <summary>Recovery found edits of a large row: keeps it as if they had just been made.</summary>
     public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
@@ -110,12 +112,12 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         LargeRecord record = place.Segment!.Large!;
         ReadOnlySpan<byte> old = record.Bytes(out RecordHeader header);
         ReadOnlySpan<byte> key = RecordCodec.Key(old);
-        int length = BinaryPrimitives.ReadInt32LittleEndian(difference);
+        int length = record.Row.IsStub ? record.Row.Length + difference.Length : BinaryPrimitives.ReadInt32LittleEndian(difference);
         long size = RecordCodec.SizeOf(key.Length, length);
         if (size > options.RecordBytesMax)
             return PutOutcome.TooLarge;
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
-        bool isEdit = !IsMemoryOnly && difference.Length < length / EditOneIn;
+        bool isEdit = !IsMemoryOnly && (record.Row.IsStub || difference.Length < length / EditOneIn);
         PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, use);
         if (outcome != PutOutcome.Done)
             return outcome;
@@ -140,6 +142,27 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         record.Segment.AddLive(header.Size);
         Count(record);
         return PutOutcome.Done;
+    }
+
+    /// <summary>Makes room in the log for all of a row. A stub may be too long for that, until its owner has made it shorter.</summary>
+    public PutOutcome Reserve(LogTail log, LargeRecord record, AppendUse use)
+    {
+        record.Bytes(out RecordHeader header);
+        long size = RecordCodec.SizeOf(header.KeyLength, record.Row.Length);
+        return size > options.RecordBytesMax ? PutOutcome.TooLarge : IsMemoryOnly ? PutOutcome.Done : log.Reserve((int)size, use);
+    }
+
+    /// <summary>Writes a row whole that stays large, and counts its memory anew.</summary>
+    public PutOutcome Rewrite(LogTail log, LargeRecord record, AppendUse use)
+    {
+        Count(record);
+        PutOutcome outcome = Reserve(log, record, use);
+        if (outcome != PutOutcome.Done || IsMemoryOnly)
+            return outcome;
+        ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
+        WriteWhole(log, record, header, key, letsGo: false);
+        record.Write(header, key, log.AppendedOffset);
+        return outcome;
     }
 
     /// <summary>Writes a row whole to the log, which has room; gives the address.</summary>

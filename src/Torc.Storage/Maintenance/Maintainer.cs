@@ -269,7 +269,7 @@ internal sealed class Maintainer : IDisposable
         for (int index = _segments.Ordered.Count - 1; index >= 0; index--)
         {
             Segment segment = _segments.Ordered[index];
-            if (!segment.IsResident && segment.HasLive && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced && _segments.TryRentMemory(out int memorySlot))
+            if (!segment.IsResident && segment.HasLive && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced && _segments.TryRentMemory(out int memorySlot))
                 return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot);
         }
         return null;

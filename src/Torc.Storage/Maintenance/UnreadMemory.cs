@@ -7,7 +7,7 @@ using Torc.Storage.Segments;
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Takes memory back from segments that recovery needs and nobody else. A full segment without a live record gives its memory to the next one. In others, while nobody writes, whole blocks of records that
+/// Takes memory back from segments that recovery needs and nobody else. A full segment whose live records are seldom read, or that has none, gives its memory to the next one. In others, while nobody writes, whole blocks of records that
 /// are not read there go back to the system (<see cref="UnreadRecords"/>).
 /// </summary>
 internal sealed class UnreadMemory(SegmentTable segments)
@@ -23,7 +23,7 @@ internal sealed class UnreadMemory(SegmentTable segments)
         {
             if (!segment.IsResident || segment.IsReplaced)
                 continue;
-            if (segment.IsSealed && !segment.HasLive && segment.WrittenEnd == segment.End)
+            if (segment.IsSealed && (!segment.HasLive || segment is { IsSeldomRead: true, IsHintTried: true }) && segment.WrittenEnd == segment.End)
                 return new ReleaseTask(segments, segment);
             if (isIdle && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
                 return new VoidTask(segments, segment, unread, _blockBytes);

@@ -155,7 +155,7 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
 
         public void Enlarge(ILargeRowMaker? maker, UInt128 version)
         {
-            if (maker is null || _staysWhole || Bytes.Length < maker.BytesMin || !maker.IsFor(Header.Keyspace) || !maker.TryMake(version, Bytes.Written, out ILargeRow? large))
+            if (maker is null || _staysWhole || (Bytes.Length < maker.BytesMin && !maker.IsStub(Bytes.Written)) || !maker.IsFor(Header.Keyspace) || !maker.TryMake(version, Bytes.Written, out ILargeRow? large))
                 return;
             Large = large;
             Bytes.ClearAndKeep(0);

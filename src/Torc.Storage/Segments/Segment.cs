@@ -200,6 +200,12 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public bool IsKnownDead(int offset) => _dead.IsMarked(offset);
 
+    /// <summary>Of live records, at most, that may as well be read from disk.</summary>
+    public long SeldomReadBytes { get; set; }
+
+    /// <summary>Nearly all that lives in it is.</summary>
+    public bool IsSeldomRead => SeldomReadBytes > LiveBytes - (LiveBytes / 64);
+
     /// <summary>It has so many bytes of records that nobody reads in memory.</summary>
     public void AddUnread(long bytes) => (Unread ??= new UnreadRecords()).Add(bytes);
 

@@ -46,17 +46,18 @@ public sealed class LayerTests
     private static readonly Dictionary<string, string[]> NodeRooms = new()
     {
         ["ChangeSets"] = ["Commands", "Copies", "Peers", "Requests", "Shards"],
+        ["Parts"] = ["Commands", "Copies", "Peers", "Requests", "Shards"],
         ["Peers"] = ["ChangeSets", "Commands", "Control"],
         ["Control"] = ["Peers"],
         ["Monitoring"] = ["Commands"],
-        ["Commands"] = ["ChangeSets", "Control", "Monitoring", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
+        ["Commands"] = ["ChangeSets", "Control", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
         ["Sessions"] = ["Commands", "Control", "Subscriptions"],
         ["Subscriptions"] = ["Commands", "Control", "Peers", "Sessions"],
-        ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Peers", "Repair", "Shards"],
+        ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Parts", "Peers", "Repair", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
         ["Repair"] = ["Copies", "Peers", "Shards"],
-        ["Requests"] = ["ChangeSets", "Commands", "Copies", "Peers", "Sessions", "Shards", "Subscriptions"],
-        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Hints", "Monitoring", "Peers", "Repair", "Requests", "Subscriptions"],
+        ["Requests"] = ["ChangeSets", "Commands", "Copies", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
+        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Hints", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
     };
 
     private const int FilesInRoomMax = 25;

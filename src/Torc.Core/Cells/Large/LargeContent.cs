@@ -22,7 +22,20 @@ internal abstract class LargeContent
     /// <param name="removed">Bytes that go.</param>
     /// <param name="added">That come.</param>
     /// <param name="gained">How many more elements there are then.</param>
-    public abstract bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained);
+    public virtual bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
+    {
+        gained = 0;
+        return offset >= 0 && removed >= 0 && offset <= Length - removed;
+    }
+
+    /// <summary>Takes its next bytes while it is made.</summary>
+    /// <param name="bytes">They may end anywhere.</param>
+    /// <param name="isLast">No more follow.</param>
+    /// <returns>How many it took: the others have to be given again.</returns>
+    public abstract int Append(ReadOnlySpan<byte> bytes, bool isLast);
+
+    /// <summary>All its bytes, in pieces that stay as they are: a change of one works on a copy.</summary>
+    public abstract List<ReadOnlyMemory<byte>> Freeze();
 
     /// <summary>Puts bytes in the place of others.</summary>
     public abstract void Replace(int offset, int removed, ReadOnlySpan<byte> added);

@@ -72,7 +72,7 @@ public sealed class LargeDraft(LargeRow row)
             row.Content.CopyTo(pieces.Offset, removed);
             _made.Push((pieces.Offset + moved, pieces.Added.Length, removed));
         }
-        row.Apply(difference);
+        row.ApplyUnrecorded(difference);
     }
 
     /// <param name="offset">In the row with all that was noted before.</param>

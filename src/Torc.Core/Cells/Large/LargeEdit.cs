@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Torc.Core.Cells.Parts;
 
 namespace Torc.Core.Cells.Large;
 
@@ -28,12 +29,14 @@ public sealed class LargeEdit : LargeValue
     /// <summary>Of which it is a change.</summary>
     public LargeRow Row => _row;
 
-    public override ReadOnlySpan<byte> Encoded
+    public override RowParts? Parts => _row.Parts;
+
+    public override ReadOnlySpan<byte> Whole
     {
         get
         {
             if (_all.Length == 0)
-                Check.That(Torc.Base.Difference.TryApply(_row.Encoded, Difference, _all));
+                Check.That(Torc.Base.Difference.TryApply(_row.Whole, Difference, _all));
             return _all.Written;
         }
     }
@@ -127,6 +130,12 @@ public sealed class LargeEdit : LargeValue
         _length = BinaryPrimitives.ReadInt32LittleEndian(difference) - summary.Length;
         View(version, out made);
         _count = LargeRow.CountOf(made.Kind, made.WithoutElements.Value);
+    }
+
+    protected override void WriteStub(ByteWriter stub)
+    {
+        Parts!.WriteStub(stub, _summary.Written, _length);
+        _row.WriteForJournal(Difference, stub);
     }
 
     /// <summary>The length of the new row, and what makes its summary.</summary>

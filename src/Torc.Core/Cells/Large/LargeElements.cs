@@ -38,7 +38,8 @@ internal sealed class LargeElements : LargeContent
     private long _roomBytes;
     private ulong _sum;
 
-    private LargeElements(RowKind kind, int count)
+    /// <summary>Without elements, and with room for so many.</summary>
+    public LargeElements(RowKind kind, int count)
     {
         Kind = kind;
         _tree = new PageTree(kind);
@@ -67,28 +68,31 @@ internal sealed class LargeElements : LargeContent
     /// <param name="elements">The result.</param>
     public static bool TryMake(RowKind kind, ReadOnlySpan<byte> packed, int count, [NotNullWhen(true)] out LargeElements? elements)
     {
-        elements = null;
         var made = new LargeElements(kind, count);
+        elements = made.Append(packed, isLast: true) == packed.Length && made.Count == count ? made : null;
+        return elements is not null;
+    }
+
+    public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
+    {
         PackedElement element = default;
         int start = 0, found = 0;
-        for (int end = 0; element.MoveNext(kind, packed); end = element.End)
+        for (int end = 0; element.MoveNext(Kind, bytes); end = element.End)
         {
             if (found > 0 && element.End - start > FilledBytes)
             {
-                made.Append(packed[start..end], found);
+                AppendPage(bytes[start..end], found);
                 (start, found) = (end, 0);
             }
             found++;
         }
-        if (element.End != packed.Length)
-            return false;
-        if (found > 0)
-            made.Append(packed[start..], found);
-        if (made.Count != count)
-            return false;
-        elements = made;
-        return true;
+        if (found == 0 || !isLast)
+            return start;
+        AppendPage(bytes[start..element.End], found);
+        return element.End;
     }
+
+    public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_pages.Count);
 
     /// <summary>Of all but lists.</summary>
     public bool TryFind(scoped ReadOnlySpan<byte> name, out LargePlace place)
@@ -186,8 +190,7 @@ internal sealed class LargeElements : LargeContent
     /// <param name="gained">How many more there are then.</param>
     public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
     {
-        gained = 0;
-        if (offset < 0 || removed < 0 || offset > Length - removed || !PackedElement.TryCount(Kind, added, out int count))
+        if (!base.CanReplace(offset, removed, added, out gained) || !PackedElement.TryCount(Kind, added, out int count))
             return false;
         int first = RankAt(offset), end = removed == 0 ? first : RankAt(offset + removed);
         gained = count - (end - first);
@@ -277,7 +280,7 @@ internal sealed class LargeElements : LargeContent
             Replace(NewPage(page), 0, 0, added);
     }
 
-    private void Append(ReadOnlySpan<byte> packed, int count)
+    private void AppendPage(ReadOnlySpan<byte> packed, int count)
     {
         Page page = NewPage(_tree.Last);
         Change(page, 0, 0, 0, packed, count);

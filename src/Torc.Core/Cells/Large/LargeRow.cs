@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
+using Torc.Core.Cells.Parts;
 using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells.Large;
@@ -11,32 +12,45 @@ namespace Torc.Core.Cells.Large;
 /// <remarks>Hashes whose fields may end stay as they are: each look at them asks the clock for every field.</remarks>
 public sealed class LargeRow : LargeValue
 {
+    /// <summary>In the place of the <see cref="Checksum"/> of a row that is not loaded.</summary>
+    public const uint NoChecksum = 0;
+
     private const int KeptBytesMax = 4_096;
 
-    private readonly LargeContent _content;
     private readonly ByteWriter _all = new(0);
     private LargeEdit? _edit;
+    private RowParts? _parts;
     private byte[] _summary; // never changed in place: views of the row before may still be looked at
 
-    private LargeRow(byte[] summary, LargeContent content) => (_summary, _content) = (summary, content);
+    private LargeRow(byte[] summary, LargeContent content) => (_summary, Content) = (summary, content);
 
-    public override int Count => _content.Count;
+    public override int Count => IsLoaded ? Content.Count : CountOf(Content.Kind, Header);
 
-    public override int Length => _summary.Length + _content.Length;
+    public override RowParts? Parts => _parts;
+
+    /// <summary>That gets each change: <see cref="Parts"/>, or what will be that when its first checkpoint is written.</summary>
+    public RowParts? Journal { get; private set; }
+
+    /// <summary>Its content can be looked at. If not, it still takes differences, patches and deadlines.</summary>
+    public bool IsLoaded => Content is not AbsentContent;
+
+    public override int Length => _summary.Length + Content.Length;
 
     /// <summary>That it takes, about.</summary>
-    public long MemoryBytes => _content.MemoryBytes + _all.Capacity;
+    public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0);
 
     /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
     public ReadOnlySpan<byte> Summary => _summary;
 
+    public RowKind Kind => Content.Kind;
+
     /// <summary>Bytes of a string.</summary>
-    public int TextLength => _content.Length;
+    public int TextLength => Content.Length;
 
     /// <summary>Equal for two copies that have the same elements, whatever their order.</summary>
-    public uint Checksum => Combine(_content.Sum, Length);
+    public uint Checksum => IsLoaded ? Combine(Content.Sum, Length) : NoChecksum;
 
-    public override ReadOnlySpan<byte> Encoded
+    public override ReadOnlySpan<byte> Whole
     {
         get
         {
@@ -52,18 +66,20 @@ public sealed class LargeRow : LargeValue
     /// <summary>The one change of it that may be under way.</summary>
     internal LargeEdit Edit => _edit ??= new LargeEdit(this);
 
-    internal LargeContent Content => _content;
+    internal LargeContent Content { get; set; }
 
     /// <summary>What the value has in front of its content.</summary>
-    internal ReadOnlySpan<byte> Header => HeaderIn(_summary);
+    public ReadOnlySpan<byte> Header => HeaderIn(_summary);
 
     /// <summary>Of a collection.</summary>
-    internal LargeElements Elements => (LargeElements)_content;
+    internal LargeElements Elements => (LargeElements)Content;
 
     /// <summary>False: the row is none that can be kept so.</summary>
     public static bool TryMake(in RowView row, [NotNullWhen(true)] out LargeRow? large)
     {
-        large = null;
+        large = row.IsInParts ? row.Large as LargeRow : null;
+        if (large is not null)
+            return true;
         if (row.Large is not null || !row.IsWhole || !row.HasValue || row.Kind == RowKind.Counter || row.HasFieldDeadlines)
             return false;
         ReadOnlySpan<byte> value = row.Value, packed = value[ValuePatch.HeaderBytesOf(row.Kind, value)..];
@@ -75,6 +91,35 @@ public sealed class LargeRow : LargeValue
         };
         large = content is null ? null : new LargeRow(row.Encoded[..^packed.Length].ToArray(), content);
         return large is not null;
+    }
+
+    /// <summary>The row that a stub stands for, not loaded. Null: the bytes are no stub.</summary>
+    internal static LargeRow? OfStub(Version version, ReadOnlySpan<byte> stub)
+    {
+        if (RowParts.Read(stub, out ReadOnlySpan<byte> summary, out int length) is not { } parts || RowParts.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
+            return null;
+        var row = new LargeRow(summary.ToArray(), new AbsentContent(head.Kind, length)) { _parts = parts, Journal = parts };
+        return head.Kind is not (RowKind.None or RowKind.Counter) && row.IsSummary(version, summary, out _) ? row : null;
+    }
+
+    /// <summary>The content for a checkpoint (<see cref="LargeContent.Freeze"/>). From now on there is a <see cref="Journal"/>.</summary>
+    public List<ReadOnlyMemory<byte>> Freeze()
+    {
+        Journal ??= new RowParts();
+        return Content.Freeze();
+    }
+
+    /// <summary>These parts make the row as it is now. Null: it is one record again.</summary>
+    /// <param name="parts">All of them are in the log.</param>
+    /// <param name="tryWrite">Puts the row into the log in its new form. When it cannot, the old one stays.</param>
+    public bool TryStoreIn(RowParts? parts, Func<bool> tryWrite)
+    {
+        (RowParts?, RowParts?) before = (_parts, Journal);
+        Journal = _parts = parts;
+        if (tryWrite())
+            return true;
+        (_parts, Journal) = before;
+        return false;
     }
 
     /// <summary>Elements that a header tells of.</summary>
@@ -173,10 +218,10 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Bytes of a string.</summary>
-    public ReadOnlySpan<byte> Slice(int offset, int count) => ((LargeText)_content).Slice(offset, count);
+    public ReadOnlySpan<byte> Slice(int offset, int count) => ((LargeText)Content).Slice(offset, count);
 
-    /// <summary>All of them.</summary>
-    public void CopyText(Span<byte> to) => _content.CopyTo(0, to[..TextLength]);
+    /// <summary>As many as fill a span.</summary>
+    public void CopyText(int offset, Span<byte> to) => Content.CopyTo(offset, to);
 
     /// <summary>All elements go but those in a range of ranks.</summary>
     public LargeEdit Keep(Version version, long deadlineMs, int rank, int count)
@@ -194,7 +239,7 @@ public sealed class LargeRow : LargeValue
     public void CopyTo(Span<byte> to)
     {
         _summary.CopyTo(to);
-        _content.CopyTo(0, to[_summary.Length..Length]);
+        Content.CopyTo(0, to[_summary.Length..Length]);
     }
 
     /// <summary>The row in one piece goes, if somebody asked for that: it takes as much memory again.</summary>
@@ -211,25 +256,49 @@ public sealed class LargeRow : LargeValue
         summary = pieces.Summary;
         if (!pieces.IsValid || !IsSummary(version, pieces.Summary, out int count))
             return false;
-        int length = pieces.Summary.Length + _content.Length, found = _content.Count;
-        while (pieces.MoveNext(_content.Length))
+        int length = pieces.Summary.Length + Content.Length, found = Count;
+        while (pieces.MoveNext(Content.Length))
         {
-            if (!_content.CanReplace(pieces.Offset, pieces.Removed, pieces.Added, out int gained))
+            if (!Content.CanReplace(pieces.Offset, pieces.Removed, pieces.Added, out int gained))
                 return false;
             length += pieces.Added.Length - pieces.Removed;
             found += gained;
         }
-        return pieces.IsComplete && length == BinaryPrimitives.ReadInt32LittleEndian(difference) && count == found;
+        return pieces.IsComplete && length == BinaryPrimitives.ReadInt32LittleEndian(difference) && (count == found || !IsLoaded);
     }
 
     /// <summary>Makes the change that a difference tells of.</summary>
     public void Apply(ReadOnlySpan<byte> difference)
     {
+        if (Journal is not null)
+        {
+            using var entry = new ByteWriter();
+            WriteForJournal(difference, entry);
+            Journal.Append(entry.Written);
+        }
+        ApplyUnrecorded(difference);
+    }
+
+    /// <summary>Writes a difference as the journal has it.</summary>
+    internal void WriteForJournal(ReadOnlySpan<byte> difference, ByteWriter to)
+    {
+        int start = to.ReserveNumber();
         var pieces = new LargePieces(difference, _summary);
-        int moved = 0, length = _content.Length;
+        var patch = new PatchWriter(to);
+        while (pieces.MoveNext(Content.Length))
+            patch.Splice(pieces.Offset, pieces.Removed).Write(pieces.Added);
+        patch.Header().Write(HeaderIn(pieces.Summary));
+        to.SetLength(start);
+    }
+
+    /// <summary>Makes a change that the journal does not get.</summary>
+    internal void ApplyUnrecorded(ReadOnlySpan<byte> difference)
+    {
+        var pieces = new LargePieces(difference, _summary);
+        int moved = 0, length = Content.Length;
         while (pieces.MoveNext(length))
         {
-            _content.Replace(pieces.Offset + moved, pieces.Removed, pieces.Added);
+            Content.Replace(pieces.Offset + moved, pieces.Removed, pieces.Added);
             moved += pieces.Added.Length - pieces.Removed;
         }
         Check.That(pieces.IsComplete);
@@ -240,7 +309,7 @@ public sealed class LargeRow : LargeValue
     internal void Settle(byte[] summary)
     {
         _summary = summary;
-        if (_content is LargeStream stream)
+        if (Content is LargeStream stream)
             stream.Settle(Header);
         Rest();
     }
@@ -251,12 +320,14 @@ public sealed class LargeRow : LargeValue
     /// <summary>The row, as it is seen beside its version.</summary>
     public void View(Version version, out RowView row) => row = new RowView(version, _summary, this);
 
+    protected override void WriteStub(ByteWriter stub) => _parts!.WriteStub(stub, _summary, Content.Length);
+
     private static uint Combine(ulong sum, int length) => (uint)StableHash.Combine(sum, (ulong)length);
 
     private bool IsSummary(Version version, ReadOnlySpan<byte> summary, out int count)
     {
         var rest = new ByteReader(summary);
-        bool isRight = RowCodec.TryReadHead(ref rest, version, out RowHead head, out bool isGeneral, out _) && !isGeneral && head.Kind == _content.Kind && head.Base == version;
+        bool isRight = RowCodec.TryReadHead(ref rest, version, out RowHead head, out bool isGeneral, out _) && !isGeneral && head.Kind == Content.Kind && head.Base == version;
         count = 0;
         if (isRight && head.Kind == RowKind.String)
             return rest.Complete;

@@ -11,11 +11,12 @@ internal sealed class LargeStream : LargeContent
 
     private readonly PageTree _tree = new(RowKind.Stream);
     private readonly List<Page> _changed = []; // they count as no element, and are not in the sum
+    private readonly int _firstBlocksLength;
     private ulong _sum;
 
     /// <param name="content">Blocks and groups.</param>
     /// <param name="blocksLength">Where the groups begin.</param>
-    public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, blocksLength);
+    public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, _firstBlocksLength = blocksLength);
 
     public override RowKind Kind => RowKind.Stream;
 
@@ -46,11 +47,16 @@ internal sealed class LargeStream : LargeContent
     /// <summary>Where the block of a number begins.</summary>
     public int StartOf(int block) => PageTree.PlaceOf(_tree.AtRank(ref block)).Offset;
 
-    public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
+    public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
-        gained = 0;
-        return offset >= 0 && removed >= 0 && offset <= Length - removed;
+        int blocksLeft = _firstBlocksLength - Length, whole = isLast ? bytes.Length : 0;
+        while (PageLength(bytes[whole..], blocksLeft - whole, int.MaxValue) is var length && length <= bytes.Length - whole)
+            whole += length;
+        Insert(_tree.Last, bytes[..whole], blocksLeft);
+        return whole;
     }
+
+    public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_tree.Count);
 
     public override void Replace(int offset, int removed, ReadOnlySpan<byte> added)
     {

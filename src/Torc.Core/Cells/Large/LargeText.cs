@@ -1,20 +1,25 @@
+using System.Runtime.InteropServices;
+
 namespace Torc.Core.Cells.Large;
 
 /// <summary>
 /// The bytes of a long string in blocks of one size, for commands that change a part of it: SETBIT, SETRANGE, APPEND. Bytes are overwritten where they are, or come and go at the end. So a block
-/// never moves, and the sum has one part for each.
+/// never moves, and the sum has one part for each. Blocks of zeros take no memory.
 /// </summary>
 internal sealed class LargeText : LargeContent
 {
     private const int BlockBytes = 4096;
 
+    private static readonly byte[] Zeros = new byte[BlockBytes];
+
     private readonly List<byte[]> _blocks = [];
+    private readonly List<bool> _isOwn = []; // by block: it is neither frozen nor the zeros
     private readonly List<ulong> _sums = []; // by block, as far as it is not among the changed ones
     private readonly HashSet<int> _changed = [];
-    private int _length;
+    private int _length, _filledBlocks;
     private ulong _sum;
 
-    public LargeText(ReadOnlySpan<byte> text) => Append(text);
+    public LargeText(ReadOnlySpan<byte> text) => Append(text, isLast: true);
 
     public override RowKind Kind => RowKind.String;
 
@@ -22,7 +27,7 @@ internal sealed class LargeText : LargeContent
 
     public override int Length => _length;
 
-    public override long MemoryBytes => _blocks.Count * (BlockBytes + 48L);
+    public override long MemoryBytes => (_blocks.Count * 48L) + ((long)_filledBlocks * BlockBytes);
 
     public override ulong Sum
     {
@@ -65,34 +70,55 @@ internal sealed class LargeText : LargeContent
         return slice;
     }
 
-    public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
-    {
-        gained = 0;
-        return offset >= 0 && removed >= 0 && offset <= _length - removed && (removed == added.Length || offset + removed == _length);
-    }
+    public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained) =>
+        base.CanReplace(offset, removed, added, out gained) && (removed == added.Length || offset + removed == _length);
 
     public override void Replace(int offset, int removed, ReadOnlySpan<byte> added)
     {
         if (removed != added.Length)
         {
             Cut(offset);
-            Append(added);
-            return;
+            Grow(offset + added.Length);
         }
         while (!added.IsEmpty)
         {
             (int block, int at) = Math.DivRem(offset, BlockBytes);
-            int part = Math.Min(added.Length, BlockBytes - at);
-            added[..part].CopyTo(_blocks[block].AsSpan(at));
-            _changed.Add(block);
-            offset += part;
-            added = added[part..];
+            ReadOnlySpan<byte> part = added[..Math.Min(added.Length, BlockBytes - at)];
+            if (_blocks[block] != Zeros || part.ContainsAnyExcept((byte)0))
+            {
+                part.CopyTo(Own(block).AsSpan(at));
+                _changed.Add(block);
+            }
+            offset += part.Length;
+            added = added[part.Length..];
         }
+    }
+
+    public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
+    {
+        Replace(_length, 0, bytes);
+        _ = Sum; // now, and not with the first change of all that was loaded
+        return bytes.Length;
+    }
+
+    /// <summary>Adds zeros up to a length.</summary>
+    public void Pad(int length)
+    {
+        if (length <= _length)
+            return;
+        Replace(_length, 0, Zeros.AsSpan(0, Math.Min(length - _length, BlockBytes)));
+        Grow(length);
+    }
+
+    public override List<ReadOnlyMemory<byte>> Freeze()
+    {
+        CollectionsMarshal.AsSpan(_isOwn).Clear();
+        return [.. _blocks.Select((bytes, block) => (ReadOnlyMemory<byte>)bytes.AsMemory(0, BytesOf(block).Length))];
     }
 
     public override ReadOnlySpan<byte> From(int offset) => BytesOf(offset / BlockBytes)[(offset % BlockBytes)..];
 
-    private static ulong SumOf(int block, ReadOnlySpan<byte> bytes) => StableHash.Hash64(bytes, (ulong)block);
+    private static ulong SumOf(int block, ReadOnlySpan<byte> bytes) => bytes.ContainsAnyExcept((byte)0) ? StableHash.Hash64(bytes, (ulong)block) : 0;
 
     private ReadOnlySpan<byte> BytesOf(int block) => _blocks[block].AsSpan(0, Math.Min(BlockBytes, _length - block * BlockBytes));
 
@@ -103,29 +129,33 @@ internal sealed class LargeText : LargeContent
         {
             _sum -= _sums[block];
             _changed.Remove(block);
+            _filledBlocks -= _blocks[block] == Zeros ? 0 : 1;
         }
         _blocks.RemoveRange(blocks, _blocks.Count - blocks);
+        _isOwn.RemoveRange(blocks, _isOwn.Count - blocks);
         _sums.RemoveRange(blocks, _sums.Count - blocks);
         _length = length;
         if (length % BlockBytes != 0)
             _changed.Add(blocks - 1);
     }
 
-    private void Append(ReadOnlySpan<byte> added)
+    private void Grow(int length)
     {
-        while (!added.IsEmpty)
+        for (_length = length; (long)_blocks.Count * BlockBytes < length;)
         {
-            (int block, int at) = Math.DivRem(_length, BlockBytes);
-            if (at == 0)
-            {
-                _blocks.Add(new byte[BlockBytes]);
-                _sums.Add(0);
-            }
-            int part = Math.Min(added.Length, BlockBytes - at);
-            added[..part].CopyTo(_blocks[block].AsSpan(at));
-            _changed.Add(block);
-            _length += part;
-            added = added[part..];
+            _blocks.Add(Zeros);
+            _isOwn.Add(false);
+            _sums.Add(0);
         }
+    }
+
+    /// <summary>A block, to be changed.</summary>
+    private byte[] Own(int block)
+    {
+        if (_isOwn[block])
+            return _blocks[block];
+        _filledBlocks += _blocks[block] == Zeros ? 1 : 0;
+        _isOwn[block] = true;
+        return _blocks[block] = [.. _blocks[block]];
     }
 }

@@ -21,6 +21,7 @@ internal sealed class Page(int id) : TreePart
     private const int RoomUnitBytes = 128;
 
     private byte[] _room = [];
+    private bool _isFrozen;
 
     /// <summary>What the <see cref="NameIndex"/> calls it.</summary>
     public int Id { get; } = id;
@@ -34,17 +35,24 @@ internal sealed class Page(int id) : TreePart
 
     public ReadOnlySpan<byte> Packed => _room.AsSpan(0, Length);
 
+    /// <summary>Its bytes, which stay as they are: the next change moves the page.</summary>
+    public ReadOnlyMemory<byte> Freeze()
+    {
+        _isFrozen = true;
+        return _room.AsMemory(0, Length);
+    }
+
     /// <summary>Puts whole elements in the place of others.</summary>
     public void Replace(int at, int removedBytes, int removedCount, scoped ReadOnlySpan<byte> added, int addedCount)
     {
         int length = Length - removedBytes + added.Length;
         ReadOnlySpan<byte> rest = Packed[(at + removedBytes)..];
-        if (length > _room.Length)
+        if (length > _room.Length || _isFrozen)
         {
             byte[] larger = new byte[(length + RoomUnitBytes - 1) & -RoomUnitBytes];
             _room.AsSpan(0, at).CopyTo(larger);
             rest.CopyTo(larger.AsSpan(at + added.Length));
-            _room = larger;
+            (_room, _isFrozen) = (larger, false);
         }
         else
         {

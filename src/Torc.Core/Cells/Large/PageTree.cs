@@ -46,6 +46,15 @@ internal sealed class PageTree(RowKind kind)
         return page.Packed[offset..];
     }
 
+    /// <summary>See <see cref="LargeContent.Freeze"/>.</summary>
+    public List<ReadOnlyMemory<byte>> Freeze(int pages)
+    {
+        var pieces = new List<ReadOnlyMemory<byte>>(pages);
+        for (Page? page = First; page is not null; page = Next(page))
+            pieces.Add(page.Freeze());
+        return pieces;
+    }
+
     /// <summary>Elements and bytes in front of a page.</summary>
     public static (int Rank, int Offset) PlaceOf(Page page)
     {

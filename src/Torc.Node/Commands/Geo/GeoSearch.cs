@@ -33,11 +33,17 @@ internal static class GeoSearch
         for (int i = 0; i < count; i++)
             numbers[i] = cells[i].Number;
         int restBits = 2 * (GeoCell.StepsMax - cells[0].Steps);
-        while (members.MoveNext())
+        for (int cell = 0; cell < count; cell++)
         {
-            int cell = numbers[..count].IndexOf((ulong)members.Score >> restBits);
-            if (cell >= 0 && shape.Contains(GeoPoint.Of(members.Score), out double distance))
-                found.Add(new Found(members.Name.ToArray(), members.Score, distance / options.Unit, cell));
+            if (numbers[..cell].Contains(numbers[cell]))
+                continue;
+            ElementReader inCell = members;
+            inCell.Skip(numbers[cell] == 0 ? 0 : members.RankOf(numbers[cell] << restBits, default));
+            while (inCell.MoveNext() && (ulong)inCell.Score >> restBits == numbers[cell])
+            {
+                if (shape.Contains(GeoPoint.Of(inCell.Score), out double distance))
+                    found.Add(new Found(inCell.Name.ToArray(), inCell.Score, distance / options.Unit, cell));
+            }
         }
         Arrange(found, options);
         return found;

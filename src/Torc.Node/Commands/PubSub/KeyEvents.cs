@@ -25,7 +25,7 @@ internal static class KeyEvents
         (KeyEventKinds.Generic, "rename_to", ""),
         (KeyEventKinds.Generic, "copy_to", ""),
         (KeyEventKinds.Generic, "restore", "restore"),
-        (KeyEventKinds.String, "set", "set setnx setex psetex getset"),
+        (KeyEventKinds.String, "set", "set setnx setex psetex getset torc.setlong"),
         (KeyEventKinds.String, "append", "append"),
         (KeyEventKinds.String, "setrange", "setrange"),
         (KeyEventKinds.String, "setbit", "setbit bitfield"),
@@ -124,7 +124,7 @@ internal static class KeyEvents
         if (own == Added && request.Spec.Name == "zadd" && HasOption(request, "INCR"u8, 2))
             return events.With(Incremented);
         events = events.With(own);
-        bool setsDeadline = KindOf(own) == KeyEventKinds.String && delta.HasDeadline && (request.Spec.Name is "setex" or "psetex" || (request.Spec.Name == "set" && StringOptions.Of(request.Arguments, 3, forGetEx: false).HasExpiry));
+        bool setsDeadline = KindOf(own) == KeyEventKinds.String && delta.HasDeadline && (request.Spec.Name is "setex" or "psetex" || (request.Spec.Name is "set" or "torc.setlong" && StringOptions.Of(request.Arguments, 3, forGetEx: false).HasExpiry));
         return setsDeadline ? events.With(Expiry) : events;
     }
 

@@ -31,7 +31,7 @@ internal static class EditCommands
             return;
         ReadOnlySpan<byte> tail = context.Arguments[2];
         int length = old.Length + tail.Length;
-        if (length > context.ValueBytesMax)
+        if (length > context.StringBytesMax)
         {
             context.Reply.Error(CommandErrors.StringTooLong);
             return;
@@ -64,7 +64,7 @@ internal static class EditCommands
             context.Reply.Integer(old.Length);
             return;
         }
-        if (offset > context.ValueBytesMax - part.Length)
+        if (offset > context.StringBytesMax - part.Length)
         {
             context.Reply.Error(CommandErrors.StringTooLong);
             return;

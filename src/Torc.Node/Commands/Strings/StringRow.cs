@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Node.Commands.Collections;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Strings;
@@ -18,6 +19,8 @@ internal static class StringRow
             reply.Error(CommandErrors.WrongType);
             return false;
         }
+        if (row.Large is not null && !WholeValue.Fits(row, reply))
+            return false;
         value = row.Value;
         return true;
     }
@@ -41,7 +44,9 @@ internal static class StringRow
     {
         if (isLive && row.Kind == RowKind.String && row.Large is LargeRow large)
         {
-            large.CopyText(reply.BulkToFill(large.TextLength));
+            if (!WholeValue.Fits(row, reply))
+                return false;
+            large.CopyText(0, reply.BulkToFill(large.TextLength));
             return true;
         }
         if (!TryValue(row, isLive, reply, out ReadOnlySpan<byte> value))

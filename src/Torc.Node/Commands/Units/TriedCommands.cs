@@ -13,7 +13,7 @@ namespace Torc.Node.Commands.Units;
 internal sealed class TriedCommands(int rowBytes)
 {
     /// <summary>A round costs about as much as to fetch so many bytes. After more rounds than the row is worth it is fetched.</summary>
-    private const int BytesOfRound = 64 << 10, RoundsMin = 4, RoundsMax = 128;
+    private const int BytesOfRound = 64 << 10, RoundsMin = 4, RoundsMax = 512;
 
     private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind);
 

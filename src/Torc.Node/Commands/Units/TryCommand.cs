@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Node.Commands.Collections;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
@@ -33,6 +34,8 @@ internal static class TryCommand
     {
         CommandBuffer arguments = request.Arguments;
         var now = new Instant((long)Number.At(arguments, TimeAt), (long)Number.At(arguments, TimeAt + 1));
+        if (arguments.Count == FirstAt && !WholeValue.Fits(held, reply))
+            return;
         reply.ArrayHeader(((arguments.Count - FirstAt) * StringsOfCommand) + 1 + UnitValue.Strings);
         if (arguments.Count == FirstAt)
         {
@@ -49,7 +52,7 @@ internal static class TryCommand
             answer.Clear();
             KeyEventList events = default;
             if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
-                events = row.Run(command, now, shard.RecordBytesMax, answer);
+                events = row.Run(command, now, shard, answer);
             else
                 answer.Error("ERR the node that has this key does not know the command: upgrade it"u8);
             reply.Bulk(answer.Written);

@@ -233,7 +233,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             Take(_asked[part - _firstPart], reply);
         if (_answered < _asked.Count)
             return;
-        if (_asking != Asking.ToHold)
+        if (_asking != Asking.ToHold && !_error.AsSpan().StartsWith("ERR"u8))
             EndAskingHeld();
         else if (_error is not null)
             EndHolding();
@@ -346,6 +346,12 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     {
         foreach (UnitRow row in HasRemoteRows ? _rows.Held : [])
             row.EndTries();
+        if (_rows.Held.Any(row => row.IsTooLongFor(context.Session.Node.Shards[0])))
+        {
+            LetGo();
+            body.OnFailed(this, "ERR the value is too large: a command over several keys, a transaction or a script may write half a segment (segment-bytes) of a key, and a quarter into a large one"u8);
+            return;
+        }
         if (_rows.ToBeWritten.Any(static row => row.IsFlushed))
         {
             var rows = new RowsAfterFlush(_rows.ToBeWritten, Now.WallMs, End, body);

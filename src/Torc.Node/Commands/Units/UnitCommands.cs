@@ -79,7 +79,7 @@ internal sealed class UnitCommands(Unit unit) : IPlanParts
         row.LastCommand = ++_commands;
         if (request.Kind == CommandKind.Read)
             Session.Broker.Reads?.OnReadInUnit(request, unit.Context.Call);
-        KeyEventList events = row.Run(request, unit.Now, Session.Node.Shards[0].RecordBytesMax, reply);
+        KeyEventList events = row.Run(request, unit.Now, Session.Node.Shards[0], reply);
         BytesWorkedOn += row.Bytes;
         unit.IsLacking |= row.Tried is { IsLacking: true };
         while (!events.IsEmpty)

@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Node.ChangeSets;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Units;
@@ -15,9 +16,6 @@ internal sealed class UnitRow : ITurnRow
 
     /// <summary>Buffers that grew beyond it are given up before a row is used again.</summary>
     private const int KeptBytesMax = 4096;
-
-    /// <summary>What a record has beside its key and row, at most.</summary>
-    private const int RecordBytes = 64;
 
     private readonly ByteWriter _key = new(32);
     private ByteWriter _bytes = new(64), _delta = new(64);
@@ -184,10 +182,13 @@ internal sealed class UnitRow : ITurnRow
         (_isChanged, _isPatch) = (true, value.IsPatch);
     }
 
+    /// <summary>The log would refuse it, while other keys of the unit are changed.</summary>
+    public bool IsTooLongFor(Shard limits) => _isChanged && PendingSets.BytesMore(Key.Length, Bytes, 0) > limits.RecordBytesMax / (_isPatch ? 2 : 1);
+
     public UnitValue ValueAt(long wallMs) => _isPatch ? UnitValue.OfPatch(Head, Version, wallMs) : UnitValue.Of(Head, wallMs);
 
     /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
-    public KeyEventList Run(Request request, Instant now, int valueBytesMax, ByteWriter reply)
+    public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply)
     {
         if (IsRemote && Tried!.TryAnswer(request, reply, out KeyEventList told))
             return told;
@@ -200,7 +201,8 @@ internal sealed class UnitRow : ITurnRow
             return default;
         }
         _delta.Clear();
-        var write = new WriteContext(request, now, valueBytesMax, _delta, reply) { IsWhole = true, TakesEdits = true };
+        int replyStart = reply.Length;
+        var write = new WriteContext(request, now, limits.RecordBytesMax, _delta, reply) { IsWhole = true, TakesEdits = true };
         View(out write.Found);
         write.Judge(Version.Max(_version, First).Following);
         request.Spec.OnWrite!(ref write);
@@ -208,15 +210,19 @@ internal sealed class UnitRow : ITurnRow
             return default;
         bool isRow = write.TryDelta(out RowView delta);
         Check.That(isRow);
+        if (write.Edit is not null && !limits.Parted.MayGrow(Key, write.Edit))
+        {
+            reply.Truncate(replyStart);
+            reply.Error($"ERR the value is too large: it may grow to {limits.Parted.BytesMaxOf(Key)} bytes");
+            return default;
+        }
         KeyEventList events = KeyEvents.Of(write, delta);
         (_version, _isChanged) = (write.DeltaVersion, true);
-        if (write.Edit is { } edit && edit.Length < valueBytesMax - Key.Length - RecordBytes)
+        if (write.Edit is { } edit)
         {
             _draft!.Take(edit);
             return events;
         }
-        if (write.Edit is not null)
-            _delta.Write(delta.Encoded); // in one piece the log refuses it before anything of the unit is made
         _draft?.End();
         (_bytes, _delta, _draft) = (_delta, _bytes, null);
         return events;

@@ -148,7 +148,7 @@ internal sealed class UnitRows(PlanContext context)
             var key = new RecordKey(row.Place, partition, row.Key);
             ulong gateKey = key.Hash ^ ((ulong)row.Place << 56);
             bool isFree = shard.Gate.HolderOf(gateKey) is null && !shard.Sets.HasNoVote(gateKey, default);
-            if (!isFree || shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _) is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue)
+            if (!isFree || shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _) is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
                 return false;
             row.Read(found, found.IsLive(shard.Now.WallMs), shard.Clock.Stamp(shard.Now, found.MaxVersion));
         }

@@ -36,6 +36,11 @@ internal sealed class UnitTurn(Unit unit, UnitRows rows)
             return true;
         if (!shard.View.ClockIsTrusted)
             return false;
+        foreach (UnitRow row in changed)
+        {
+            if (row.IsTooLongFor(shard))
+                return false;
+        }
         shard.Rows.Author = unit.Context.Session.Id;
         bool isWritten = shard.Sets.Turns.TryWrite(changed);
         shard.Rows.Author = 0;

@@ -1,11 +1,12 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
 using Torc.Node.Peers.Messages;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Units;
 
-/// <summary>What a key holds for a unit of commands. In requests and replies it is two strings: <c>kind u8 | deadline i64 | base 16</c>, and its bytes.</summary>
+/// <summary>What a key holds for a unit of commands. In requests and replies it is two strings: <c>kind u8 | deadline i64 | base 16 | is a stub u8</c>, and its bytes.</summary>
 /// <param name="kind">None: there is no such key.</param>
 /// <param name="value">All of it, or a <see cref="ValuePatch"/>.</param>
 /// <param name="deadlineMs">Of the key; 0: none.</param>
@@ -22,10 +23,14 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
 
     public Version Base { get; } = patched;
 
+    /// <summary>Its bytes are the stub of a row in parts.</summary>
+    private bool IsStub { get; init; }
+
     public bool IsPatch => !Base.IsNone;
 
     /// <summary>What a row is worth by now.</summary>
-    public static UnitValue Of(scoped in RowView row, long wallMs) => row.IsLive(wallMs) ? new UnitValue(row.Kind, row.Value, row.DeadlineMs) : default;
+    public static UnitValue Of(scoped in RowView row, long wallMs) =>
+        row.IsLive(wallMs) ? new UnitValue(row.Kind, row.IsInParts ? row.Encoded : row.Value, row.DeadlineMs) { IsStub = row.IsInParts } : default;
 
     /// <summary>The same of a row whose value is a patch.</summary>
     public static UnitValue OfPatch(scoped in RowView row, Version patched, long wallMs) => row.IsExpired(wallMs) ? default : new UnitValue(row.Kind, row.Value, row.DeadlineMs, patched);
@@ -36,14 +41,15 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
     public static UnitValue Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(head);
-        return new UnitValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion());
+        return new UnitValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion()) { IsStub = reader.ReadByte() != 0 };
     }
 
     /// <summary>Whether a patch is for this row. One that has expired is deleted under the version that it has.</summary>
     public bool IsFor(in RowView row) => row.MaxVersion == Base && row.Kind == Kind;
 
     /// <summary>Writes a row that holds these bytes.</summary>
-    public Version WriteRow(ByteWriter to, Version version) => Kind == RowKind.None ? RowWriter.Tombstone(to, version) : RowWriter.Value(to, version, Kind, Value, DeadlineMs);
+    public Version WriteRow(ByteWriter to, Version version) =>
+        Kind == RowKind.None ? RowWriter.Tombstone(to, version) : IsStub ? RowParts.Renew(to, Value, version, Kind, DeadlineMs) : RowWriter.Value(to, version, Kind, Value, DeadlineMs);
 
     public void AddTo(CommandBuffer arguments)
     {
@@ -65,6 +71,7 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
         head.WriteByte((byte)Kind);
         head.WriteInt64(DeadlineMs);
         head.WriteVersion(Base);
+        head.WriteByte(IsStub ? (byte)1 : (byte)0);
         return head;
     }
 }

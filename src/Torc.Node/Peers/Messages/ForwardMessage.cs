@@ -63,6 +63,7 @@ public static class ForwardMessage
     {
         CommandKind.Read => request.Spec.OnRead is not null,
         CommandKind.Write or CommandKind.ReadModifyWrite => request.Spec.OnWrite is not null,
+        CommandKind.Part => Commands.Strings.Long.PartCommand.IsWellFormed(request),
         _ => (request.IsPartitionRequest || request.Kind == CommandKind.Hold) && request.Spec.Kind == request.Kind,
     } && request.Protocol is RespProtocol.Resp2 or RespProtocol.Resp3 && Levels.IsKnown((byte)request.ReadLevel) && Levels.IsKnown((byte)request.WriteLevel);
 }

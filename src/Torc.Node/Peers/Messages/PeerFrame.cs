@@ -30,6 +30,9 @@ public static class PeerFrame
     /// <summary>Larger than the largest record (half of a 64 MiB segment) with its key and headers.</summary>
     public const int LengthMax = 72 * 1024 * 1024;
 
+    /// <summary>Of a command or a reply that goes to another node: it may come behind others in its frame.</summary>
+    public const int PayloadBytesMax = LengthMax - (2 * LengthTarget);
+
     /// <summary>A frame that has grown to this is sealed and the next one started, so that receivers start early.</summary>
     public const int LengthTarget = 1024 * 1024;
 

@@ -38,6 +38,9 @@ public enum PeerMessageKind : byte
     Edit = 33,
     ChangeSet = 34,
 
+    /// <summary>A copy cannot follow the edits of a row in parts, and asks for a write of it. The body is that of a read.</summary>
+    RowWanted = 35,
+
     TreeRoots = 40,
     TreeRootsReply = 41,
     TreeNodes = 42,

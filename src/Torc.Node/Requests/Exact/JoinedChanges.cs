@@ -34,7 +34,7 @@ internal sealed class JoinedChanges(ExactOperation first)
         ByteWriter last = row;
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_joined.Count == CountMax || made.Length > RowBytesMax || waiter is not ExactOperation next || !MayJoin(next) || MayBeIn(made, next))
+            if (_joined.Count == CountMax || made.Length > RowBytesMax || made.IsInParts || waiter is not ExactOperation next || !MayJoin(next) || MayBeIn(made, next))
                 break;
             if (!next.TryMakeOn(made, stamp, isFollowing, out ByteWriter? changed) || changed?.Length > RowBytesMax)
                 break;
@@ -85,7 +85,7 @@ internal sealed class JoinedChanges(ExactOperation first)
 
     private bool TryReadLarge(ExactOperation next, Version stamp, out RowView row) =>
         first.Shard.Rows.Read(first.RecordKey, null, first.Shard.Outbox, out row, out _, out _, next.Request.Spec.Has(CommandFlags.ChangesPart)) == FindOutcome.Found
-        && row.Large is LargeRow && row.MaxVersion == stamp && row.Changes.Length <= RowBytesMax && LastWriter.MayFollow(first, row);
+        && row.Large is LargeRow { IsLoaded: true } && row.MaxVersion == stamp && row.Changes.Length <= RowBytesMax && LastWriter.MayFollow(first, row);
 
     private bool MayJoin(ExactOperation next)
     {

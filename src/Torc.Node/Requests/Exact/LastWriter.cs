@@ -40,7 +40,7 @@ internal static class LastWriter
             difference.Write(edit.Difference);
             return new LastWrite(row.MaxVersion, difference, edit.Row.Checksum, IsLarge: true, IsPromised: last.IsNone);
         }
-        bool isShort = !last.IsNone && made.Encoded.Length >= shard.Options.EditedRowBytesMin
+        bool isShort = !last.IsNone && !row.IsInParts && !made.IsInParts && made.Encoded.Length >= shard.Options.EditedRowBytesMin
             && Difference.TryWrite(row.Encoded, made.Encoded, made.Encoded.Length / 4, difference);
         return isShort ? new LastWrite(last, difference, Crc32C.Compute(row.Encoded)) : new LastWrite(last);
     }

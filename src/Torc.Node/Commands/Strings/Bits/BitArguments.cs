@@ -25,7 +25,7 @@ internal static class BitArguments
     /// <summary>Whether a string may be so long that it has a bit; else the error is written.</summary>
     public static bool HasRoom(ref WriteContext context, long lastBit)
     {
-        if (lastBit / ByteBits < context.ValueBytesMax)
+        if (lastBit / ByteBits < context.StringBytesMax)
             return true;
         context.Reply.Error(CommandErrors.StringTooLong);
         return false;

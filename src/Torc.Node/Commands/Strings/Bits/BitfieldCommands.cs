@@ -84,6 +84,11 @@ internal static class BitfieldCommands
         // Only what is there then is looked at: a GET may be far behind the end.
         int start = (int)(first / ByteBits), length = Math.Max(old.Length, (int)(lastChanged / ByteBits) + 1);
         int end = (int)Math.Min(last / ByteBits + 1, length);
+        if (end - start > context.ValueBytesMax)
+        {
+            context.Reply.Error($"ERR the fields of one BITFIELD that writes may lie {context.ValueBytesMax} bytes apart: send several");
+            return;
+        }
         var value = new byte[end - start];
         old.CopyTo(start, value);
         bool isChanged = length > old.Length;

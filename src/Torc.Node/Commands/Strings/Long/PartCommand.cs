@@ -1,0 +1,51 @@
+using Torc.Core.Cells.Parts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Commands.Strings.Long;
+
+/// <summary>
+/// <c>torc.part key head bytes</c>: stores a part of a key's value, or answers it when no bytes are given. The head is <c>id 20 | keyspace u8 | for all u8</c>. For all: the node also gives the part
+/// to the other copies, or asks them when it lacks it.
+/// </summary>
+internal static class PartCommand
+{
+    /// <summary>That one command has under way.</summary>
+    public const int UnderWayMax = 16;
+
+    private const int HeadAt = 2, BytesAt = 3;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = "torc.part",
+        Arity = 4,
+        Kind = CommandKind.Part,
+        Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+        Keys = KeyPositions.One,
+        Summary = "Stores or answers a part of a long value.",
+    };
+
+    /// <summary>For the key of a plan's command.</summary>
+    public static int Issue(PlanContext context, byte place, PartId part, ReadOnlySpan<byte> bytes = default)
+    {
+        Request request = context.NewRequest(Spec.Name);
+        Add(request.Arguments, place, context.Arguments[1], part, isForAll: true, bytes);
+        return context.Issue(request);
+    }
+
+    public static void Add(CommandBuffer arguments, byte place, ReadOnlySpan<byte> key, PartId part, bool isForAll, ReadOnlySpan<byte> bytes)
+    {
+        arguments.Add(key);
+        arguments.Add([.. part.ToArray(), place, isForAll ? (byte)1 : (byte)0]);
+        arguments.Add(bytes);
+    }
+
+    public static bool IsWellFormed(Request request) => request.Arguments.Count == BytesAt + 1 && request.Arguments[HeadAt].Length == PartId.Bytes + 2;
+
+    public static PartId PartOf(Request request) => PartId.Read(request.Arguments[HeadAt]);
+
+    public static byte KeyspaceOf(Request request) => request.Arguments[HeadAt][^2];
+
+    public static bool IsForAll(Request request) => request.Arguments[HeadAt][^1] != 0;
+
+    public static ReadOnlySpan<byte> BytesOf(Request request) => request.Arguments[BytesAt];
+}

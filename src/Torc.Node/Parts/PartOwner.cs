@@ -1,0 +1,140 @@
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
+using Torc.Core.Maps;
+using Torc.Node.Copies;
+using Torc.Node.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Parts;
+
+/// <summary>A key that has parts on this node, and the errands that are under way for it. A part is a record of the key's partition, named <c>id 20 | keyspace u8 | key</c>.</summary>
+internal sealed class PartOwner(Shard shard, byte keyspace, ushort partition, byte[] name)
+{
+    public const int NameAt = PartId.Bytes + 1;
+
+    /// <summary>In the place of a time: the key's row had the part when it was last looked at.</summary>
+    public const long InUse = long.MaxValue;
+
+    private readonly List<Errand> _errands = [];
+
+    public Shard Shard => shard;
+
+    public RecordKey Key => new(keyspace, partition, name);
+
+    /// <summary>Those that are known to be here, each with the time until which it stays unless the row has it.</summary>
+    public Dictionary<PartId, long> Parts { get; } = [];
+
+    /// <summary>When <see cref="PartSweep"/> looks at it next.</summary>
+    public long DueMicros { get; set; }
+
+    /// <summary>Until then somebody reads parts that the row does not have any more.</summary>
+    public long ReadUntilMicros { get; set; }
+
+    /// <summary>Until then no other node is asked for parts: none had what was asked for last.</summary>
+    public long UnfetchedUntilMicros { get; set; }
+
+    /// <summary>The row's parts cannot be read, here or elsewhere.</summary>
+    public bool IsDamaged { get; set; }
+
+    /// <summary>When it last told which parts the row has.</summary>
+    public long MarkedMicros { get; set; }
+
+    /// <summary>Of the row when <see cref="PartSweep"/> looked last.</summary>
+    public Version SeenVersion { get; set; }
+
+    /// <summary>Parts are gathered that no row has yet.</summary>
+    public bool IsGathering => Runs<RowCheckpoint>() || Runs<PartFetch>();
+
+    /// <summary>The key's row, if the store keeps it as a large one. To ask counts as a use.</summary>
+    public LargeRow? Row
+    {
+        get
+        {
+            shard.Store.Find(Key, null, out RecordView record, out _);
+            var large = record.Large as LargeCollection;
+            large?.NoteUse(shard);
+            return large?.Row;
+        }
+    }
+
+    public bool Runs<T>()
+        where T : Errand
+    {
+        _errands.RemoveAll(static errand => errand.IsOver);
+        return _errands.Exists(static errand => errand is T);
+    }
+
+    public void Start(Errand errand) => _errands.Add(errand.Start());
+
+    /// <summary>The same for who is looking at no record.</summary>
+    public void RunNow(Errand errand)
+    {
+        _errands.RemoveAll(static errand => errand.IsOver);
+        _errands.Add(errand);
+        errand.Resume(null);
+    }
+
+    /// <summary>Writes what the store keeps of <see cref="Row"/> to the log again.</summary>
+    public bool TryRewrite() => shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found && shard.Store.Rewrite(record.Place) == PutOutcome.Done;
+
+    /// <summary>A part is here, and stays until a row may have come that has it.</summary>
+    public void Keep(PartId part)
+    {
+        Parts[part] = shard.Deadline(PartSweep.UnusedMs(shard));
+        DueMicros = 0;
+    }
+
+    /// <summary>The row has these parts, or is about to.</summary>
+    public void Use(RowParts parts)
+    {
+        foreach (PartId part in parts.All.Where(Parts.ContainsKey))
+            Parts[part] = InUse;
+        DueMicros = 0;
+    }
+
+    /// <summary>False: the errand has to wait for the disk, and ask again.</summary>
+    /// <param name="errand">That asks.</param>
+    /// <param name="part">Which one.</param>
+    /// <param name="bytes">Null: it is not here, or cannot be read.</param>
+    /// <param name="wait">For what.</param>
+    public bool TryRead(Errand errand, PartId part, out byte[]? bytes, out Wait wait)
+    {
+        FindOutcome found = shard.Store.Find(KeyOf(part), errand.Finished, out RecordView record, out ColdRead? cold);
+        (bytes, wait) = (found == FindOutcome.Found ? record.Row.ToArray() : null, new Wait(cold));
+        if (found == FindOutcome.Found && !Parts.ContainsKey(part))
+            Keep(part);
+        else if (found is FindOutcome.NotFound or FindOutcome.Damaged && Parts.Remove(part))
+            DueMicros = 0;
+        return found != FindOutcome.Cold;
+    }
+
+    /// <summary>False: the errand has to wait for the disk or for room, and ask again.</summary>
+    public bool TryPut(Errand errand, PartId part, ReadOnlySpan<byte> bytes, out Wait wait)
+    {
+        wait = Wait.Later;
+        if (!Parts.ContainsKey(part))
+        {
+            RecordKey key = KeyOf(part);
+            FindOutcome found = shard.Store.Find(key, errand.Finished, out _, out ColdRead? cold);
+            wait = new Wait(cold);
+            if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, UInt128.One, bytes) != PutOutcome.Done)
+                return false;
+            shard.Store.NoteSeldomRead(bytes.Length);
+        }
+        Keep(part);
+        return true;
+    }
+
+    /// <summary>The same for one that is to go.</summary>
+    public bool TryForget(Errand errand, PartId part, out Wait wait)
+    {
+        RecordKey key = KeyOf(part);
+        bool isGone = shard.Store.Find(key, errand.Finished, out _, out ColdRead? cold) != FindOutcome.Cold && shard.Store.Forget(key) == PutOutcome.Done;
+        wait = new Wait(cold);
+        if (isGone)
+            Parts.Remove(part);
+        return isGone;
+    }
+
+    private RecordKey KeyOf(PartId part) => new(KeyspaceSettings.PartsId, partition, (byte[])[.. part.ToArray(), keyspace, .. name]);
+}

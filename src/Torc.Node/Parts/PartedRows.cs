@@ -1,0 +1,189 @@
+// Rows whose values lie in parts (Core/Cells/Parts/RowParts; docs/design/large-collections.md).
+//
+// Such a row is stored and sent as a stub, on every way that any row takes. Two rules make that safe:
+//
+// - A stub is stored only behind all its parts. Until they are fetched from other copies the write waits, as for room in the log (Gather).
+// - A command looks into the value only when that is loaded. Until then it waits, too (Lacks).
+//
+// Parts never change. Those that no row has any more go after a while (PartSweep).
+
+using System.Collections.Frozen;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
+using Torc.Core.Maps;
+using Torc.Node.Commands;
+using Torc.Node.Commands.Strings.Long;
+using Torc.Node.Commands.Units;
+using Torc.Node.Copies;
+using Torc.Node.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Parts;
+
+internal sealed class PartedRows(Shard shard)
+{
+    public const string LoadingError = "LOADING the value of this key is being read from disk or from another node; try again in a moment";
+
+    /// <summary>Offsets in a row have 31 bits, and buffers grow by doubling.</summary>
+    private const int RowBytesMax = 1 << 30;
+
+    /// <summary>The ids of a checkpoint take no more of a record than one part in so many. A journal may have twice as many, and its tail needs the rest.</summary>
+    private const int IdsOneIn = 16;
+
+    /// <summary>Of a record, at most.</summary>
+    private const int HeaderBytes = 40;
+
+    private const int KeyBytesMax = ushort.MaxValue - PartOwner.NameAt;
+
+    /// <summary>They look at no more than kind, length, deadline and version.</summary>
+    private static readonly FrozenSet<string> HeadCommands =
+    [
+        "del", "unlink", "exists", "touch", "type", "strlen", "setnx", "ttl", "pttl", "expiretime", "pexpiretime", "expire", "pexpire", "expireat", "pexpireat", "persist",
+        InternalCommands.Head, HoldCommands.Keep,
+    ];
+
+    private readonly Dictionary<ulong, List<PartOwner>> _owners = []; // by the hash of the key
+    private Errand? _sweep;
+    private long _sweepMicros;
+
+    public IEnumerable<PartOwner> Owners => _owners.Values.SelectMany(static owners => owners);
+
+    public PartCutter Cutter => new(PartBytes);
+
+    /// <summary>A large row of so many bytes is stored in parts, until it has half as many. Without files parts take the memory a second time, so they come as late as can be.</summary>
+    public int BytesMin => Math.Min(shard.KeepsFiles ? shard.Options.PartedRowBytesMin : int.MaxValue, shard.RecordBytesMax / 2);
+
+    /// <summary>Why the log takes no more; null: it does, sooner or later.</summary>
+    public ApplyOutcome? Shortage => shard.Store.IsDiskFull ? ApplyOutcome.DiskFull : shard.Store.IsMemoryFull ? ApplyOutcome.MemoryFull : null;
+
+    private int PartBytes => Math.Min(shard.Options.PartBytes, shard.RecordBytesMax / IdsOneIn);
+
+    /// <summary>Of a row, in parts if it can be. Read from anywhere.</summary>
+    public int BytesMaxOf(ReadOnlySpan<byte> key) =>
+        MayPart(key) ? (int)Math.Clamp((long)shard.RecordBytesMax / IdsOneIn / PartId.Bytes * PartBytes, shard.RecordBytesMax, RowBytesMax) : shard.RecordBytesMax;
+
+    /// <summary>Whether the log takes an edit, sooner or later. What it makes has to fit a record, or it has to leave room in one for a stub.</summary>
+    public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
+        (edit.Parts is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
+        || (edit.Difference.Length + key.Length <= shard.RecordBytesMax / 2 && edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key));
+
+    /// <summary>The request has to look into a row that is not loaded.</summary>
+    public bool Lacks(Request request, in RowView row) =>
+        !row.IsLoaded && request is { Owner: null, Kind: not CommandKind.Write } && !HeadCommands.Contains(request.Spec.Name) && !LongGet.Takes(shard, request, row);
+
+    /// <summary>Requests for the key wait for its parts.</summary>
+    public bool IsComing(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.Runs<RowLoad>() || owner.Runs<PartFetch>());
+
+    public bool IsFetching(in RecordKey key) => Find(key) is { } owner && owner.Runs<PartFetch>();
+
+    public bool IsDamaged(in RecordKey key) => Find(key) is { IsDamaged: true };
+
+    public void NoteUse(LargeCollection row) => row.NoteUse(shard);
+
+    public void Load(in RecordKey key)
+    {
+        PartOwner owner = OwnerOf(key);
+        if (!owner.Runs<RowLoad>())
+            owner.Start(new RowLoad(owner));
+    }
+
+    /// <summary>Whether a row that comes can be stored. Stalled: its parts are being fetched.</summary>
+    public ApplyOutcome Gather(in RecordKey key, RowParts parts)
+    {
+        PartOwner owner = OwnerOf(key);
+        if (parts.All.All(owner.Parts.ContainsKey))
+        {
+            owner.Use(parts);
+            return ApplyOutcome.Applied;
+        }
+        if (shard.Now.MonotonicMicros < owner.UnfetchedUntilMicros)
+            return Shortage ?? ApplyOutcome.LacksBase;
+        if (!owner.Runs<PartFetch>())
+            owner.Start(new PartFetch(owner, [.. parts.All]));
+        return ApplyOutcome.Stalled;
+    }
+
+    /// <summary>A large row was changed, or is to be: begins what that makes due.</summary>
+    public void Tend(in RecordKey key, LargeRow row)
+    {
+        if (row.Journal is null && (row.Length < BytesMin || !MayPart(key.Key)))
+            return;
+        if (row.Journal?.Tail.Length >= Cutter.BytesMax && OwnerOf(key) is var sealing && !sealing.Runs<JournalSeal>())
+            sealing.Start(new JournalSeal(sealing, row));
+        if (RowCheckpoint.IsDue(row, BytesMin))
+            Checkpoint(OwnerOf(key), row);
+        else if (row is { IsLoaded: false, Kind: not RowKind.String })
+            Load(key); // this copy may have to coordinate it at any time
+    }
+
+    /// <summary>What becomes of an edit that would make its row, or the stub, too long for a record.</summary>
+    public ApplyOutcome MakeRoom(in RecordKey key, LargeRow row)
+    {
+        if (!OwnerOf(key).Runs<JournalSeal>())
+            Checkpoint(OwnerOf(key), row);
+        return Shortage ?? ApplyOutcome.Stalled;
+    }
+
+    public void Checkpoint(PartOwner owner, LargeRow row)
+    {
+        if (!row.IsLoaded)
+            Load(owner.Key);
+        else if (!owner.Runs<RowCheckpoint>())
+            owner.Start(new RowCheckpoint(owner, row));
+    }
+
+    /// <summary>The key has another record.</summary>
+    public void OnReplaced(in RecordKey key)
+    {
+        if (Find(key) is { } owner)
+            (owner.DueMicros, owner.IsDamaged) = (0, false);
+    }
+
+    /// <summary>Rows of a partition are flushed, or dropped.</summary>
+    public void OnEmptied(ushort partition)
+    {
+        foreach (PartOwner owner in Owners.Where(owner => owner.Key.Partition == partition))
+            owner.DueMicros = Math.Min(owner.DueMicros, shard.Deadline(PartSweep.IntervalMs));
+    }
+
+    public void OnTick()
+    {
+        if (_sweep is not null && (!_sweep.IsOver || _owners.Count == 0 || shard.Now.MonotonicMicros < _sweepMicros))
+            return;
+        _sweepMicros = shard.Deadline(PartSweep.IntervalMs);
+        _sweep = new PartSweep(shard, surveys: _sweep is null);
+        _sweep.Resume(null);
+    }
+
+    public PartOwner OwnerOf(in RecordKey key)
+    {
+        if (Find(key) is { } owner)
+            return owner;
+        _owners.TryAdd(key.Hash, []);
+        _owners[key.Hash].Add(new PartOwner(shard, key.Keyspace, key.Partition, key.Key.ToArray()));
+        return _owners[key.Hash][^1];
+    }
+
+    /// <summary>It has no parts, and nothing is under way for it.</summary>
+    public void Forget(PartOwner owner)
+    {
+        if (_owners[owner.Key.Hash].Remove(owner) && _owners[owner.Key.Hash].Count == 0)
+            _owners.Remove(owner.Key.Hash);
+    }
+
+    private PartOwner? Find(in RecordKey key)
+    {
+        if (_owners.Count == 0 || !_owners.TryGetValue(key.Hash, out List<PartOwner>? owners))
+            return null;
+        foreach (PartOwner owner in owners)
+        {
+            if (owner.Key is var other && other.Keyspace == key.Keyspace && other.Key.SequenceEqual(key.Key))
+                return owner;
+        }
+        return null;
+    }
+
+    private bool MayPart(ReadOnlySpan<byte> key) =>
+        shard.View.Map?.Level >= ClusterLevel.Collections && shard.Store.LargeBytesMin < int.MaxValue && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdsOneIn);
+}
