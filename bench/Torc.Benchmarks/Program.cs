@@ -2,8 +2,9 @@ using BenchmarkDotNet.Running;
 using Torc.Benchmarks;
 using Torc.Benchmarks.Baselines;
 using Torc.Benchmarks.Floor;
+using Torc.Benchmarks.Loops;
 
-// check, record: the baseline; answer: a server for bench/compare. Anything else goes to BenchmarkDotNet, for example --filter '*RowMerge*'.
+// check, record: the baseline; answer: a server for bench/compare; loops: two event loops beside one. Anything else goes to BenchmarkDotNet, for example --filter '*RowMerge*'.
 switch (args)
 {
     case ["check", .. var filters]:
@@ -12,6 +13,8 @@ switch (args)
         return BaselineCommands.Record(filters);
     case ["answer", var port]:
         return await AnsweringServer.Run(port);
+    case ["loops"]:
+        return LoopComparison.Run();
     case ["help" or "--help" or "-h"]:
         Console.WriteLine(BaselineCommands.Help);
         return 0;

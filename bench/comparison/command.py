@@ -6,7 +6,7 @@ import sys
 import tempfile
 import time
 
-from comparison import builds, colds, contenders, contests, elements, joins, machine, report, scenarios, sizes
+from comparison import builds, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, sizes
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
@@ -22,13 +22,14 @@ scenarios:
   floor       one node in memory against a server on the same transport that answers and keeps nothing (bench/Torc.Benchmarks)
   quorum      three nodes against a primary with two replicas and WAIT 1; reads against one redis-server; cost of replication
   types       collections of up to a hundred elements, one node and three; reads, changes and plain writes
-  large       hashes, sets, sorted sets and lists of a million elements, and a string of 12 MB
+  large       hashes, sets, sorted sets, lists and streams of a million elements, and a string of 12 MB
   hot         a counter, a queue and a leaderboard that all clients change at once, on three nodes
   units       a rate limiter in Lua, transactions, streams, and messages to fifty subscribers
   etcd        three synced nodes each
   memcached   one node in memory, through each one's own protocol
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements
+  giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
   join        latencies of a paced load before, while and after a fourth node joins three
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
 """
@@ -101,6 +102,11 @@ def run(options):
             facts["elements"] = report.elements_json(found := elements.measure_all(settings))
             if not quiet:
                 report.print_elements(found)
+        elif name == scenarios.GIANTS:
+            steps = giants.measure(settings)
+            facts["giants"] = [vars(step) for step in steps]
+            if not quiet:
+                giants.print_steps(steps)
         elif name == scenarios.JOIN:
             facts["join"] = joins.measure(settings)
             if not quiet:

@@ -1,4 +1,4 @@
-"""A hash, a set, a sorted set and a list of a million elements each, and a string of 12 MB, for redis-benchmark to read and change."""
+"""A hash, a set, a sorted set, a list and a stream of a million elements each, and a string of 12 MB, for redis-benchmark."""
 from comparison.units import command, connect, read_all
 
 ELEMENTS = 1_000_000
@@ -20,4 +20,7 @@ def fill(port: int) -> None:
             + command(b"SADD", b"set", *[b"member:%012d" % number for number in numbers])
             + command(b"RPUSH", b"list", *[b"element" for _ in numbers]))
         read_all(connection, 3 * len(b":%d\r\n" % BATCH) + len(b":%d\r\n" % (first + BATCH)))
+        ids = [b"1-%d" % number for number in numbers]
+        connection.sendall(b"".join(command(b"XADD", b"stream", each, b"field", b"value") for each in ids))
+        read_all(connection, sum(len(b"$%d\r\n%s\r\n" % (len(each), each)) for each in ids))
     connection.close()

@@ -85,7 +85,8 @@ def large():
         ("zadd", "zset", "__rand_int__", member), ("zincrby", "zset", "3", member),
         ("zrank", "zset", member), ("zrange", "zset", "500000", "500010"),
         ("lpush", "list", "element"), ("lpop", "list"), ("lindex", "list", "500000"), ("lrange", "list", "400000", "400099"),
-        ("setrange", "text", "5000000", "__rand_int__"), ("getrange", "text", "5000000", "5000100"))
+        ("setrange", "text", "5000000", "__rand_int__"), ("getrange", "text", "5000000", "5000100"),
+        ("xadd", "stream", "*", "field", "value"), ("setbit", "text", "50000000", "1"), ("brpoplpush", "list", "list", "0"))
     return [Contest(
         "large", "collections of a million elements and a string of 12 MB, on disk within a second",
         torc("torc everysec", "--durability=everysec"), redis("redis everysec", "everysec"),
@@ -144,12 +145,13 @@ SCENARIOS = {
     "etcd": etcd,
     "memcached": memcached,
 }
-PROGRAMS = {"floor": ["redis-benchmark"], "cold": [], "join": [], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
+PROGRAMS = {"floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
 COLD = "cold"
 ELEMENTS = "elements"
-NAMES = (*SCENARIOS, SIZE, ELEMENTS, JOIN, COLD)
+GIANTS = "giants"
+NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD)
 
 
 def programs(name):

@@ -19,6 +19,7 @@ public static class BaselineCommands
           check [PART...]    short runs beside the recorded baseline; says which got slower, and exits with 1 if any did
           record [PART...]   records the baseline, or only the parts named, anew
           answer PORT        a server that answers Redis commands and keeps nothing: the floor of bench/compare
+          loops              the processor time of an operation on two event loops beside one, without sockets
           --filter '*Row*'   long runs by BenchmarkDotNet; --help lists its own options, --list flat the benchmarks
 
         A PART is a piece of a benchmark's name: RowMerge, Find.

@@ -1,0 +1,54 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using Torc.Server.Sockets;
+
+namespace Torc.Benchmarks.Loops;
+
+/// <summary>A client without a socket. It sends batches of commands from a loop, each when the one before is answered, and looks only at how long replies are.</summary>
+internal sealed class LoopClient(EventLoop loop, byte[][] batches, int replyBytes, CountdownEvent done) : PipeWriter, IDuplexPipe, IRoundWork
+{
+    private readonly Pipe _commands = new(new PipeOptions(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0, useSynchronizationContext: false));
+    private readonly byte[] _replies = new byte[1 << 16];
+    private int _sent, _received;
+
+    public PipeReader Input => _commands.Reader;
+
+    public PipeWriter Output => this;
+
+    public void RunInRound()
+    {
+        if (_sent == batches.Length)
+        {
+            _commands.Writer.Complete();
+            done.Signal();
+            return;
+        }
+        _commands.Writer.Write(batches[_sent++]);
+        ValueTask<FlushResult> flush = _commands.Writer.FlushAsync();
+        if (!flush.IsCompletedSuccessfully)
+            throw new InvalidOperationException("a pipe without a limit is full");
+    }
+
+    public override void Advance(int bytes)
+    {
+        _received += bytes;
+        if (_received != replyBytes)
+            return;
+        _received = 0;
+        loop.Post(this);
+    }
+
+    public override Memory<byte> GetMemory(int sizeHint = 0) => _replies;
+
+    public override Span<byte> GetSpan(int sizeHint = 0) => _replies;
+
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default) => default;
+
+    public override void CancelPendingFlush()
+    {
+    }
+
+    public override void Complete(Exception? exception = null)
+    {
+    }
+}

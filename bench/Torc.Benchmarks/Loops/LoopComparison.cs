@@ -1,0 +1,101 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Logging.Abstractions;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Server.Hosting;
+using Torc.Server.Hosting.Clients;
+using Torc.Server.Settings;
+using Torc.Server.Sockets;
+
+namespace Torc.Benchmarks.Loops;
+
+/// <summary>The processor time of an operation on two event loops beside that on one: whole nodes in memory, in this process, with uniform keys and without sockets.</summary>
+internal static class LoopComparison
+{
+    private const int ClientsOfLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100, Rounds = 5;
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    public static int Run()
+    {
+        NodeOnLoops one = new(1), two = new(2);
+        string value = new('v', ValueBytes);
+        (string Name, Func<int, string[]> Command, int ReplyBytes)[] loads =
+        [
+            ("SET", key => ["SET", $"key:{key}", value], "+OK\r\n".Length),
+            ("GET", static key => ["GET", $"key:{key}"], $"${ValueBytes}\r\n{value}\r\n".Length),
+            ("HSET", static key => ["HSET", $"hash:{key / 10}", $"field:{key % 10}", "value"], ":0\r\n".Length),
+        ];
+        foreach ((string name, Func<int, string[]> command, int replyBytes) in loads)
+        {
+            byte[][] batches = BatchesOf(command);
+            (double One, double Two)[] rounds = [.. Enumerable.Range(0, Rounds + 1).Select(_ => (one.MicrosOf(batches, replyBytes), two.MicrosOf(batches, replyBytes)))];
+            rounds = rounds[1..]; // the first one warms up
+            Console.WriteLine(
+                $"{name}: {Median(rounds, static round => round.One):F2} µs on one loop, {Median(rounds, static round => round.Two):F2} on two, ratio {Median(rounds, static round => round.Two / round.One):F2}");
+        }
+        return 0;
+    }
+
+    private static double Median<T>(T[] rounds, Func<T, double> figure) => rounds.Select(figure).Order().ElementAt(rounds.Length / 2);
+
+    /// <summary>Every load draws the same keys.</summary>
+    private static byte[][] BatchesOf(Func<int, string[]> command)
+    {
+        var random = new SeededRandom(1);
+        byte[][] batches = new byte[Operations / Pipeline][];
+        for (int batch = 0; batch < batches.Length; batch++)
+        {
+            using var bytes = new ByteWriter();
+            for (int sent = 0; sent < Pipeline; sent++)
+                bytes.Command(command(random.Below(Keys)));
+            batches[batch] = bytes.Written.ToArray();
+        }
+        return batches;
+    }
+
+    /// <summary>It runs until the process ends.</summary>
+    private sealed class NodeOnLoops
+    {
+        private readonly EventLoop[] _loops;
+        private readonly Func<ConnectionContext, ClientConnection> _open;
+
+        public NodeOnLoops(int loops)
+        {
+            var options = new Dictionary<string, string> { ["storage"] = "memory", ["event-loops"] = $"{loops}", ["shards"] = $"{loops}" };
+            SettingValues settings = SettingSources.Read(options, new Dictionary<string, string>(), null);
+            var fate = new ProcessFate(NullLogger.Instance);
+            var clients = new ClientRegistry();
+            NodeHome home = NodeHome.Open(settings);
+            home.BeginStart();
+            var transport = new LoopTransport(loops, static () => HostClock.Now, 0, fate.Fail);
+            var host = new NodeHost(new LiveSettings(settings, () => settings), 0, home, clients, transport, fate, NullLoggerFactory.Instance) { StrangersMax = 1 };
+            host.Recover();
+            host.Start();
+            SpinWait.SpinUntil(() => host.View.Refusal is null, Patience);
+            _loops = [.. Enumerable.Range(0, loops).Select(transport.LoopFor)];
+            _open = connection =>
+            {
+                ClientConnection client = host.OpenClient(connection, clients.NextId(), "", "", isOfCluster: false);
+                clients.Add(client);
+                return client;
+            };
+        }
+
+        public double MicrosOf(byte[][] batches, int replyBytes)
+        {
+            using var done = new CountdownEvent(ClientsOfLoop * _loops.Length);
+            TimeSpan before = Environment.CpuUsage.TotalTime;
+            foreach ((int number, byte[][] own) in batches.Chunk(batches.Length / done.InitialCount).Index())
+            {
+                EventLoop loop = _loops[number % _loops.Length];
+                var client = new LoopClient(loop, own, Pipeline * replyBytes, done);
+                _ = _open(new DefaultConnectionContext { Transport = client }).Run();
+                loop.Post(client);
+            }
+            if (!done.Wait(Patience))
+                throw new TimeoutException("the replies are not the expected ones");
+            return (Environment.CpuUsage.TotalTime - before).TotalMicroseconds / Operations;
+        }
+    }
+}
