@@ -146,7 +146,8 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             (DeltaVersion, Changed, IsRelative) = (_stamp, true, true);
             return;
         }
-        if (TryLarge(RowKind.String, out LargeRow? large))
+        bool isWrittenAnew = part.Length > ValueBytesMax / GapOneIn && Math.Max(Row.ValueLength, offset + part.Length) < ValueBytesMax - LongSet.HeadBytes; // a journal may not take so much
+        if (!isWrittenAnew && TryLarge(RowKind.String, out LargeRow? large))
         {
             Take(large.Overwrite(_stamp, Row.DeadlineMs, offset, part));
             return;

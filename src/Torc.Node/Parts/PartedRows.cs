@@ -13,6 +13,7 @@ using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Parts;
 using Torc.Core.Maps;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Collections;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
@@ -79,7 +80,11 @@ internal sealed class PartedRows(Shard shard)
 
     public bool IsDamaged(in RecordKey key) => Find(key) is { IsDamaged: true };
 
-    public void NoteUse(LargeCollection row) => row.NoteUse(shard);
+    public void NoteUse(LargeCollection large)
+    {
+        large.NoteUse(shard);
+        large.Row.WholeBytesMax = Math.Max(WholeValue.BytesMax, shard.RecordBytesMax);
+    }
 
     public void Load(in RecordKey key)
     {

@@ -42,6 +42,9 @@ public sealed class LargeRow : LargeValue
     /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
     public ReadOnlySpan<byte> Summary => _summary;
 
+    /// <summary>Who keeps the row wants no command to ask for <see cref="Whole"/> beyond it.</summary>
+    public int WholeBytesMax { get; set; } = int.MaxValue;
+
     public RowKind Kind => Content.Kind;
 
     /// <summary>Bytes of a string.</summary>

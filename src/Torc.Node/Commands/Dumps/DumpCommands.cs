@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Commands.Collections;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Dumps;
@@ -36,6 +37,8 @@ internal static class DumpCommands
             context.Reply.Null(context.Request.Protocol);
             return;
         }
+        if (!WholeValue.Fits(context.Row, context.Reply))
+            return;
         using var dump = new ByteWriter();
         ValueDump.Write(dump, context.Row, context.Now.WallMs);
         context.Reply.Bulk(dump.Written);

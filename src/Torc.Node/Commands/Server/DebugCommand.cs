@@ -101,6 +101,6 @@ internal static class DebugCommand
         }
         long idle = ObjectCommand.IdleSeconds(context), clock = (context.Now.WallMs / 1_000 - idle) & ((1 << ClockBits) - 1);
         string encoding = ObjectCommand.EncodingOf(context.Row, context.Now.WallMs).Text();
-        context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} serializedlength:{context.Row.Value.Length} lru:{clock} lru_seconds_idle:{idle}");
+        context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} serializedlength:{context.Row.ValueLength} lru:{clock} lru_seconds_idle:{idle}");
     }
 }
