@@ -353,7 +353,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         ApplyOutcome.DiskFull => DiskFullError,
         ApplyOutcome.MemoryFull => MemoryFullError,
         ApplyOutcome.LacksBase => "UNAVAILABLE parts of this value are on no copy that is up; wait for nodes to come back, and try again",
-        _ => $"ERR the value is too large: a command may write {shard.RecordBytesMax} bytes of a key here, half of that into a large one, which may grow to {shard.Parted.BytesMaxOf(default)}",
+        _ => $"ERR the value is too large: a key with its value, or all its elements, may take {shard.Parted.BytesMaxOf(default)} bytes here; one command may write {shard.RecordBytesMax}, or add half as many",
     };
 
     /// <summary>False: it was refused, since replicas are full.</summary>

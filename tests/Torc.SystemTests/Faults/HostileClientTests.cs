@@ -31,7 +31,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     [InlineData("SET k \"unbalanced\r\n", "ERR Protocol error: unbalanced quotes")]
     public void A_frame_that_makes_no_sense_is_answered_with_an_error_and_the_connection_ends(string frame, string error)
     {
-        Undisturbed(SmallNode(), node =>
+        Undisturbed(SmallNode("--proto-max-bulk-len=2mb"), node =>
         {
             using RespClient hostile = node.Connect();
             hostile.Send(Encoding.ASCII.GetBytes(frame));
