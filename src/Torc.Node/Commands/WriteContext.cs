@@ -42,7 +42,7 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     internal PartedRows? Parted { get; init; }
 
     /// <summary>How long <see cref="UpdatePart"/> may make the string.</summary>
-    public readonly int StringBytesMax => Math.Min(LongestString, Parted?.BytesMaxOf(Request.Key) ?? (IsLive && Row.IsInParts ? Row.ValueLength + ValueBytesMax / GapOneIn : ValueBytesMax));
+    public readonly int StringBytesMax => Math.Min(LongestString, Parted?.BytesMaxOf(Request.Key) ?? Math.Max(ValueBytesMax, IsLive && Row.Large is not null ? Row.ValueLength + (ValueBytesMax / 2) : 0));
 
     public bool Changed { readonly get; private set; }
 

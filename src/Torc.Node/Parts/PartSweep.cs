@@ -76,8 +76,9 @@ internal sealed class PartSweep(Shard shard, bool surveys) : Errand(shard), ISca
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<PartId> used = [.. row?.Journal?.All ?? []];
+        bool isShort = Shard.Parted.Shortage is not null; // perhaps of a value that was refused half-way
         foreach ((PartId part, long until) in owner.Parts)
-            owner.Parts[part] = used.Contains(part) ? PartOwner.InUse : until == PartOwner.InUse ? Shard.Deadline(FormerMs(Shard)) : until;
+            owner.Parts[part] = used.Contains(part) ? PartOwner.InUse : until == PartOwner.InUse || isShort ? Math.Min(until, Shard.Deadline(FormerMs(Shard))) : until;
         bool isWhole = used.All(owner.Parts.ContainsKey), rests = view.MaxVersion == owner.SeenVersion;
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FloorOf(owner.Key.Keyspace, owner.Key.Partition);
         owner.IsDamaged &= row is not null;

@@ -24,6 +24,9 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>The machine's steps do not tell what commands cost: so many of them, or on so many bytes of rows, and others get their turn. About 1 ms.</summary>
     private const int CallsInSlice = 500, BytesInSlice = 256 << 10;
 
+    /// <summary>A script that stops in a turn of a shard begins anew with held keys, which costs far more than to go on for a while.</summary>
+    private const int CallsInTurn = 10 * CallsInSlice;
+
     private readonly Session _session;
     private readonly Request _call;
     private readonly ScriptCall _script;
@@ -88,7 +91,7 @@ internal sealed class ScriptRun : IDisposable
     {
         while (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
         {
-            if (_step == ScriptStep.Calls && (_calls++ == CallsInSlice || commands.BytesWorkedOn - _bytesAtTurn > BytesInSlice))
+            if (_step == ScriptStep.Calls && (_calls++ == (commands.IsInTurn ? CallsInTurn : CallsInSlice) || commands.BytesWorkedOn - _bytesAtTurn > BytesInSlice))
                 return Pause(commands);
             _reply.Clear();
             if (_step == ScriptStep.AsksPermission)

@@ -32,7 +32,7 @@ internal sealed class RowsAfterFlush(IEnumerable<UnitRow> rows, long wallMs, Act
 
     private static Made MadeOf(UnitRow row, long wallMs)
     {
-        UnitValue value = row.ValueAt(wallMs);
+        UnitValue value = row.WholeAt(wallMs);
         return new Made(row.Keyspace, row.Key.ToArray(), value.Kind, value.Value.ToArray(), value.DeadlineMs);
     }
 }

@@ -344,8 +344,8 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
 
     private void Keep()
     {
-        foreach (UnitRow row in HasRemoteRows ? _rows.Held : [])
-            row.EndTries();
+        foreach (UnitRow row in _rows.Held)
+            row.EndRun();
         if (_rows.Held.Any(row => row.IsTooLongFor(context.Session.Node.Shards[0])))
         {
             LetGo();

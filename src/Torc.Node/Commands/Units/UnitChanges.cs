@@ -10,7 +10,7 @@ namespace Torc.Node.Commands.Units;
 /// </remarks>
 internal sealed class UnitChanges(PlanContext context, Instant now)
 {
-    /// <summary>What one message to the copies may have. Larger changes of one partition go key by key.</summary>
+    /// <summary>What one message to the copies may have, or half a record where that is less. Larger changes of one partition go key by key.</summary>
     private const int SetBytesMax = 4 << 20;
 
     private readonly int _firstPart = context.Issued;
@@ -35,7 +35,7 @@ internal sealed class UnitChanges(PlanContext context, Instant now)
         foreach (UnitRow[] rows in changed.GroupBy(static row => row.Partition).Select(static rows => rows.ToArray()))
         {
             _keys += rows.Length;
-            if (rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= SetBytesMax)
+            if (rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= Math.Min(SetBytesMax, context.Session.Node.Shards[0].RecordBytesMax / 2))
                 Send(rows);
             else
                 Array.ForEach(rows, row => Send([row]));

@@ -14,6 +14,9 @@ internal sealed class UnitCommands(Unit unit) : IPlanParts
 
     public Session Session => unit.Context.Session;
 
+    /// <summary>See <see cref="Unit.IsInTurn"/>.</summary>
+    public bool IsInTurn => unit.IsInTurn;
+
     /// <summary>Bytes of the rows that commands have run on, each time anew: what they cost grows with that.</summary>
     public long BytesWorkedOn { get; private set; }
 

@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Node.ChangeSets;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Shards;
 using Torc.Protocols.Resp;
 
@@ -26,6 +27,7 @@ internal sealed class UnitRow : ITurnRow
     private bool _isAgreed, _isChanged;
     private int _readBytes;
     private LargeDraft? _draft;
+    private LargeRow? _fetched; // a large row that came after all, for this unit alone
     private bool _isPatch; // the value in the bytes
 
     /// <summary>As clients name it.</summary>
@@ -92,7 +94,7 @@ internal sealed class UnitRow : ITurnRow
         _value = [];
         (_version, _change, Version) = (Version.None, Version.None, Version.None);
         (_kind, _deadlineMs, Hold, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
-        Tried = null;
+        (Tried, _draft, _fetched) = (null, null, null);
         IsHeld = IsFlushed = _isAgreed = _isChanged = _isPatch = false;
         FreeList<UnitRow>.Return(this);
     }
@@ -115,13 +117,17 @@ internal sealed class UnitRow : ITurnRow
     /// <summary>What it answered to <see cref="TryCommand"/>.</summary>
     public void TakeTried(ReadOnlySpan<byte> reply)
     {
-        if (!Tried!.Take(reply))
-            Take(Tried.Value);
+        if (Tried!.Take(reply))
+            return;
+        Take(Tried.Value);
+        Undo();
+        _fetched = LargeRow.TryMake(Head, out LargeRow? large) ? large : null;
     }
 
     /// <summary>The run is over, and all its commands were tried: the key is to hold what they made.</summary>
-    public void EndTries()
+    public void EndRun()
     {
+        EndDraft();
         if (IsRemote && Tried!.Change)
             Replace(Tried.Value);
     }
@@ -161,12 +167,15 @@ internal sealed class UnitRow : ITurnRow
         _isPatch = Tried is not null;
         Tried?.BeginRun();
         _bytes.Clear();
-        _version = Version.IsNone ? Version.None : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs);
+        _draft?.End();
+        _draft = _fetched is null ? null : new LargeDraft(_fetched);
+        _version = Version.IsNone || _draft is not null ? Version : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs);
     }
 
     /// <summary>The unit has flushed its keyspace: nothing is there.</summary>
     public void Flush()
     {
+        EndDraft();
         _bytes.Clear();
         _version = Version.None;
         _isChanged = _isPatch = false;
@@ -183,9 +192,20 @@ internal sealed class UnitRow : ITurnRow
     }
 
     /// <summary>The log would refuse it, while other keys of the unit are changed.</summary>
-    public bool IsTooLongFor(Shard limits) => _isChanged && PendingSets.BytesMore(Key.Length, Bytes, 0) > limits.RecordBytesMax / (_isPatch ? 2 : 1);
+    public bool IsTooLongFor(Shard limits) => _isChanged && Key.Length + Bytes + LongSet.HeadBytes > limits.RecordBytesMax / (_isPatch ? 2 : 1);
 
     public UnitValue ValueAt(long wallMs) => _isPatch ? UnitValue.OfPatch(Head, Version, wallMs) : UnitValue.Of(Head, wallMs);
+
+    /// <summary>The same without a patch, of a row that was fetched.</summary>
+    public UnitValue WholeAt(long wallMs)
+    {
+        UnitValue value = ValueAt(wallMs);
+        if (!value.IsPatch)
+            return value;
+        using var whole = new ByteWriter(_value.Length);
+        ValuePatch.Apply(_kind, _value, value.Value, whole);
+        return new UnitValue(_kind, whole.Written.ToArray(), value.DeadlineMs);
+    }
 
     /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
     public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply)
@@ -272,6 +292,7 @@ internal sealed class UnitRow : ITurnRow
     private void Take(in UnitValue value)
     {
         (_kind, _value, _deadlineMs) = (value.Kind, value.Value.ToArray(), value.DeadlineMs);
+        _fetched = null;
         Tried = value.IsPatch ? new TriedCommands(_readBytes) : null;
     }
 

@@ -80,6 +80,29 @@ public sealed class LongStringTests
     }
 
     [Fact]
+    public void One_that_is_refused_half_way_gives_its_memory_back()
+    {
+        LoopCluster cluster = PartedCluster.Of(1, StorageMode.Memory, residentBytes: 1 << 20);
+        cluster.Ask(0, "SET", "k", PartedCluster.Text(2 * Length)).ShouldStartWith("-OOM");
+        cluster.Elapse(8_000);
+        cluster.Ask(0, "SET", "k", Value[..100_000]).ShouldBe("+OK");
+    }
+
+    [Fact]
+    public void A_transaction_with_a_value_near_the_limit_is_made_whole_or_not_at_all()
+    {
+        LoopCluster cluster = PartedCluster.Of(3);
+        int made = 0;
+        for (int length = PartedCluster.RecordBytes - 600; length < PartedCluster.RecordBytes; length += 16)
+        {
+            cluster[0].CallTogether("MULTI", $"SET s {Value[..length]}", "INCR n");
+            made += cluster.Ask(0, "EXEC").StartsWith("-ERR the value is too large", StringComparison.Ordinal) ? 0 : 1;
+            cluster.Ask(0, "INCRBY", "n", "0").ShouldBe($":{made}");
+        }
+        cluster.Ask(0, "STRLEN", "s").ShouldBe($":{PartedCluster.RecordBytes - 600 + (16 * (made - 1))}");
+    }
+
+    [Fact]
     public void What_cannot_take_one_says_so_and_changes_nothing()
     {
         LoopCluster cluster = PartedCluster.Of(1);

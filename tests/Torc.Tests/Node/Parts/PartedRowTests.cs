@@ -91,6 +91,18 @@ public sealed class PartedRowTests
     }
 
     [Fact]
+    public void A_script_that_has_to_fetch_one_writes_only_what_it_changed()
+    {
+        LoopCluster cluster = PartedCluster.Of(3);
+        cluster.FillHash("h", 10);
+        const string Script = "for i = 1, 100 do redis.call('HSET', 'h', 'field' .. i, redis.call('HGET', 'h', 'field' .. (i - 1))) end return redis.call('INCR', 'runs')";
+
+        cluster.Ask(1, "EVAL", Script, "0").ShouldBe(":1");
+
+        cluster.Ask(2, "HMGET", "h", "field100", "field101").ShouldBe("*2 $6 value0 $8 value101");
+    }
+
+    [Fact]
     public void Collections_beyond_the_memory_stay_on_disk_until_they_are_used()
     {
         LoopCluster cluster = PartedCluster.Of(1, residentBytes: 2 << 20);
