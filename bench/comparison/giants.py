@@ -2,7 +2,6 @@
 
 That client sends a GET each millisecond. A latency counts from when its GET was due, so a pause counts for all that it holds up.
 """
-import itertools
 import os
 import signal
 import subprocess
@@ -158,14 +157,15 @@ def watch(what: str, cluster: Any, work: Callable[[], None]) -> Step:
 
 
 def probe(port: int, results: Connection) -> None:
-    latencies = []
+    latencies: list[float] = []
     with connect(port) as connection:
-        for due in itertools.islice(itertools.count(time.monotonic(), PROBE_S), int(STEP_S_MAX / PROBE_S)):
-            time.sleep(max(due - time.monotonic(), 0))
-            elements.exchange(connection, command(b"GET", b"other"), 2)
-            latencies.append(time.monotonic() - due)
-            if results.poll():
-                break
+        began = time.monotonic()
+        while not results.poll(PROBE_S) and time.monotonic() - began < STEP_S_MAX:
+            due = range(len(latencies), int((time.monotonic() - began) / PROBE_S))
+            sent = time.monotonic()
+            elements.exchange(connection, command(b"GET", b"other") * len(due), 2 * len(due))
+            waited = time.monotonic() - sent
+            latencies += [waited + (due.stop - 1 - number) * PROBE_S for number in due]
     results.send(latencies)
 
 

@@ -14,16 +14,19 @@ internal static class PooledArray<T>
     private const int PooledBytesMax = 1024 * 1024;
     private const int LengthMin = 32;
 
+    /// <summary>Who has sent so much gets room for all that was announced, and for some options behind it. The system gives that memory only as it is written.</summary>
+    private const int BelievedLength = 32 * 1024 * 1024, SpareLength = 4096;
+
     /// <summary>
     /// Makes room for <paramref name="needed"/> elements, keeping the first <paramref name="used"/>. Growth is geometric,
     /// so n appended elements cost O(n) copies, and aims at <paramref name="expected"/>, the length that the sender
-    /// announced, without ever trusting it: no step more than doubles what has arrived.
+    /// announced, without trusting it: up to <see cref="BelievedLength"/> no step more than doubles what has arrived.
     /// </summary>
     internal static void Grow(ref T[] array, int used, int needed, long expected)
     {
         Check.That(needed > array.Length && used <= array.Length);
         long doubled = array.Length * 2L;
-        long aimed = Math.Min(doubled, Math.Max(expected, array.Length * 3L / 2));
+        long aimed = array.Length >= BelievedLength && expected > doubled ? expected + SpareLength : Math.Min(doubled, Math.Max(expected, array.Length * 3L / 2));
         long length = Math.Min(Math.Max(Math.Max(aimed, needed), LengthMin), Array.MaxLength);
         T[] larger = IsPooled(length)
             ? ArrayPool<T>.Shared.Rent((int)length)
