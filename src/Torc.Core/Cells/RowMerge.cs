@@ -71,6 +71,8 @@ public static class RowMerge
             return true;
         if (delta.BaseVersion == version)
             return merged.MaxVersion == version && merged.BaseVersion == version && merged.Kind == delta.Kind;
+        if (merged.IsInParts)
+            return false; // it takes nothing of another row
         bool isDead = merged.Kind == RowKind.None && delta.Kind != RowKind.None;
         if (delta.ExpiryVersion == version && (isDead || merged.ExpiryVersion != version))
             return false;

@@ -42,6 +42,22 @@ public sealed class RowPartsTests
         }
     }
 
+    /// <summary>Another data centre has appended to the row before it, or to a copy of it in one piece.</summary>
+    [Theory]
+    [InlineData(4, false)]
+    [InlineData(5, true)]
+    public void A_stub_gives_way_only_to_what_was_built_on_it(ulong baseStamp, bool givesWay)
+    {
+        using ByteWriter bytes = new(), combined = new();
+        Version version = RowWriter.StringCell(bytes, new Version(9, 1), new Version(baseStamp, 1), "other"u8);
+        RowView.TryDecode(version, bytes.Written, out RowView other).ShouldBeTrue();
+        RowView.TryDecode(Written, Stub, out RowView stub).ShouldBeTrue();
+
+        RowMerge.Merge(stub, other, combined, out _).ShouldBe(givesWay ? MergeOutcome.TookRight : MergeOutcome.KeptLeft);
+        RowMerge.Merge(other, stub, combined, out _).ShouldBe(givesWay ? MergeOutcome.KeptLeft : MergeOutcome.TookRight);
+        RowMerge.Reflects(stub, other).ShouldBeFalse();
+    }
+
     [Fact]
     public void Bytes_that_are_put_in_change_few_parts()
     {
