@@ -21,6 +21,9 @@ internal sealed class ChangeRun
     /// <summary>Of a change that another node's client asked for: that node's first change of the key that is not settled, and <see cref="Repeated"/> before it.</summary>
     public ulong FirstUnsettled { get; set; }
 
+    /// <summary>It was asked for at a level of one data centre, and its coordinator has made an exact change of it.</summary>
+    public bool IsPassedOn { get; set; }
+
     public List<ulong> Repeated { get; } = [];
 
     /// <summary>A whole unit of commands that the shard is to run at once.</summary>
@@ -31,7 +34,7 @@ internal sealed class ChangeRun
         Name = ChangeName.None;
         Outranked = Version.None;
         OutrankedAnswer = [];
-        MayBeMade = false;
+        MayBeMade = IsPassedOn = false;
         Turn = null;
         FirstUnsettled = 0;
         Repeated.Clear();

@@ -70,7 +70,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
 
     /// <summary>Here, or in a data centre that has not been heard of for a while.</summary>
     private bool MayHaveTotals(in RowView row) =>
-        row.HasTotals || (shard.View.Map!.DataCentreCount > 1 && row.Kind == RowKind.String && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
+        row.HasTotals || (shard.View.Map!.DataCentreCount > 1 && row is { Kind: RowKind.String, IsLoaded: true } && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
 
     private int LookAt(byte keyspace, ushort partition, int budget)
     {

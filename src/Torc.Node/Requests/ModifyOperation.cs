@@ -58,6 +58,7 @@ internal sealed class ModifyOperation(Shard shard) : ReadThenWriteOperation(shar
             return true;
         }
         Request.WriteLevel = Levels.AtLeastQuorumOfAll(Request.WriteLevel);
+        Request.Run.IsPassedOn = true;
         Shard.Pool.TakeExact().Begin(Request, isNext: true);
         End();
         return true;

@@ -69,8 +69,9 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
     /// <param name="refused">It proves that nothing was applied: unless another run of the request may have made the change.</param>
     public void Error(Request request, string error, bool refused)
     {
-        if (refused && request is { MayBeMade: true, Session: not null })
-            error = $"TIMEOUT the outcome is not known: {error}";
+        // The client's node offers a refused change to another coordinator. It must not when only this one knows its name.
+        if (refused && request is { MayBeMade: true } and ({ Session: not null } or { Run.IsPassedOn: true }))
+            (error, refused) = ($"TIMEOUT the outcome is not known: {error}", false);
         Begin(request).Error(error);
         End(request, refused);
     }

@@ -139,9 +139,9 @@ internal sealed class UnsettledChanges(Shard shard)
                 first = Math.Min(first, untold);
             repeated = repeated[..RepeatedMax];
         }
-        // One that runs here, while other nodes take another for the key's coordinator.
+        // One that runs here, while other nodes take another for the key's coordinator. It may have come from another node without a name (ModifyOperation).
         Request? here = shard.Gate.HolderOf(request.GateKey)?.Request;
-        return here is { Session: not null } && here.Change.Node == shard.View.Self ? Math.Min(first, here.Change.Number) : first;
+        return here is { Session: not null } or { Change.IsNone: false, Run.IsPassedOn: true } && here.Change.Node == shard.View.Self ? Math.Min(first, here.Change.Number) : first;
     }
 
     /// <summary>The first that is not settled, whatever its key: for a change of many keys.</summary>

@@ -46,7 +46,7 @@ public sealed class TrackingTests
         Wait.UntilHolds(() => writer.Text("CLIENT", "LIST")!.ShouldNotContain($"id={id} "));
         writer.Call("SET", "k", "w");
         reader.ReadReply().Items[0].Text.ShouldBe("tracking-redir-broken");
-        reader.Text("CLIENT", "INFO")!.ShouldContain($"flags=tR ");
+        writer.Text("CLIENT", "LIST")!.ShouldContain("flags=tR "); // the reader may be told once more, of the flush
         writer.Text("INFO", "clients")!.ShouldContain("tracking_clients:1\r\n");
     }
 }
