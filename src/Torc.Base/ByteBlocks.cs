@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Torc.Base;
 
 /// <summary>
-/// Bytes that wait in the order in which they came, in blocks from the shared pool. However many there are, none is moved to make room, no array is large, and each
+/// Bytes that wait in the order in which they came, in blocks from the shared pool. However many there are, none is moved to make room, and each
 /// block goes back when it was taken. One owner.
 /// </summary>
 public sealed class ByteBlocks : IDisposable
@@ -11,6 +11,10 @@ public sealed class ByteBlocks : IDisposable
     private const int FirstBlockBytes = 4 * 1024;
     private const int BlockBytes = 64 * 1024;
     private const int KeptBlocksMax = 64;
+
+    /// <summary>Of blocks behind so many bytes. The pool keeps only some dozen arrays of one size: megabytes in short blocks would be garbage each time.</summary>
+    private const int LongBlockBytes = 512 * 1024;
+
     private readonly Queue<ArraySegment<byte>> _full = new(); // in front of the last
     private byte[] _last = [];
     private int _start; // of what is left in the first
@@ -62,7 +66,7 @@ public sealed class ByteBlocks : IDisposable
     {
         if (_last.Length > 0)
             _full.Enqueue(new ArraySegment<byte>(_last, 0, _end));
-        _last = ArrayPool<byte>.Shared.Rent(_last.Length == 0 ? Math.Clamp(expected, FirstBlockBytes, BlockBytes) : BlockBytes);
+        _last = ArrayPool<byte>.Shared.Rent(_last.Length == 0 ? Math.Clamp(expected, FirstBlockBytes, BlockBytes) : Length < LongBlockBytes ? BlockBytes : LongBlockBytes);
         _end = 0;
     }
 

@@ -33,6 +33,26 @@ public sealed class ByteBlocksTests
         }
     }
 
+    /// <summary>Tests that run beside it use the same pool, so the best round counts.</summary>
+    [Fact]
+    public void Megabytes_that_come_and_go_make_no_garbage()
+    {
+        byte[] bytes = [.. Enumerable.Range(0, 12 << 20).Select(static at => (byte)(at % 251))];
+        using var blocks = new ByteBlocks();
+        var taken = new ArrayBufferWriter<byte>(bytes.Length);
+        long least = long.MaxValue;
+        for (int round = 0; round < 5; round++)
+        {
+            taken.ResetWrittenCount();
+            long before = GC.GetAllocatedBytesForCurrentThread();
+            blocks.Write(bytes);
+            blocks.MoveTo(taken, bytes.Length);
+            least = Math.Min(least, GC.GetAllocatedBytesForCurrentThread() - before);
+            taken.WrittenSpan.SequenceEqual(bytes).ShouldBeTrue();
+        }
+        least.ShouldBeLessThan(1 << 20);
+    }
+
     [Fact]
     public void What_was_forgotten_is_gone_and_it_is_usable_again()
     {
