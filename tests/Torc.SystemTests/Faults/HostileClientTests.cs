@@ -75,7 +75,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
     [SystemFact]
     public void A_command_over_a_limit_is_refused_at_its_end_and_the_connection_goes_on()
     {
-        Undisturbed(SmallNode("--client-query-buffer-limit=8mb"), static node =>
+        Undisturbed(SmallNode("--client-query-buffer-limit=8mb", "--proto-max-bulk-len=2mb"), static node =>
         {
             using RespClient client = node.Connect();
             string large = new('y', 1_000_000);
