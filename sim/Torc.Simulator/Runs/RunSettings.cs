@@ -138,6 +138,7 @@ public sealed record RunSettings
         SeededRandom apart = root.Fork("copies");
         // The oldest level knows one number only.
         bool areApart = dataCentres > 1 && !isUpgraded && apart.Chance(CopiesByDataCentreShare);
+        StorageOptions storage = DrawStorage(random.Fork("storage"));
         return new RunSettings
         {
             Nodes = nodes,
@@ -148,8 +149,8 @@ public sealed record RunSettings
             WriteLevel = dataCentres == 1 ? ConsistencyLevel.Quorum : across[places.Below(across.Length)],
             Partitions = 1 << random.Below(6),
             Shards = 1 + random.Below(3),
-            Node = WithParts(DrawNode(random.Fork("node")), DrawStorage(random.Fork("storage")), root.Fork("parts")),
-            Storage = DrawStorage(random.Fork("storage")),
+            Node = WithParts(DrawNode(random.Fork("node")), storage, root.Fork("parts")),
+            Storage = storage,
             Network = NetworkOptions.Draw(random.Fork("network")),
             Workload = WorkloadOptions.Draw(random.Fork("workload")),
             OrderedWorkload = WorkloadOptions.DrawOrdered(random.Fork("ordered workload")),

@@ -51,7 +51,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
         var keys = new HoldOperation?[KeepSetCommand.PartsOf(request)];
         for (int part = 0; part < keys.Length; part++)
         {
-            ulong gateKey = StableHash.Hash64(KeepSetCommand.KeyOf(request, part, out byte keyspace)) ^ ((ulong)keyspace << 56);
+            ulong keyHash = StableHash.Hash64(KeepSetCommand.KeyOf(request, part, out byte keyspace)), gateKey = Request.GateKeyOf(keyspace, keyHash);
             keys[part] = HoldOperation.Find(shard, gateKey, KeepSetCommand.HoldOf(request, part));
         }
         if (Array.IndexOf(keys, null) < 0)

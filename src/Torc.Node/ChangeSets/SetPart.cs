@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Node.Commands;
 using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
 using Torc.Node.Shards;
@@ -12,7 +13,7 @@ namespace Torc.Node.ChangeSets;
 /// <param name="Base">Not none: in the place of its value the row has a <see cref="ValuePatch"/> for the row of this version.</param>
 internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] Row, Version Base = default)
 {
-    public ulong GateKey { get; } = StableHash.Hash64(Key) ^ ((ulong)Keyspace << 56);
+    public ulong GateKey { get; } = Request.GateKeyOf(Keyspace, StableHash.Hash64(Key));
 
     public bool IsPatch => !Base.IsNone;
 

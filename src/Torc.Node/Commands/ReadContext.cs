@@ -32,27 +32,14 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     [UnscopedRef]
     internal ref RowView Found => ref _row;
 
-    /// <summary>The packed elements of the collection that the key holds, none when it is not there. False, with the error written: the key holds another kind.</summary>
-    public readonly bool TryElements(RowKind kind, out ReadOnlySpan<byte> packed)
+    /// <summary>The elements of the collection that the key holds, none when it is not there. False, with the error written: the key holds another kind.</summary>
+    public readonly bool TryElements(RowKind kind, out ElementReader elements)
     {
         bool isOther = IsLive && _row.Kind != kind;
         if (isOther)
             Reply.Error(CommandErrors.WrongType);
-        packed = IsLive && !isOther ? _row.Value : default;
+        elements = IsLive && !isOther ? new ElementReader(_row, Now.WallMs) : new ElementReader(kind, default, Now.WallMs);
         return !isOther;
-    }
-
-    /// <summary>The same, to be read one after the other.</summary>
-    public readonly bool TryElements(RowKind kind, out ElementReader elements)
-    {
-        if (IsLive && _row.Kind == kind)
-        {
-            elements = new ElementReader(_row, Now.WallMs);
-            return true;
-        }
-        bool isRight = TryElements(kind, out ReadOnlySpan<byte> packed);
-        elements = new ElementReader(kind, packed, Now.WallMs);
-        return isRight;
     }
 
     /// <summary>The same for a command that looks at elements in any order; <see cref="ElementTable.Dispose"/> has to follow.</summary>

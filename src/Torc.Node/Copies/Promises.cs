@@ -13,6 +13,7 @@
 
 using System.Buffers.Binary;
 using Torc.Core.Maps;
+using Torc.Node.Commands;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -149,5 +150,5 @@ internal sealed class Promises
 
     private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
-    internal static ulong GateOf(in RecordKey key) => key.Hash ^ ((ulong)key.Keyspace << 56);
+    internal static ulong GateOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
 }

@@ -17,7 +17,7 @@ internal sealed class PartCall : Operation
     {
         (_errand, _node) = (errand, node);
         var request = new Request { Kind = CommandKind.Part };
-        request.Arguments.Add(PartCommand.Spec.NameBytes);
+        request.Arguments.Add(PartCommand.NameBytes);
         PartCommand.Add(request.Arguments, owner.Key.Keyspace, owner.Key.Key, part, isForAll: false, given);
         request.RouteByKey(1, Shard.View.Map!);
         Shard.Operations.Add(this, Shard.Deadline(Shard.Options.OperationTimeoutMs));

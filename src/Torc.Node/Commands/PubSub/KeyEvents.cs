@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Core.Cells;
 using Torc.Node.Commands.Strings;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Subscriptions;
 
 namespace Torc.Node.Commands.PubSub;
@@ -25,7 +26,7 @@ internal static class KeyEvents
         (KeyEventKinds.Generic, "rename_to", ""),
         (KeyEventKinds.Generic, "copy_to", ""),
         (KeyEventKinds.Generic, "restore", "restore"),
-        (KeyEventKinds.String, "set", "set setnx setex psetex getset torc.setlong"),
+        (KeyEventKinds.String, "set", $"set setnx setex psetex getset {LongSet.Name}"),
         (KeyEventKinds.String, "append", "append"),
         (KeyEventKinds.String, "setrange", "setrange"),
         (KeyEventKinds.String, "setbit", "setbit bitfield"),
@@ -124,7 +125,7 @@ internal static class KeyEvents
         if (own == Added && request.Spec.Name == "zadd" && HasOption(request, "INCR"u8, 2))
             return events.With(Incremented);
         events = events.With(own);
-        bool setsDeadline = KindOf(own) == KeyEventKinds.String && delta.HasDeadline && (request.Spec.Name is "setex" or "psetex" || (request.Spec.Name is "set" or "torc.setlong" && StringOptions.Of(request.Arguments, 3, forGetEx: false).HasExpiry));
+        bool setsDeadline = KindOf(own) == KeyEventKinds.String && delta.HasDeadline && (request.Spec.Name is "setex" or "psetex" || (request.Spec.Name is "set" or LongSet.Name && StringOptions.Of(request.Arguments, 3, forGetEx: false).HasExpiry));
         return setsDeadline ? events.With(Expiry) : events;
     }
 

@@ -295,8 +295,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     {
         if (!HasRemoteRows)
             return false;
-        Expect();
-        _asking = Asking.ToTry;
+        Expect(Asking.ToTry);
         _asked.AddRange(_rows.Held.Where(row => row.IsRemote && (_hasFlushed || !row.Tried!.AreKnown)));
         foreach (UnitRow row in _asked)
         {
@@ -382,8 +381,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         UnitRow[] asked = [.. _rows.Held.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;
-        Expect();
-        _asking = Asking.ToExtend;
+        Expect(Asking.ToExtend);
         _asked.AddRange(asked);
         foreach (UnitRow row in asked)
         {
@@ -420,10 +418,10 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         _rows.Return();
     }
 
-    private void Expect()
+    private void Expect(Asking asking = Asking.ToHold)
     {
         _changes = null;
-        _asking = Asking.ToHold;
+        _asking = asking;
         _firstPart = context.Issued;
         _answered = _stillHeld = 0;
         _error = null;

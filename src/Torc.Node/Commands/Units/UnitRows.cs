@@ -146,7 +146,7 @@ internal sealed class UnitRows(PlanContext context)
             if (!isHere)
                 return false;
             var key = new RecordKey(row.Place, partition, row.Key);
-            ulong gateKey = key.Hash ^ ((ulong)row.Place << 56);
+            ulong gateKey = Request.GateKeyOf(row.Place, key.Hash);
             bool isFree = shard.Gate.HolderOf(gateKey) is null && !shard.Sets.HasNoVote(gateKey, default);
             if (!isFree || shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _) is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
                 return false;
@@ -171,5 +171,5 @@ internal sealed class UnitRows(PlanContext context)
         return order != 0 ? order : left.Gate.CompareTo(right.Gate);
     }
 
-    private static ulong GateOf(byte keyspace, ReadOnlySpan<byte> key) => StableHash.Hash64(key) ^ ((ulong)keyspace << 56);
+    private static ulong GateOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
 }

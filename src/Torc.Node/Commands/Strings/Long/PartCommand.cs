@@ -9,14 +9,18 @@ namespace Torc.Node.Commands.Strings.Long;
 /// </summary>
 internal static class PartCommand
 {
+    public const string Name = "torc.part";
+
     /// <summary>That one command has under way.</summary>
     public const int UnderWayMax = 16;
 
     private const int HeadAt = 2, BytesAt = 3;
 
+    public static byte[] NameBytes { get; } = System.Text.Encoding.ASCII.GetBytes(Name);
+
     public static CommandSpec Spec => new()
     {
-        Name = "torc.part",
+        Name = Name,
         Arity = 4,
         Kind = CommandKind.Part,
         Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
@@ -27,7 +31,7 @@ internal static class PartCommand
     /// <summary>For the key of a plan's command.</summary>
     public static int Issue(PlanContext context, byte place, PartId part, ReadOnlySpan<byte> bytes = default)
     {
-        Request request = context.NewRequest(Spec.Name);
+        Request request = context.NewRequest(Name);
         Add(request.Arguments, place, context.Arguments[1], part, isForAll: true, bytes);
         return context.Issue(request);
     }
