@@ -1,7 +1,7 @@
 using Torc.Core.Cells.Parts;
 using Torc.Node.Commands;
-using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 
 namespace Torc.Node.Sessions;

@@ -29,7 +29,7 @@ public sealed class PackageTests
         string[] locks = [.. Directory.EnumerateFiles(Path.Combine(Checkout, "src"), "packages.lock.json", SearchOption.AllDirectories).Where(static path => !path.Contains("/obj/", StringComparison.Ordinal))];
         string[] before = [.. locks.Select(File.ReadAllText)];
 
-        Tool.Run("dotnet", "publish", Project, "-c", "Release", "-r", "linux-x64", "--self-contained", "-p:PublishSingleFile=true", "-o", root.Sub("out")).ShouldSucceed();
+        Tool.Compile("publish", Project, "-c", "Release", "-r", "linux-x64", "--self-contained", "-p:PublishSingleFile=true", "-o", root.Sub("out")).ShouldSucceed();
 
         locks.Select(File.ReadAllText).ShouldBe(before);
         ShouldStartCluster(root, Path.Combine(root.Sub("out"), "torc"));

@@ -37,7 +37,12 @@ internal static class Tool
 
     internal static ToolResult Run(string name, params string[] arguments) => RunWithInput("", name, arguments);
 
-    internal static ToolResult RunWithInput(string input, string name, params string[] arguments)
+    internal static ToolResult RunWithInput(string input, string name, params string[] arguments) => RunWithin(TimeLimit, input, name, arguments);
+
+    /// <summary>A command of the SDK that compiles the whole server, which takes minutes on a small machine.</summary>
+    internal static ToolResult Compile(params string[] arguments) => RunWithin(TimeSpan.FromMinutes(10), "", "dotnet", arguments);
+
+    private static ToolResult RunWithin(TimeSpan limit, string input, string name, string[] arguments)
     {
         var start = new ProcessStartInfo(Find(name), arguments)
         {
@@ -51,11 +56,11 @@ internal static class Tool
         Task<string> errors = process.StandardError.ReadToEndAsync();
         process.StandardInput.Write(input);
         process.StandardInput.Close();
-        if (!process.WaitForExit(TimeLimit))
+        if (!process.WaitForExit(limit))
         {
             process.Kill(entireProcessTree: true);
             process.WaitForExit();
-            throw new TimeoutException($"{commandLine} did not end in {TimeLimit.TotalSeconds} s:{Environment.NewLine}{output.GetAwaiter().GetResult()}{errors.GetAwaiter().GetResult()}");
+            throw new TimeoutException($"{commandLine} did not end in {limit.TotalSeconds} s:{Environment.NewLine}{output.GetAwaiter().GetResult()}{errors.GetAwaiter().GetResult()}");
         }
         return new ToolResult(commandLine, process.ExitCode, output.GetAwaiter().GetResult(), errors.GetAwaiter().GetResult());
     }

@@ -7,6 +7,7 @@ internal static class Wait
 {
     internal static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
     private const int PollMs = 20;
+    private const int RestMsMax = 2_000;
 
     internal static void Until(string what, Func<bool> condition, TimeSpan? patience = null, Func<string>? details = null)
     {
@@ -27,6 +28,7 @@ internal static class Wait
         var elapsed = Stopwatch.StartNew();
         while (true)
         {
+            TimeSpan begun = elapsed.Elapsed;
             try
             {
                 assertion();
@@ -34,7 +36,8 @@ internal static class Wait
             }
             catch (Exception error) when (elapsed.Elapsed < limit && error is ShouldAssertException or IOException)
             {
-                Thread.Sleep(PollMs);
+                // An assertion that is much work leaves the processors to the nodes for most of the time.
+                Thread.Sleep((int)Math.Clamp(3 * (elapsed.Elapsed - begun).TotalMilliseconds, PollMs, RestMsMax));
             }
         }
     }

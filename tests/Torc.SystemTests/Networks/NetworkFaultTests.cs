@@ -79,8 +79,9 @@ public sealed class NetworkFaultTests(ITestOutputHelper output)
         totals.Problem.ShouldBeNull($"seed {seed}");
         foreach (TorcNode node in cluster.Nodes)
             node.WaitUntilReady();
-        Parallel.ForEach(cluster.Nodes, node =>
-            Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadPatience));
+        // Node after node: clients come before catching up, so reading through all at once would hold up what is waited for.
+        foreach (TorcNode node in cluster.Nodes)
+            Wait.UntilHolds(() => ReadBack.Through(node, workers, level: "ONE").Problems.ShouldBeEmpty($"seed {seed}"), LoadPatience);
         Figures.Report(output, $"network fault, seed {seed}: {totals.Acknowledged} writes acknowledged, {meanwhile} of them during the fault, {totals.Refused} refused, {totals.Unknown} unknown, none lost");
     }
 }
