@@ -10,6 +10,7 @@ using Torc.Server.Sockets;
 namespace Torc.Benchmarks.Loops;
 
 /// <summary>The processor time of an operation on two event loops beside that on one: whole nodes in memory, in this process, with uniform keys and without sockets.</summary>
+/// <remarks>Two nodes of one loop each share nothing but the machine: what they cost at once is the least that two loops can.</remarks>
 internal static class LoopComparison
 {
     private const int ClientsOfLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100, Rounds = 5;
@@ -18,7 +19,7 @@ internal static class LoopComparison
 
     public static int Run()
     {
-        NodeOnLoops one = new(1), two = new(2);
+        NodeOnLoops one = new(1), another = new(1), two = new(2);
         string value = new('v', ValueBytes);
         (string Name, Func<int, string[]> Command, int ReplyBytes)[] loads =
         [
@@ -29,12 +30,25 @@ internal static class LoopComparison
         foreach ((string name, Func<int, string[]> command, int replyBytes) in loads)
         {
             byte[][] batches = BatchesOf(command);
-            (double One, double Two)[] rounds = [.. Enumerable.Range(0, Rounds + 1).Select(_ => (one.MicrosOf(batches, replyBytes), two.MicrosOf(batches, replyBytes)))];
+            (double One, double Two, double Apart)[] rounds =
+                [.. Enumerable.Range(0, Rounds + 1).Select(_ => (MicrosOf(batches, replyBytes, one), MicrosOf(batches, replyBytes, two), MicrosOf(batches, replyBytes, one, another)))];
             rounds = rounds[1..]; // the first one warms up
             Console.WriteLine(
-                $"{name}: {Median(rounds, static round => round.One):F2} µs on one loop, {Median(rounds, static round => round.Two):F2} on two, ratio {Median(rounds, static round => round.Two / round.One):F2}");
+                $"{name}: {Median(rounds, static round => round.One):F2} µs on one loop, {Median(rounds, static round => round.Two):F2} on two, ratio {Median(rounds, static round => round.Two / round.One):F2}; "
+                + $"two nodes at once {Median(rounds, static round => round.Apart / round.One):F2}");
         }
         return 0;
+    }
+
+    private static double MicrosOf(byte[][] batches, int replyBytes, params NodeOnLoops[] nodes)
+    {
+        using var done = new CountdownEvent(nodes.Sum(static node => node.Clients));
+        TimeSpan before = Environment.CpuUsage.TotalTime;
+        foreach (NodeOnLoops node in nodes)
+            node.Begin(batches, replyBytes, done);
+        if (!done.Wait(Patience))
+            throw new TimeoutException("the replies are not the expected ones");
+        return (Environment.CpuUsage.TotalTime - before).TotalMicroseconds / Operations / nodes.Length;
     }
 
     private static double Median<T>(T[] rounds, Func<T, double> figure) => rounds.Select(figure).Order().ElementAt(rounds.Length / 2);
@@ -82,20 +96,17 @@ internal static class LoopComparison
             };
         }
 
-        public double MicrosOf(byte[][] batches, int replyBytes)
+        public int Clients => ClientsOfLoop * _loops.Length;
+
+        public void Begin(byte[][] batches, int replyBytes, CountdownEvent done)
         {
-            using var done = new CountdownEvent(ClientsOfLoop * _loops.Length);
-            TimeSpan before = Environment.CpuUsage.TotalTime;
-            foreach ((int number, byte[][] own) in batches.Chunk(batches.Length / done.InitialCount).Index())
+            foreach ((int number, byte[][] own) in batches.Chunk(batches.Length / Clients).Index())
             {
                 EventLoop loop = _loops[number % _loops.Length];
                 var client = new LoopClient(loop, own, Pipeline * replyBytes, done);
                 _ = _open(new DefaultConnectionContext { Transport = client }).Run();
                 loop.Post(client);
             }
-            if (!done.Wait(Patience))
-                throw new TimeoutException("the replies are not the expected ones");
-            return (Environment.CpuUsage.TotalTime - before).TotalMicroseconds / Operations;
         }
     }
 }

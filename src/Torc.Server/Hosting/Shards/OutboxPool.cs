@@ -9,7 +9,15 @@ internal sealed class OutboxPool
     private const int KeptReplyBytesMax = 256 * 1024;
     private readonly ObjectPool<Outbox> _pool = new(KeptMax);
 
-    internal Outbox Rent() => _pool.Rent();
+    /// <summary>The one that this thread had last is still in its processor's cache.</summary>
+    [ThreadStatic]
+    private static Outbox? _last;
+
+    internal Outbox Rent()
+    {
+        (Outbox? last, _last) = (_last, null);
+        return last ?? _pool.Rent();
+    }
 
     internal void Return(Outbox outbox)
     {
@@ -19,6 +27,9 @@ internal sealed class OutboxPool
             return;
         }
         outbox.Clear();
-        _pool.Return(outbox);
+        if (_last is null)
+            _last = outbox;
+        else
+            _pool.Return(outbox);
     }
 }

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Node.Commands;
 using Torc.Server.Hosting.Clients;
 
@@ -6,9 +7,6 @@ namespace Torc.Server.Hosting.Shards;
 /// <summary>Requests of one connection for one shard, in order, and how many of them have run.</summary>
 internal sealed class RequestBatch
 {
-    private const int KeptMax = 1_024;
-    private static readonly ObjectPool<RequestBatch> Pool = new(KeptMax);
-
     internal List<Request> Requests { get; } = [];
 
     internal ClientConnection? Owner { get; private set; }
@@ -26,7 +24,7 @@ internal sealed class RequestBatch
 
     internal static RequestBatch Rent(ClientConnection owner, bool isNeeded)
     {
-        RequestBatch batch = Pool.Rent();
+        RequestBatch batch = FreeList<RequestBatch>.Rent();
         batch.Owner = owner;
         batch.IsNeeded = isNeeded;
         return batch;
@@ -37,6 +35,6 @@ internal sealed class RequestBatch
         Requests.Clear();
         Owner = null;
         Next = Prefetched = 0;
-        Pool.Return(this);
+        FreeList<RequestBatch>.Return(this);
     }
 }
