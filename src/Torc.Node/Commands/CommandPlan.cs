@@ -49,6 +49,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     internal bool StandsAlone { get; } = plan.StandsAlone(call.Arguments);
 
+    /// <summary>The command is a unit by itself: no other one looks at what it writes before that is stored.</summary>
+    internal bool IsWholeUnit { get; init; }
+
     public Session Session { get; } = session;
 
     /// <summary>The client's command, unchanged until <see cref="Finish"/>.</summary>

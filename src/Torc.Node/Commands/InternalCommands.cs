@@ -27,9 +27,13 @@ public static class InternalCommands
     public const string Expire = "torc.expire";
 
     /// <summary>
-    /// <c>torc.row key</c>: the live row's [kind, value, deadline in ms, stamp, actor] as strings, or null: what RENAME and COPY move.
+    /// <c>torc.row key [bytes]</c>: the live row's [kind, value, deadline in ms, stamp, actor] as strings, or null: what RENAME and COPY move. A row in parts of more than so many bytes is
+    /// answered as its stub.
     /// </summary>
     public const string Row = "torc.row";
+
+    /// <summary>Added to a kind in <see cref="Row"/> and <see cref="Put"/>: the value is a stub.</summary>
+    public const int StubKind = 0x100;
 
     /// <summary><c>torc.head key</c>: the same with an empty value, for WATCH.</summary>
     public const string Head = "torc.head";
@@ -76,7 +80,7 @@ public static class InternalCommands
         },
         new()
         {
-            Name = Row, Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+            Name = Row, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
             Keys = KeyPositions.One, Summary = "A live row with its deadline and version.", OnRead = OnRow,
         },
         new()
@@ -96,6 +100,9 @@ public static class InternalCommands
         },
     ];
 
+    /// <summary>A request that gives its key another value, whatever it holds.</summary>
+    internal static bool Replaces(Request request) => request is { Spec.Name: Put, Arguments.Count: 5 } or { Spec.Name: Set, Kind: CommandKind.Write };
+
     private static void OnPut(ref WriteContext context)
     {
         CommandBuffer arguments = context.Arguments;
@@ -105,7 +112,11 @@ public static class InternalCommands
             return;
         }
         long deadlineMs = ArgumentText.Integer(context.Arguments[4]);
-        context.SetValue((RowKind)ArgumentText.Integer(context.Arguments[2]), deadlineMs).Write(context.Arguments[3]);
+        long kind = ArgumentText.Integer(arguments[2]);
+        if (kind >= StubKind)
+            context.SetStub((RowKind)(kind - StubKind), deadlineMs, arguments[3]);
+        else
+            context.SetValue((RowKind)kind, deadlineMs).Write(arguments[3]);
         context.Reply.Integer(1);
     }
 
@@ -131,11 +142,12 @@ public static class InternalCommands
             context.Reply.NullArray(context.Request.Protocol);
             return;
         }
-        if (context.Request.Spec.Name != Head && !WholeValue.Fits(context.Row, context.Reply))
+        bool isStub = context.Row.IsInParts && context.Request is { Spec.Name: Row, Arguments: { Count: 3 } arguments } && context.Row.Length > ArgumentText.Integer(arguments[2]);
+        if (context.Request.Spec.Name != Head && !isStub && !WholeValue.Fits(context.Row, context.Reply))
             return;
         context.Reply.ArrayHeader(5);
-        context.Reply.BulkInteger((int)context.Row.Kind);
-        context.Reply.Bulk(context.Request.Spec.Name == Head ? default : context.Row.Value);
+        context.Reply.BulkInteger((int)context.Row.Kind + (isStub ? StubKind : 0));
+        context.Reply.Bulk(context.Request.Spec.Name == Head ? default : isStub ? context.Row.Encoded : context.Row.Value);
         context.Reply.BulkInteger(context.Row.DeadlineMs);
         context.Reply.Bulk(Number(context.Row.MaxVersion.Stamp));
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));

@@ -104,6 +104,14 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
         return _delta;
     }
 
+    /// <summary>The same for a value in parts, which the copies have or can fetch.</summary>
+    internal void SetStub(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> stub)
+    {
+        Check.That(!Changed);
+        DeltaVersion = RowParts.Renew(_delta, stub, _stamp, kind, deadlineMs);
+        Changed = true;
+    }
+
     /// <summary>Another value for a live key, whose deadline stays; or a new key.</summary>
     public ByteWriter UpdateValue(RowKind kind)
     {

@@ -12,6 +12,7 @@ internal sealed class MovedRow
     private readonly ulong _deadlineMs;
     private readonly ulong _stamp;
     private readonly ulong _actor;
+    private readonly bool _isStub;
 
     /// <summary>Something new, without a deadline. Kind None: nothing, for a key that is to go.</summary>
     public MovedRow(RowKind kind, ReadOnlySpan<byte> value) => (Kind, _value) = (kind, value.ToArray());
@@ -21,7 +22,8 @@ internal sealed class MovedRow
 
     private MovedRow(scoped ref ReplyReader reader)
     {
-        Kind = (RowKind)reader.BulkNumber();
+        ulong kind = reader.BulkNumber();
+        (Kind, _isStub) = ((RowKind)(kind % InternalCommands.StubKind), kind >= InternalCommands.StubKind);
         _value = reader.Bulk().ToArray();
         _deadlineMs = reader.BulkNumber();
         _stamp = reader.BulkNumber();
@@ -41,13 +43,15 @@ internal sealed class MovedRow
 
     public bool HoldsSame(MovedRow other) => Kind == other.Kind && Value.SequenceEqual(other.Value);
 
-    /// <summary>Asks for a row. Never below a quorum: what is moved must be what was acknowledged.</summary>
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key) => Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel));
+    /// <summary>Asks for a row to move. Never below a quorum: what is moved must be what was acknowledged. A long one comes as a stub where its parts can follow (<see cref="UnitParts"/>).</summary>
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key) => Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), takesStub: context.IsWholeUnit);
 
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, string command = InternalCommands.Row)
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, string command = InternalCommands.Row, bool takesStub = false)
     {
         Request request = context.NewRequest(command);
         request.Arguments.Add(key);
+        if (takesStub)
+            Number.Add(request.Arguments, (ulong)context.Session.Node.ShortCommandBytes);
         request.ReadLevel = level;
         context.Issue(request);
     }
@@ -66,10 +70,10 @@ internal sealed class MovedRow
     public void Put(PlanContext context, ReadOnlySpan<byte> key, byte keyspace, bool onlyIfMissing)
     {
         string set = context.Session.View.Map!.Level < ClusterLevel.Publications ? "set" : InternalCommands.Set;
-        Request request = context.NewRequest(Kind switch { RowKind.None => "del", RowKind.String => set, _ => InternalCommands.Put });
+        Request request = context.NewRequest(Kind switch { RowKind.None => "del", RowKind.String when !_isStub => set, _ => InternalCommands.Put });
         request.Keyspace = keyspace;
         request.Arguments.Add(key);
-        if (Kind == RowKind.String)
+        if (Kind == RowKind.String && !_isStub)
             AddString(request, onlyIfMissing);
         else if (Kind != RowKind.None)
             AddCollection(request, onlyIfMissing);
@@ -101,7 +105,7 @@ internal sealed class MovedRow
     private void AddCollection(Request request, bool onlyIfMissing)
     {
         request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
-        Number.Add(request.Arguments, (ulong)Kind);
+        Number.Add(request.Arguments, (ulong)((int)Kind + (_isStub ? InternalCommands.StubKind : 0)));
         request.Arguments.Add(_value);
         Number.Add(request.Arguments, _deadlineMs);
         if (onlyIfMissing)

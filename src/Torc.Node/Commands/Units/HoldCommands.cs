@@ -136,6 +136,8 @@ internal static class HoldCommands
         }
         if (value.IsPatch)
             context.Patch(value.Kind, value.DeadlineMs, value.Value);
+        else if (value.IsStub)
+            context.SetStub(value.Kind, value.DeadlineMs, value.Value);
         else if (value.Kind != RowKind.None)
             context.SetValue(value.Kind, value.DeadlineMs).Write(value.Value);
         else if (context.IsLive)

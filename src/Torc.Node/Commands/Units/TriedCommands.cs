@@ -29,6 +29,9 @@ internal sealed class TriedCommands(int rowBytes)
     /// <summary>This run has had a command whose reply is not known.</summary>
     public bool IsLacking => _next > _answers.Count;
 
+    /// <summary>This run has had no command yet.</summary>
+    public bool IsUnused => _next == 0;
+
     public bool WereTried => _rounds > 0;
 
     /// <summary>Of the key after the commands of this run so far; null before the first.</summary>

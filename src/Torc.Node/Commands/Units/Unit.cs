@@ -12,31 +12,9 @@
 
 using Torc.Core.Cells;
 using Torc.Node.Sessions;
+using Torc.Node.Shards;
 
 namespace Torc.Node.Commands.Units;
-
-/// <summary>How far a unit has run.</summary>
-internal enum UnitOutcome
-{
-    /// <summary>To its end: what it changed is to be written, unless a key was lacking.</summary>
-    Done,
-
-    /// <summary>It waits for something else; <see cref="Unit.GoOn"/> follows.</summary>
-    Waits,
-}
-
-/// <summary>What a unit runs on its rows.</summary>
-internal interface IUnitBody
-{
-    /// <summary>Runs all from the start.</summary>
-    UnitOutcome Run(Unit unit);
-
-    /// <summary>What was run counts, or nothing was changed.</summary>
-    void OnDone(Unit unit);
-
-    /// <summary>Nothing of it counts, or nobody can say: an error, without its mark.</summary>
-    void OnFailed(Unit unit, ReadOnlySpan<byte> error);
-}
 
 internal sealed class Unit(PlanContext context, IUnitBody body)
 {
@@ -44,6 +22,9 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     public const int KeysMax = 100_000;
 
     private const int AttemptsMax = 20;
+
+    /// <summary>More parts than these travel while others may use the keys, and the unit runs again behind them.</summary>
+    private const int HeldPartsMax = 64;
 
     /// <summary>After so long it gives up waiting for keys that others hold.</summary>
     private const int WaitMsMax = 10_000;
@@ -57,6 +38,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     private Asking _asking;
     private bool _hasFlushed;
     private UnitChanges? _changes; // while they are written
+    private UnitParts? _parts;
     private byte[]? _error;
     private int _turnPart;
     private bool _awaitsLog;
@@ -222,6 +204,12 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             EndKeeping(_changes);
             return;
         }
+        if (_parts is { IsUnderWay: true })
+        {
+            _parts.OnReply(part, reply);
+            EndGiving(_parts);
+            return;
+        }
         if (part < _firstPart)
             return; // of a key that was let go
         _answered++;
@@ -255,8 +243,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     {
         if (_rows.Count > KeysMax)
         {
-            LetGo();
-            body.OnFailed(this, "ERR a unit of commands may use 100000 keys"u8);
+            Fail("ERR a unit of commands may use 100000 keys"u8);
             return;
         }
         Expect();
@@ -347,8 +334,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             row.EndRun();
         if (_rows.Held.Any(row => row.IsTooLongFor(context.Session.Node.Shards[0])))
         {
-            LetGo();
-            body.OnFailed(this, "ERR the value is too large: a command over several keys, a transaction or a script may write half a segment (segment-bytes) of a key, and a quarter into a large one"u8);
+            Fail("ERR the value is too large: a transaction or a script may add a quarter of a segment (segment-bytes) to a large value, and write none beyond the limit of its type"u8);
             return;
         }
         if (_rows.ToBeWritten.Any(static row => row.IsFlushed))
@@ -359,12 +345,42 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             rows.Begin(_afterFlush);
             return;
         }
-        if (TryExtend())
+        if (TryGiveParts() || TryExtend())
             return;
         LetGo(exceptChanged: true);
         _changes = new UnitChanges(context, Now);
         _changes.Begin(_rows.ToBeWritten);
         EndKeeping(_changes);
+    }
+
+    /// <summary>False: the copies have all parts that the changes need.</summary>
+    private bool TryGiveParts()
+    {
+        Shard limits = context.Session.Node.Shards[0];
+        foreach (UnitRow row in _rows.Held.Where(row => row.NeedsParts(limits)))
+            (_parts ??= new UnitParts(context)).Add(row, limits);
+        if (_parts?.Waiting > HeldPartsMax && ++_attempts < AttemptsMax / 4)
+            LetGo();
+        _parts?.GoOn();
+        return _parts is { IsUnderWay: true };
+    }
+
+    private void EndGiving(UnitParts parts)
+    {
+        if (parts.IsUnderWay)
+            return;
+        if (parts.Error is { } error)
+            Fail(error);
+        else if (_rows.Held.Any())
+            Keep();
+        else
+            HoldNext();
+    }
+
+    private void Fail(ReadOnlySpan<byte> error)
+    {
+        LetGo();
+        body.OnFailed(this, error);
     }
 
     /// <summary>

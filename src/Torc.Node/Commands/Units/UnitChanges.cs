@@ -7,6 +7,7 @@ namespace Torc.Node.Commands.Units;
 /// <remarks>
 /// A hold is gone when its coordinator died before the change was sent. If no key was changed, the unit can run again. Otherwise it cannot, so such a change is sent once more:
 /// the next coordinator makes it without a hold, if its keys are as they were read.
+/// A stub is written before all else: it is refused when its parts are gone, and RENAME must not have deleted its source then.
 /// </remarks>
 internal sealed class UnitChanges(PlanContext context, Instant now)
 {
@@ -15,6 +16,7 @@ internal sealed class UnitChanges(PlanContext context, Instant now)
 
     private readonly int _firstPart = context.Issued;
     private readonly List<UnitRow[]> _sent = [], _unheld = [];
+    private UnitRow[] _behindStubs = [];
     private int _answered, _keys, _keysMade;
     private bool _wasRepeated;
     private byte[]? _error;
@@ -32,14 +34,14 @@ internal sealed class UnitChanges(PlanContext context, Instant now)
 
     public void Begin(IEnumerable<UnitRow> changed)
     {
-        foreach (UnitRow[] rows in changed.GroupBy(static row => row.Partition).Select(static rows => rows.ToArray()))
-        {
-            _keys += rows.Length;
-            if (rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= Math.Min(SetBytesMax, context.Session.Node.Shards[0].RecordBytesMax / 2))
-                Send(rows);
-            else
-                Array.ForEach(rows, row => Send([row]));
-        }
+        UnitRow[] rows = [.. changed];
+        _keys = rows.Length;
+        foreach (UnitRow stub in rows.Where(static row => row.Parts is not null))
+            Send([stub]);
+        if (IsOver)
+            SendByPartition(rows);
+        else
+            _behindStubs = [.. rows.Except(_sent.Select(static stub => stub[0]))];
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)
@@ -53,10 +55,32 @@ internal sealed class UnitChanges(PlanContext context, Instant now)
             _keysMade += _sent[part - _firstPart].Length;
         else if (_error is null || reply.StartsWith("-TIMEOUT"u8)) // a write whose outcome is not known was not refused, whatever the others say
             _error = ReplyReader.ErrorText(reply).ToArray();
+        if (IsOver && _behindStubs.Length > 0)
+            FollowStubs();
         if (!IsOver || _keysMade == 0 || _wasRepeated)
             return;
         _wasRepeated = true;
         _unheld.ForEach(Send);
+    }
+
+    private void FollowStubs()
+    {
+        if (_keysMade > 0)
+            SendByPartition(_behindStubs);
+        else
+            Array.ForEach(_behindStubs, row => context.Issue(HoldCommands.NewRequest(context, HoldCommands.Release, row.Keyspace, row.Key, row.Hold)));
+        _behindStubs = [];
+    }
+
+    private void SendByPartition(UnitRow[] changed)
+    {
+        foreach (UnitRow[] rows in changed.GroupBy(static row => row.Partition).Select(static rows => rows.ToArray()))
+        {
+            if (rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= Math.Min(SetBytesMax, context.Session.Node.Shards[0].RecordBytesMax / 2))
+                Send(rows);
+            else
+                Array.ForEach(rows, row => Send([row]));
+        }
     }
 
     private void Send(UnitRow[] rows)

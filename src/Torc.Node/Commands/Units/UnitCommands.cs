@@ -96,7 +96,7 @@ internal sealed class UnitCommands(Unit unit) : IPlanParts
     /// <summary>Runs the steps of a command that has a plan.</summary>
     public void RunPlan(Request request, ByteWriter reply)
     {
-        var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), this);
+        var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), this) { IsWholeUnit = request == unit.Context.Call };
         _parts.Clear();
         plan.Plan.Start(plan);
         while (!plan.Finished && _parts.TryDequeue(out Request? part))

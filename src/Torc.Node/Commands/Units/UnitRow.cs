@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Parts;
 using Torc.Node.ChangeSets;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Strings.Long;
@@ -191,8 +192,27 @@ internal sealed class UnitRow : ITurnRow
         (_isChanged, _isPatch) = (true, value.IsPatch);
     }
 
-    /// <summary>The log would refuse it, while other keys of the unit are changed.</summary>
-    public bool IsTooLongFor(Shard limits) => _isChanged && Key.Length + Bytes + LongSet.HeadBytes > limits.RecordBytesMax / (_isPatch ? 2 : 1);
+    /// <summary>Of a row that the unit has made a stub.</summary>
+    public RowParts? Parts => RowParts.IsStub(_bytes.Written) ? Head.Large!.Parts : null;
+
+    /// <summary>What parts are cut from: the value behind its header.</summary>
+    public ReadOnlySpan<byte> Content => Head.Value[ValuePatch.HeaderBytesOf(Head.Kind, Head.Value)..];
+
+    /// <summary>One record is not all that its change takes (<see cref="UnitParts"/>).</summary>
+    public bool NeedsParts(Shard limits) => RowParts.IsStub(_bytes.Written) || IsBeyondRecord(limits);
+
+    /// <summary>The log would refuse it, in parts too, while other keys of the unit are changed.</summary>
+    public bool IsTooLongFor(Shard limits) =>
+        NeedsParts(limits) && (_isPatch || Head.HasFieldDeadlines || (Head.IsInParts && IsBeyondRecord(limits)) || Head.Length + Key.Length + LongSet.HeadBytes > limits.Parted.BytesMaxOf(Key));
+
+    /// <summary>Makes the row a stub.</summary>
+    /// <param name="parts">Of its <see cref="Content"/>.</param>
+    public void StoreIn(IReadOnlyList<PartId> parts)
+    {
+        _delta.Clear();
+        new RowParts().With(Head.Value[..^Content.Length].ToArray(), parts, journalBytes: 0).WriteStub(_delta, _bytes.Written[..^Content.Length], Content.Length);
+        (_bytes, _delta) = (_delta, _bytes);
+    }
 
     public UnitValue ValueAt(long wallMs) => _isPatch ? UnitValue.OfPatch(Head, Version, wallMs) : UnitValue.Of(Head, wallMs);
 
@@ -210,6 +230,8 @@ internal sealed class UnitRow : ITurnRow
     /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
     public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply)
     {
+        if (IsRemote && Tried!.IsUnused && InternalCommands.Replaces(request))
+            _isPatch = false; // its handler looks at no value, and what it brings would travel twice
         if (IsRemote && Tried!.TryAnswer(request, reply, out KeyEventList told))
             return told;
         if (request.Kind == CommandKind.Read)
@@ -280,6 +302,8 @@ internal sealed class UnitRow : ITurnRow
             return row;
         }
     }
+
+    private bool IsBeyondRecord(Shard limits) => _isChanged && Key.Length + Bytes + LongSet.HeadBytes > limits.RecordBytesMax / (_isPatch ? 2 : 1);
 
     private void View(out RowView row)
     {

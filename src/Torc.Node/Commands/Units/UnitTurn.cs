@@ -38,7 +38,7 @@ internal sealed class UnitTurn(Unit unit, UnitRows rows)
             return false;
         foreach (UnitRow row in changed)
         {
-            if (row.IsTooLongFor(shard))
+            if (row.NeedsParts(shard))
                 return false;
         }
         shard.Rows.Author = unit.Context.Session.Id;

@@ -24,7 +24,7 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
     public Version Base { get; } = patched;
 
     /// <summary>Its bytes are the stub of a row in parts.</summary>
-    private bool IsStub { get; init; }
+    public bool IsStub { get; private init; }
 
     public bool IsPatch => !Base.IsNone;
 

@@ -89,14 +89,14 @@ public sealed class LongStringTests
     }
 
     [Fact]
-    public void A_transaction_with_a_value_near_the_limit_is_made_whole_or_not_at_all()
+    public void A_transaction_with_a_value_near_the_length_of_a_record_is_made_whole()
     {
         LoopCluster cluster = PartedCluster.Of(3);
         int made = 0;
         for (int length = PartedCluster.RecordBytes - 600; length < PartedCluster.RecordBytes; length += 16)
         {
             cluster[0].CallTogether("MULTI", $"SET s {Value[..length]}", "INCR n");
-            made += cluster.Ask(0, "EXEC").StartsWith("-ERR the value is too large", StringComparison.Ordinal) ? 0 : 1;
+            cluster.Ask(0, "EXEC").ShouldBe($"*2 +OK :{++made}");
             cluster.Ask(0, "INCRBY", "n", "0").ShouldBe($":{made}");
         }
         cluster.Ask(0, "STRLEN", "s").ShouldBe($":{PartedCluster.RecordBytes - 600 + (16 * (made - 1))}");
@@ -111,7 +111,6 @@ public sealed class LongStringTests
         cluster.Ask(0, "APPEND", "k", Value).ShouldStartWith("-ERR argument too long");
         cluster.Ask(0, "SET", "k", Value + Value + Value).ShouldStartWith("-ERR argument too long");
         cluster.Ask(0, "MGET", "k", "other").ShouldStartWith("-ERR the value is too long for this command");
-        cluster.Ask(0, "RENAME", "k", "other").ShouldStartWith("-ERR");
 
         cluster.Restart();
         cluster.Ask(0, "GET", "k").ShouldBe($"${Length} {Value}");

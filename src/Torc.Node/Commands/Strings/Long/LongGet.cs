@@ -82,7 +82,7 @@ internal sealed class LongGet : CommandPlan
     private void FetchOrSend(PlanContext context)
     {
         while (_asked.Count < PartCommand.UnderWayMax && _parts.TryDequeue(out PartId part))
-            _asked.Enqueue(PartCommand.Issue(context, context.Call.Keyspace, part));
+            _asked.Enqueue(PartCommand.Issue(context, context.Call.Keyspace, context.Arguments[1], part));
         if (_asked.Count > 0)
             return;
         if (!_row.IsLoaded && !_loader.TryEnd())

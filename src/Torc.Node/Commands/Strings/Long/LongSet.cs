@@ -69,7 +69,7 @@ internal sealed class LongSet : CommandPlan
         {
             ReadOnlySpan<byte> part = context.Session.Node.Shards[0].Parted.Cutter.First(value[_cut..]);
             _parts.Add(PartId.Of(part));
-            PartCommand.Issue(context, context.Places.PlaceOf(context.Call.Keyspace), _parts[^1], part);
+            PartCommand.Issue(context, context.Places.PlaceOf(context.Call.Keyspace), context.Arguments[1], _parts[^1], part);
         }
         _isWriting = context.Outstanding == 0;
         if (_isWriting)

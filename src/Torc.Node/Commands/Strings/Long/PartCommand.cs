@@ -28,11 +28,10 @@ internal static class PartCommand
         Summary = "Stores or answers a part of a long value.",
     };
 
-    /// <summary>For the key of a plan's command.</summary>
-    public static int Issue(PlanContext context, byte place, PartId part, ReadOnlySpan<byte> bytes = default)
+    public static int Issue(PlanContext context, byte place, ReadOnlySpan<byte> key, PartId part, ReadOnlySpan<byte> bytes = default)
     {
         Request request = context.NewRequest(Name);
-        Add(request.Arguments, place, context.Arguments[1], part, isForAll: true, bytes);
+        Add(request.Arguments, place, key, part, isForAll: true, bytes);
         return context.Issue(request);
     }
 

@@ -37,7 +37,8 @@ public sealed class LargeRowUnitTests
     [InlineData("+OK", "WATCH", "{t}q")]
     public void Little_travels_and_little_is_logged(string reply, params string[] command)
     {
-        (LoopCluster cluster, int coordinator, int client) = WithQueue();
+        (LoopCluster cluster, int coordinator, _) = WithQueue(nodes: 4);
+        int client = Enumerable.Range(0, 4).Single(node => cluster[0].ReplicasOf("{t}q").All(replica => replica != node)); // one with a copy could read that
         ShardStore store = cluster[coordinator].Node.Shards[0].Store;
         long sent = cluster.BytesSent, logged = store.Statistics.AppendedBytesTotal;
 
@@ -51,7 +52,9 @@ public sealed class LargeRowUnitTests
     public void A_script_that_goes_by_each_reply_gets_the_row_in_the_end()
     {
         (LoopCluster cluster, _, int client) = WithQueue();
+        long sent = cluster.BytesSent;
         cluster[client].CallPatiently("EVAL", Drain, "1", "{t}q", "300").ShouldBe(":300");
+        (cluster.BytesSent - sent).ShouldBeInRange(200_000, 400_000, "the list travels once, and not all commands for each reply");
         cluster[client].CallPatiently("LLEN", "{t}q").ShouldBe($":{Elements - 300}");
     }
 
@@ -91,12 +94,12 @@ public sealed class LargeRowUnitTests
         }
     }
 
-    private static (LoopCluster Cluster, int Coordinator, int Client) WithQueue()
+    private static (LoopCluster Cluster, int Coordinator, int Client) WithQueue(int nodes = 3)
     {
-        var cluster = new LoopCluster(3, partitions: 4, shards: 1, storage: new StorageOptions { SegmentBytes = 1 << 20, LargeRows = new LargeCollections() });
+        var cluster = new LoopCluster(nodes, partitions: 4, shards: 1, storage: new StorageOptions { SegmentBytes = 1 << 20, LargeRows = new LargeCollections() });
         int coordinator = cluster[0].ReplicasOf("{t}q")[0];
         cluster[coordinator].CallPatiently(["RPUSH", "{t}q", .. Enumerable.Range(0, Elements).Select(static element => $"e{element}")]).ShouldBe($":{Elements}");
-        return (cluster, coordinator, (coordinator + 1) % 3);
+        return (cluster, coordinator, (coordinator + 1) % nodes);
     }
 
     private static string Draw(SeededRandom random, int step) => random.Below(8) switch
