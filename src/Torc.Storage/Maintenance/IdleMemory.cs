@@ -27,6 +27,9 @@ internal sealed class IdleMemory(SegmentTable segments)
         _periodBegan = now;
     }
 
+    /// <summary>A burst is over: none of it is wanted.</summary>
+    public void GiveUpAll() => _unwanted = segments.IdleMemorySlots;
+
     /// <summary>The memory of one segment to give back, or null.</summary>
     public DiscardTask? Next()
     {

@@ -69,7 +69,7 @@ internal sealed class Maintainer : IDisposable
         _salvager = new Salvager(options, segments, log, _compactor, edited);
         _evictor = new Evictor(options, segments, mover);
         _idleMemory = new IdleMemory(segments);
-        _unreadMemory = new UnreadMemory(segments);
+        _unreadMemory = new UnreadMemory(segments, supply, log, _idleMemory);
     }
 
     /// <summary>Whether memory is short enough that it pays to remember which records are read: those stay in memory when others have to be read from disk.</summary>
@@ -173,6 +173,7 @@ internal sealed class Maintainer : IDisposable
         ?? _compactor.NextDead()
         ?? Eviction()
         ?? Discard()
+        ?? _idleMemory.Next()
         ?? (IsMemoryOnly ? null : _unreadMemory.Next(IsIdle(now)))
         ?? Preparation(now)
         ?? _settler.Next(IsIdle(now))
@@ -184,8 +185,7 @@ internal sealed class Maintainer : IDisposable
         ?? _salvager.Next(now)
         ?? _compactor.Next(now, Pace(now))
         ?? _largeSettler.NextWhenFull()
-        ?? (MaintenanceTask?)Load()
-        ?? _idleMemory.Next();
+        ?? (MaintenanceTask?)Load();
 
     private CompactionPace Pace(Instant now)
     {

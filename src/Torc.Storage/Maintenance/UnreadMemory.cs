@@ -1,5 +1,6 @@
 using Torc.Base;
 using Torc.Storage.Disk;
+using Torc.Storage.Log;
 using Torc.Storage.Memory;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
@@ -10,9 +11,12 @@ namespace Torc.Storage.Maintenance;
 /// Takes memory back from segments that recovery needs and nobody else. A full segment whose live records are seldom read, or that has none, gives its memory to the next one. In others, while nobody writes, whole blocks of records that
 /// are not read there go back to the system (<see cref="UnreadRecords"/>).
 /// </summary>
-internal sealed class UnreadMemory(SegmentTable segments)
+internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle)
 {
     private const int BlocksMin = 16;
+
+    /// <summary>While nobody writes, the active segment is ended early when so much of it is seldom read: only a full one can leave memory.</summary>
+    private const int EndedOneIn = 8;
 
     /// <summary>Huge pages where segments have many: smaller parts of one would be filled up again by the system.</summary>
     private readonly int _blockBytes = Math.Max(Environment.SystemPageSize, (int)Math.Min(NativeArena.HugePageBytes, segments.SegmentBytes / BlocksMin));
@@ -24,21 +28,41 @@ internal sealed class UnreadMemory(SegmentTable segments)
             if (!segment.IsResident || segment.IsReplaced)
                 continue;
             if (segment.IsSealed && (!segment.HasLive || segment is { IsSeldomRead: true, IsHintTried: true }) && segment.WrittenEnd == segment.End)
-                return new ReleaseTask(segments, segment);
+                return new LockedTask(() => Release(segment, isIdle));
+            if (isIdle && segment == log.Active && segment.IsSeldomRead && segment.SeldomReadBytes >= segments.SegmentBytes / EndedOneIn && supply is { Next: not null, IsDiskFull: false })
+                return new LockedTask(() => EndEarly(segment));
             if (isIdle && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
                 return new VoidTask(segments, segment, unread, _blockBytes);
         }
         return null;
     }
 
-    private sealed class ReleaseTask(SegmentTable segments, Segment segment) : MaintenanceTask
+    private void Release(Segment segment, bool isIdle)
+    {
+        segments.ReleaseMemory(segment);
+        if (isIdle)
+            idle.GiveUpAll();
+    }
+
+    /// <summary>The next segment may have all pages of a former one.</summary>
+    private void EndEarly(Segment active)
+    {
+        if (log.Active != active || supply.Next is not { } next)
+            return;
+        if (next.PopulatedEnd < next.SegmentBytes)
+            segments.DiscardPart(next.MemorySlot, next.PopulatedEnd, next.SegmentBytes);
+        log.TryTakeNext();
+        idle.GiveUpAll();
+    }
+
+    private sealed class LockedTask(Action work) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
             // Memory is let go under the lock only.
         }
 
-        internal override void End(Instant now) => segments.ReleaseMemory(segment);
+        internal override void End(Instant now) => work();
     }
 
     /// <summary>What is written does not change, and what died stays dead: so the segment is walked through outside the lock.</summary>

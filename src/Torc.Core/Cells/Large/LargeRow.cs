@@ -19,6 +19,7 @@ public sealed class LargeRow : LargeValue
 
     private readonly ByteWriter _all = new(0);
     private LargeEdit? _edit;
+    private ByteWriter? _entry; // on its way to the journal
     private RowParts? _parts;
     private byte[] _summary; // never changed in place: views of the row before may still be looked at
 
@@ -275,9 +276,9 @@ public sealed class LargeRow : LargeValue
     {
         if (Journal is not null)
         {
-            using var entry = new ByteWriter();
-            WriteForJournal(difference, entry);
-            Journal.Append(entry.Written);
+            WriteForJournal(difference, _entry ??= new ByteWriter());
+            Journal.Append(_entry.Written);
+            _entry.ClearAndKeep(KeptBytesMax);
         }
         ApplyUnrecorded(difference);
     }

@@ -115,4 +115,16 @@ public sealed class LongStringTests
         cluster.Restart();
         cluster.Ask(0, "GET", "k").ShouldBe($"${Length} {Value}");
     }
+
+    [Fact]
+    public void At_rest_no_part_is_in_memory()
+    {
+        LoopCluster cluster = PartedCluster.Of(1);
+        string value = Value[..(PartedCluster.RecordBytes * 3 / 2)];
+        cluster.Ask(0, "SET", "k", value).ShouldBe("+OK");
+        cluster.Elapse(3_000);
+
+        cluster.Ask(0, "GET", "k").ShouldBe($"${value.Length} {value}");
+        cluster.StoreOf(0).Statistics.ColdReadsTotal.ShouldBeGreaterThanOrEqualTo(cluster.PartsOf(0));
+    }
 }
