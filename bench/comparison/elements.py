@@ -24,7 +24,7 @@ BATCH = 1_000
 UPDATES = 10_000
 PIPELINE = 16
 STEP = 7_919  # from one updated element to the next: they are all over the collection
-SETTLE_S = 10  # after a burst Torc collects what it allocated within six seconds
+SETTLE_S = 20  # after a burst Torc writes a checkpoint, drops the parts of the former one, and collects what it allocated
 RESTARTS = 3
 NODES = 3
 PATIENCE = "--write-timeout-ms=60000"  # bytes are counted: a busy machine may take its time

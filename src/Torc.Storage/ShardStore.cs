@@ -283,9 +283,6 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>The large row at a place has other bytes for the same content, or takes other memory.</summary>
     public PutOutcome Rewrite(in RecordPlace found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendUse.Put);
 
-    /// <summary>A record that was just put, with so many bytes of key and row, need not stay in memory.</summary>
-    public void NoteSeldomRead(int bytes) => _log.Active!.SeldomReadBytes += RecordCodec.SizeOf(0, bytes);
-
     /// <summary>Drops a record for good (a collected tombstone, a moved key) and logs that. Done too when there is none.</summary>
     public PutOutcome Forget(in RecordKey key)
     {

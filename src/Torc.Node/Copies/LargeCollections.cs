@@ -55,6 +55,8 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
 
     public int BytesMin => rowBytesMin;
 
+    public byte? KeyspaceOfParts => Core.Maps.KeyspaceSettings.PartsId;
+
     public bool IsStub(ReadOnlySpan<byte> row) => RowParts.IsStub(row);
 
     public bool IsFor(byte keyspace) => keyspace < KeyspaceSettings.UserKeyspacesMax;

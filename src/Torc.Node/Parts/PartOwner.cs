@@ -119,7 +119,6 @@ internal sealed class PartOwner(Shard shard, byte keyspace, ushort partition, by
             wait = new Wait(cold);
             if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, UInt128.One, bytes) != PutOutcome.Done)
                 return false;
-            shard.Store.NoteSeldomRead(key.Key.Length + bytes.Length);
         }
         Keep(part);
         return true;

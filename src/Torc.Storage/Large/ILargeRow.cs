@@ -45,6 +45,9 @@ public interface ILargeRowMaker
     /// <summary>Such a row can be changed only as a large one, however short it is (<see cref="ILargeRow.IsStub"/>).</summary>
     bool IsStub(ReadOnlySpan<byte> row) => false;
 
+    /// <summary>Of the records that stubs name. They are read once, and need not stay in memory.</summary>
+    byte? KeyspaceOfParts => null;
+
     /// <summary>Rows of other keyspaces are read where they lie.</summary>
     bool IsFor(byte keyspace);
 

@@ -19,6 +19,7 @@ internal sealed class LogTail : IDisposable
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
     private readonly StorageOptions _options;
+    private readonly byte? _keyspaceOfParts;
     private readonly ReachedFile? _reached;
     private readonly MemoryBudget? _budget;
     private readonly FlushGroup _writer, _syncer;
@@ -46,7 +47,7 @@ internal sealed class LogTail : IDisposable
         _syncer = new FlushGroup(reached);
         _segments = segments;
         _supply = supply;
-        _options = options;
+        (_options, _keyspaceOfParts) = (options, options.LargeRows?.KeyspaceOfParts);
         LogId = logId;
         Run = run;
         _lastSync = now;
@@ -141,6 +142,8 @@ internal sealed class LogTail : IDisposable
             PutBytesTotal += size;
         if (header.Kind == RecordKind.Edit)
             active.AddUnread(size);
+        else if (header.Keyspace == _keyspaceOfParts)
+            active.SeldomReadBytes += size;
         return _segments.AddressOf(active, offset);
     }
 
@@ -185,6 +188,8 @@ internal sealed class LogTail : IDisposable
             RecordCodec.ClearUse(to);
         Checksum(to, active, offset);
         Advance(active, record.Length);
+        if (RecordCodec.ReadHeader(record).Keyspace == _keyspaceOfParts)
+            active.SeldomReadBytes += record.Length;
         return _segments.AddressOf(active, offset);
     }
 

@@ -35,7 +35,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private const int ControlShareOneIn = 8;
 
     /// <summary>A segment that ends before this part of its size is small.</summary>
-    private const int SmallOneIn = 4;
+    public const int SmallOneIn = 4;
 
     private const int SmallSegmentsMax = 8;
 

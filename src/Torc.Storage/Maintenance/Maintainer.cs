@@ -185,7 +185,8 @@ internal sealed class Maintainer : IDisposable
         ?? _salvager.Next(now)
         ?? _compactor.Next(now, Pace(now))
         ?? _largeSettler.NextWhenFull()
-        ?? (MaintenanceTask?)Load();
+        ?? Load()
+        ?? (!IsMemoryOnly && IsIdle(now) && now.MsSince(_appendedSince) >= IdleAfterMs / 2 ? _unreadMemory.NextAtRest() : null);
 
     private CompactionPace Pace(Instant now)
     {

@@ -15,9 +15,6 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
 {
     private const int BlocksMin = 16;
 
-    /// <summary>While nobody writes, the active segment is ended early when so much of it is seldom read: only a full one can leave memory.</summary>
-    private const int EndedOneIn = 8;
-
     /// <summary>Huge pages where segments have many: smaller parts of one would be filled up again by the system.</summary>
     private readonly int _blockBytes = Math.Max(Environment.SystemPageSize, (int)Math.Min(NativeArena.HugePageBytes, segments.SegmentBytes / BlocksMin));
 
@@ -29,13 +26,17 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
                 continue;
             if (segment.IsSealed && (!segment.HasLive || segment is { IsSeldomRead: true, IsHintTried: true }) && segment.WrittenEnd == segment.End)
                 return new LockedTask(() => Release(segment, isIdle));
-            if (isIdle && segment == log.Active && segment.IsSeldomRead && segment.SeldomReadBytes >= segments.SegmentBytes / EndedOneIn && supply is { Next: not null, IsDiskFull: false })
-                return new LockedTask(() => EndEarly(segment));
             if (isIdle && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
                 return new VoidTask(segments, segment, unread, _blockBytes);
         }
         return null;
     }
+
+    /// <summary>Nothing is appended any more. Only a sealed segment can leave memory, so the active one is ended if it is seldom read; but no small one, which compaction would copy again.</summary>
+    public MaintenanceTask? NextAtRest() =>
+        log.Active is { IsSeldomRead: true } active && active.SeldomReadBytes > segments.SegmentBytes / Compactor.SmallOneIn && supply is { Next: not null, IsDiskFull: false }
+            ? new LockedTask(() => EndEarly(active))
+            : null;
 
     private void Release(Segment segment, bool isIdle)
     {

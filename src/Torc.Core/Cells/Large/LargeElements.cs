@@ -102,7 +102,6 @@ internal sealed class LargeElements : LargeContent
         for (int id = _names!.Next(hash, ref at); id >= 0; id = _names.Next(hash, ref at))
         {
             Page page = _pages[id]!;
-            page.Prefetch();
             ReadOnlySpan<byte> packed = page.Packed;
             PackedElement element = default;
             for (int index = 0; element.MoveNext(Kind, packed); index++)
@@ -140,7 +139,6 @@ internal sealed class LargeElements : LargeContent
         if (Count == 0)
             return default;
         Page page = _tree.Search(score, name);
-        page.Prefetch();
         (int rank, int offset) = PageTree.PlaceOf(page);
         ReadOnlySpan<byte> packed = page.Packed;
         PackedElement element = default;

@@ -1,7 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
-
 namespace Torc.Core.Cells.Large;
 
 /// <summary>What a <see cref="Branch"/> holds: a page, or another branch.</summary>
@@ -22,7 +18,7 @@ internal sealed class Page(int id) : TreePart
     /// <summary>A page that gets longer is divided, unless it is one element.</summary>
     public const int BytesMax = 1024;
 
-    private const int RoomUnitBytes = 128, LineBytes = 64;
+    private const int RoomUnitBytes = 128;
 
     private byte[] _room = [];
     private bool _isFrozen;
@@ -38,14 +34,6 @@ internal sealed class Page(int id) : TreePart
     public int RoomBytes => _room.Length;
 
     public ReadOnlySpan<byte> Packed => _room.AsSpan(0, Length);
-
-    /// <summary>Asks the memory for all its lines at once. A search would wait for one after the other: each element says where the next begins.</summary>
-    public unsafe void Prefetch()
-    {
-        byte* first = (byte*)Unsafe.AsPointer(ref MemoryMarshal.GetArrayDataReference(_room)); // the collector may move it: a prefetch of any address is harmless
-        for (int at = 0; Sse.IsSupported && at < Math.Min(Length, BytesMax); at += LineBytes)
-            Sse.Prefetch0(first + at);
-    }
 
     /// <summary>Its bytes, which stay as they are: the next change moves the page.</summary>
     public ReadOnlyMemory<byte> Freeze()
