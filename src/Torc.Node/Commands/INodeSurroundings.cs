@@ -113,6 +113,9 @@ public sealed record StorageDescription(
     /// <summary>How far other data centres are behind; empty when there are none.</summary>
     public IReadOnlyList<DataCentreLag> RemoteDataCentres { get; init; } = [];
 
+    /// <summary>Names and values about encryption at rest; none without it.</summary>
+    public IReadOnlyList<KeyValuePair<string, string>> Encryption { get; init; } = [];
+
     /// <summary>Bytes of the logs that are not written yet.</summary>
     public long UnflushedBytes { get; init; }
 }

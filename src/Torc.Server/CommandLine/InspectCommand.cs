@@ -2,7 +2,10 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Torc.Server.Disks;
+using Torc.Server.Encryption;
+using Torc.Server.Settings;
 using Torc.Storage;
+using Torc.Storage.Disk;
 using Torc.Storage.Inspection;
 
 namespace Torc.Server.CommandLine;
@@ -22,11 +25,12 @@ internal static class InspectCommand
             DefaultValueFactory = static _ => RecordsDefault,
         };
         var command = new Command("inspect", "Show a file of the log, verify it, and say what is wrong with it.") { file, records };
-        command.SetAction(parsed => Run(parsed.GetValue(file)!, parsed.GetValue(records)));
+        var settings = new SettingOptions(command, [.. SettingTable.All.Except([EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
+        command.SetAction(parsed => Run(parsed.GetValue(file)!, parsed.GetValue(records), () => KeySource.Read(settings.Read(parsed))));
         return command;
     }
 
-    private static int Run(string path, int records)
+    private static int Run(string path, int records, Func<KeyRing> readKeys)
     {
         string full = Path.GetFullPath(path);
         if (!File.Exists(full))
@@ -34,19 +38,24 @@ internal static class InspectCommand
             Console.Error.WriteLine($"torc: there is no file {full}. Give a file of a shard's directory, for example torc-data/shard-00/segment-0000000000000001.torc.");
             return ExitCode.Usage;
         }
-        using LibcDisk disk = LibcDisk.OpenDirectory(Path.GetDirectoryName(full)!);
+        string directory = Path.GetDirectoryName(full)!;
+        using LibcDisk real = LibcDisk.OpenDirectory(directory);
+        StoredName stored = StoredName.Parse(Path.GetFileName(full));
+        IDisk disk = stored.IsEncrypted ? new EncryptedDisk(real, readKeys(), directory) : real;
         var lister = new Lister(Console.Out, records);
-        FileInspection inspection = SegmentInspector.Inspect(disk, Path.GetFileName(full), lister);
+        FileInspection inspection = SegmentInspector.Inspect(disk, stored.Name, lister);
         if (lister.Skipped > 0)
             Console.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"... and {lister.Skipped:N0} more; --records says how many to list"));
-        Print(Console.Out, full, inspection);
+        Print(Console.Out, full, stored, inspection);
         return inspection.Problems.Count == 0 ? ExitCode.Done : ExitCode.Failed;
     }
 
-    private static void Print(TextWriter to, string path, FileInspection inspection)
+    private static void Print(TextWriter to, string path, StoredName stored, FileInspection inspection)
     {
         to.WriteLine();
         to.WriteLine($"{path}: {inspection.Role}{(inspection.Role != "segment" ? "" : inspection.IsSealed ? ", sealed" : ", not sealed")}");
+        if (stored.IsEncrypted)
+            to.WriteLine($"  encrypted with key: {stored.KeyId}");
         foreach ((string name, string value) in inspection.Header)
             to.WriteLine($"  {name}: {value}");
         to.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  records: {inspection.Records:N0}, ending at offset {inspection.End:N0}"));

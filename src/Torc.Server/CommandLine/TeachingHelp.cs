@@ -64,6 +64,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
         ["inspect"] =
         [
             "torc inspect torc-data/node-0/shard-00/segment-0000000000000001.torc",
+            "torc inspect --encryption-key-file /etc/torc/keys torc-data/shard-00/segment-0000000000000001.*",
         ],
         ["bench"] =
         [

@@ -2,6 +2,7 @@ using System.Globalization;
 using Torc.Base;
 using Torc.Core.Consensus;
 using Torc.Server.Disks;
+using Torc.Server.Encryption;
 using Torc.Storage.Disk;
 
 namespace Torc.Server.Data;
@@ -40,6 +41,8 @@ public sealed class DataDirectory : IDisposable
 
     public Identity Identity { get; private set; }
 
+    internal NodeEncryption Encryption { get; private set; } = new(KeyRing.Empty);
+
     /// <summary>True when the directory was empty: nothing was ever acknowledged out of it.</summary>
     public bool IsNew { get; }
 
@@ -73,13 +76,26 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
+    /// <summary>Before <see cref="BeginStart"/>; changes nothing. Throws <see cref="DataDirectoryException"/> when a file has a key that is not among these.</summary>
+    internal void UseKeys(KeyRing keys)
+    {
+        Encryption = new NodeEncryption(keys);
+        foreach (string path in Enumerable.Range(0, Identity.ShardCount).Select(ShardPath).Where(Directory.Exists))
+        {
+            using LibcDisk disk = LibcDisk.OpenDirectory(path);
+            Encryption.Check(disk, path);
+        }
+    }
+
     /// <summary>Counts this start and makes it durable.</summary>
     public void BeginStart(SeededRandom random)
     {
+        Identity next = _found.WithNextStart((uint)random.Next()).WithEncryption(Encryption.IsInUse);
+
         // The vote first: a directory is one from the moment on that it has an identity, and then it has a vote.
-        if (IsNew)
+        if (IsNew || (next.HasVote && !_found.HasVote && ReadVote(isAlone: false) is null))
             SaveVote(VoteFile.None);
-        Replace(_found.WithNextStart((uint)random.Next()));
+        Replace(next);
     }
 
     /// <summary>Makes a newer cluster map durable.</summary>
@@ -106,9 +122,9 @@ public sealed class DataDirectory : IDisposable
     public IDisk ShardDisk(int shard)
     {
         Check.That(shard >= 0 && shard < Identity.ShardCount);
-        LibcDisk disk = LibcDisk.OpenDirectory(System.IO.Path.Combine(Path, ShardName(shard)));
+        LibcDisk disk = LibcDisk.OpenDirectory(ShardPath(shard));
         _shardDisks.Add(disk);
-        return disk;
+        return Encryption.Around(disk, ShardPath(shard));
     }
 
     public void Dispose()
@@ -121,7 +137,7 @@ public sealed class DataDirectory : IDisposable
         _lock.Dispose();
     }
 
-    private static string ShardName(int shard) => string.Create(CultureInfo.InvariantCulture, $"shard-{shard:00}");
+    private string ShardPath(int shard) => System.IO.Path.Combine(Path, string.Create(CultureInfo.InvariantCulture, $"shard-{shard:00}"));
 
     internal static Identity Fresh(DataDirectoryWish wish, SeededRandom random)
     {

@@ -6,10 +6,10 @@ namespace Torc.Server.Data;
 
 /// <summary>
 /// Who a data directory belongs to, and what is fixed for its life. Made once, changed only by
-/// <see cref="WithNextStart"/> and <see cref="WithMap"/>. The bytes (little-endian):
+/// <see cref="WithNextStart"/>, <see cref="WithEncryption"/> and <see cref="WithMap"/>. The bytes (little-endian):
 /// <code>
 ///   0  "TORCNODE"                      8   magic
-///   8  format version                  4   2; 1: made before VOTE was made with the directory; others are refused
+///   8  format version                  4   2; 1: made before VOTE was made with the directory; 3: as 2, and logs may be encrypted; others are refused
 ///  12  birth                           4   random; the directory's identity in the cluster map
 ///  16  incarnation seed                4   random; drawn anew at every start
 ///  20  start counter                   2   starts, modulo 65,536
@@ -24,12 +24,15 @@ public sealed record Identity
 {
     public const uint CurrentFormat = 2;
 
+    /// <summary>Of directories that may hold encrypted files. Older versions refuse it; they would take those files for missing.</summary>
+    public const uint EncryptedFormat = 3;
+
     /// <summary>Of directories that were made without a vote: in those, none may mean that the node never voted.</summary>
     private const uint FormatWithoutVote = 1;
     public const int BytesMax = 16 << 20;
     private static ReadOnlySpan<byte> Magic => "TORCNODE"u8;
 
-    /// <summary>Stays what it was when the directory was made.</summary>
+    /// <summary>Stays what it was when the directory was made, unless encryption begins or ends.</summary>
     public uint Format { get; init; } = CurrentFormat;
 
     /// <summary>The directory has held a vote from its first start on.</summary>
@@ -62,6 +65,8 @@ public sealed record Identity
     /// </summary>
     public Identity WithNextStart(uint freshSeed) => this with { StartCounter = unchecked((ushort)(StartCounter + 1)), IncarnationSeed = freshSeed };
 
+    public Identity WithEncryption(bool isInUse) => this with { Format = isInUse ? EncryptedFormat : Math.Min(Format, CurrentFormat) };
+
     public Identity WithMap(ReadOnlySpan<byte> map) => this with { Map = map.ToArray() };
 
     public void Encode(ByteWriter to)
@@ -90,9 +95,9 @@ public sealed record Identity
             return false;
         }
         uint format = reader.ReadUInt32();
-        if (!reader.Failed && format is < FormatWithoutVote or > CurrentFormat)
+        if (!reader.Failed && format is < FormatWithoutVote or > EncryptedFormat)
         {
-            problem = $"it has data format {format}, and this torc reads formats {FormatWithoutVote} to {CurrentFormat}";
+            problem = $"it has data format {format}, and this torc reads formats {FormatWithoutVote} to {EncryptedFormat}";
             return false;
         }
         var decoded = new Identity

@@ -4,6 +4,7 @@ using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Server.Data;
 using Torc.Server.Disks;
+using Torc.Server.Encryption;
 using Torc.Server.Settings;
 using Torc.Storage.Disk;
 
@@ -25,7 +26,12 @@ internal sealed class NodeHome : IDisposable
         int shards = settings.Get(SettingTable.Shards) is > 0 and int given ? given : Math.Min(settings.EventLoops, SettingTable.ShardsMax);
         var wish = new DataDirectoryWish(settings.FirstNodes.ToString(), (ushort)shards, settings.Get(SettingTable.SegmentBytes));
         if (settings.Get(SettingTable.Storage) == StorageChoice.Log)
+        {
+            KeyRing keys = KeySource.Read(settings); // first: without them not even a directory is made
             _directory = DataDirectory.Open(settings.Get(SettingTable.Data), wish, _random);
+            _directory.UseKeys(keys);
+        }
+        Encryption = _directory?.Encryption ?? new NodeEncryption(KeyRing.Empty);
         _identity = _directory?.Identity ?? DataDirectory.Fresh(wish, _random);
         Map = DecodeMap(_identity.Map.Span, _directory?.Path);
         Vote = _directory?.ReadVote(isAlone: Map is { Voters.Count: 1 });
@@ -38,6 +44,8 @@ internal sealed class NodeHome : IDisposable
     internal string Name => _directory?.Path ?? "memory";
 
     internal Identity Identity => _directory?.Identity ?? _identity;
+
+    internal NodeEncryption Encryption { get; }
 
     /// <summary>The map of the last run, or null.</summary>
     internal ClusterMap? Map { get; }

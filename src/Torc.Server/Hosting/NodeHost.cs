@@ -58,7 +58,7 @@ internal sealed class NodeHost : IDisposable
         _log = loggers.CreateLogger<NodeHost>();
         _transport = transport;
         _coldReaders = new ColdReaders(fate);
-        Surroundings = new ProcessSurroundings(live, clusterPort, clients, Totals);
+        Surroundings = new ProcessSurroundings(live, clusterPort, clients, Totals) { Encryption = home.Encryption };
         Identity identity = home.Identity;
         NodeInfo self = NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, home.NodeId, identity.Birth), home.Map);
         var node = new TorcNode(
@@ -112,6 +112,8 @@ internal sealed class NodeHost : IDisposable
             disks[shard] = _home.ShardDisk(shard);
         var opened = new (ShardStore Store, RecoveryReport Report)[count];
         Parallel.For(0, count, shard => opened[shard] = OpenStore(shard, disks[shard]));
+        _home.Encryption.RenewSpares();
+        _home.Encryption.Tell(_log);
         var hosts = new ShardHost[count];
         for (int shard = 0; shard < count; shard++)
         {
@@ -341,6 +343,7 @@ internal sealed class NodeHost : IDisposable
         Surroundings.Look();
         _parts.Links.EndSilent(now, SilenceFactor * _parts.Node.Control.LinkSilenceMs);
         LogRoom(Totals());
+        _home.Encryption.Tell(_log);
         TellFixedSettings();
         if (!_home.HasReserve)
             ThreadPool.UnsafeQueueUserWorkItem(static host => host.TakeReserve(), this, preferLocal: false);

@@ -18,6 +18,7 @@ internal static class NodeMetricsPage
         WriteCommands(to, host.Parts.Node.Metrics);
         WriteClients(to, host);
         WriteStorage(to, host);
+        host.Surroundings.Encryption?.WriteMetrics(to);
         WriteFlushes(to, host);
         WriteCluster(to, host);
         WriteRepair(to, RepairFigures.Of(host.Parts.Node));

@@ -28,6 +28,8 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
     /// <summary>Set once the node is made, which needs these surroundings first.</summary>
     internal NodeMetrics? Metrics { get; set; }
 
+    internal Encryption.NodeEncryption? Encryption { get; init; }
+
     internal long UptimeSeconds => (HostClock.MonotonicMicros - _startedMicros) / MicrosPerSecond;
 
     public ProcessDescription Process
@@ -107,6 +109,7 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
             {
                 UnflushedBytes = totals.Sum(static shard => shard.UnflushedBytes),
                 MemoryBytesMax = totals.Sum(static shard => shard.MemoryBytesMax),
+                Encryption = Encryption?.Lines ?? [],
                 RemoteDataCentres = View is { } view ? totals.LagsIn(view()) : [],
             };
         }

@@ -71,6 +71,9 @@ public interface IDiskFile : IDisposable
 {
     long Length { get; }
 
+    /// <summary>The disk would keep a new file otherwise, under another key for example: the store compacts such a segment however much of it lives.</summary>
+    bool IsOutdated => false;
+
     /// <summary>Writes at an offset, growing the file when needed. Full: a part may have been written.</summary>
     DiskOutcome Write(long offset, ReadOnlySpan<byte> data);
 

@@ -18,23 +18,25 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
 
     /// <summary>Asked when no directory of a dropped partition is left.</summary>
     /// <param name="isIdle">Nobody writes: all rows may as well be whole.</param>
-    public MaintenanceTask? Next(bool isIdle)
+    /// <param name="outdated">Segments up to this sequence are to go, so no row may go on needing one.</param>
+    public MaintenanceTask? Next(bool isIdle, long outdated)
     {
         rows.ReleaseDropped();
         if (isIdle)
             rows.RestNext();
         if (options.Mode == StorageMode.Memory || supply.IsDiskFull || log.Active is not { } active)
             return null;
-        bool isBehind = active.Sequence - rows.OldestFrom > rows.SegmentsMax;
-        if ((isBehind || (isIdle && rows.EditsTotal != _editsSeen)) && FirstDue(active.Sequence, isIdle) is { } due)
+        long keptFrom = Math.Max(active.Sequence - rows.SegmentsMax, outdated + 1);
+        bool isBehind = rows.OldestFrom < keptFrom;
+        if ((isBehind || (isIdle && rows.EditsTotal != _editsSeen)) && FirstDue(keptFrom, isIdle) is { } due)
             return HasRoom(due) ? new SettleTask(this, due, letsGo: false) : null;
         if (isIdle)
             _editsSeen = rows.EditsTotal;
         return rows.Bytes > options.LargeBytesMax && LeastUsed() is { } unused && HasRoom(unused) ? new SettleTask(this, unused, letsGo: true) : null;
     }
 
-    private LargeRecord? FirstDue(long active, bool isIdle) =>
-        rows.All.Find(record => active - record.From > rows.SegmentsMax || (isIdle && record.EditedBytes > record.Row.Length / EditedOneIn));
+    private LargeRecord? FirstDue(long keptFrom, bool isIdle) =>
+        rows.All.Find(record => record.From < keptFrom || (isIdle && record.EditedBytes > record.Row.Length / EditedOneIn));
 
     /// <summary>
     /// The disk is full, and compaction finds nothing to do: the rows that keep the oldest segment are written, then it can go. Each is written once, since all of them

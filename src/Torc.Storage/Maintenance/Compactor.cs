@@ -55,6 +55,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private int _position;
     private Instant _notBefore;
 
+    public OutdatedSegments Outdated { get; } = new(segments);
+
     public long SegmentsTotal { get; private set; }
 
     public long BytesTotal { get; private set; }
@@ -183,7 +185,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private bool TryChoose(double liveRatioMax)
     {
         _position = SegmentHeader.Bytes;
-        _source = Oldest() ?? Deadest(liveRatioMax) ?? Smallest();
+        _source = Oldest() ?? Deadest(liveRatioMax) ?? Smallest() ?? FirstOutdated();
         return _source != null;
     }
 
@@ -253,6 +255,17 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
                 smallest = segment;
         }
         return small > SmallSegmentsMax ? smallest : null;
+    }
+
+    /// <summary>Copying it frees nothing, so it waits while the disk is full.</summary>
+    private Segment? FirstOutdated()
+    {
+        foreach (Segment segment in Outdated.Left)
+        {
+            if (!supply.IsDiskFull && !segment.IsDamaged && IsCandidate(segment))
+                return segment;
+        }
+        return null;
     }
 
     private bool IsCandidate(Segment segment) => segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && !edited.Needs(segment)

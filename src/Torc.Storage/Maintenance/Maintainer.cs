@@ -177,7 +177,7 @@ internal sealed class Maintainer : IDisposable
         ?? (IsMemoryOnly ? null : _unreadMemory.Next(IsIdle(now)))
         ?? Preparation(now)
         ?? _settler.Next(IsIdle(now))
-        ?? _largeSettler.Next(IsIdle(now))
+        ?? _largeSettler.Next(IsIdle(now), _compactor.Outdated.Newest)
         ?? Relief(now)
         ?? Roster(now)
         ?? Hint(now)

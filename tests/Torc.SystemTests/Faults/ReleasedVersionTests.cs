@@ -51,6 +51,19 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
         CountWhileOneRestarts(cluster);
         using RespClient last = cluster[0].Connect();
         last.Call("HSET", "hash", "field", "value").Integer.ShouldBe(1);
+        RefusesEncryptedDirectory(cluster[0], released);
+    }
+
+    /// <summary>It knows nothing of keys, and would find every segment missing.</summary>
+    private static void RefusesEncryptedDirectory(TorcNode node, ReleasedBuild released)
+    {
+        node.StopCleanly();
+        node.RestartWith($"--encryption-key-command=echo {new string('7', 64)}");
+        node.StopCleanly();
+        using var old = new TorcNode(node.Id, node.Port, node.Directory, []) { Released = released };
+        old.Start();
+        old.Process.WaitForExit().ShouldNotBe(0);
+        old.Process.Errors.ShouldContain("it has data format 3");
     }
 
     /// <summary>Nodes of the released version could not store them.</summary>

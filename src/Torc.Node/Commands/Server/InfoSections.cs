@@ -138,6 +138,8 @@ internal static class InfoSections
         Line(text, "torc_hint_bytes", storage.HintBytes);
         Line(text, "torc_tombstones", storage.Tombstones);
         Line(text, "torc_tombstones_collected", storage.TombstonesCollected);
+        foreach ((string name, string value) in storage.Encryption)
+            Line(text, name, value);
     }
 
     /// <summary>Every node takes writes, so each is a master to clients that ask; replicas of keys are not replicas of nodes.</summary>

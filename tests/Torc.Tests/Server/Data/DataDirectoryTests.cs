@@ -142,6 +142,22 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
+    public void Such_a_directory_gets_a_vote_when_encryption_begins()
+    {
+        Start(Wish, out Identity identity);
+        File.WriteAllBytes(Path.Combine(Data, IdentityFile.FileName), IdentityFile.Encode(identity with { Format = 1 }));
+        File.Delete(Vote);
+        using (DataDirectory directory = Open(Wish))
+        {
+            directory.UseKeys(Encryption.TestKeys.Ring(1));
+            directory.BeginStart(new SeededRandom(3));
+        }
+        using DataDirectory again = Open(Wish);
+        again.Identity.Format.ShouldBe(Identity.EncryptedFormat);
+        again.ReadVote(isAlone: false)!.Promised.ShouldBe(Ballot.None);
+    }
+
+    [Fact]
     public void A_directory_that_was_made_only_in_part_is_made_again()
     {
         Start(Wish, out _);

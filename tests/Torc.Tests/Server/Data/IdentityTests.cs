@@ -51,9 +51,9 @@ public sealed class IdentityTests
     {
         using var written = new ByteWriter();
         Sample.Encode(written);
-        written.Patch(8, 1)[0] = 3;
+        written.Patch(8, 1)[0] = 4;
         Identity.TryDecode(written.Written, out _, out string problem).ShouldBeFalse();
-        problem.ShouldBe("it has data format 3, and this torc reads formats 1 to 2");
+        problem.ShouldBe("it has data format 4, and this torc reads formats 1 to 3");
     }
 
     [Fact]
