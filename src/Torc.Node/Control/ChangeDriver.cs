@@ -80,7 +80,18 @@ public static class ChangeDriver
         if (next.Count > 0)
             return ChangeSteps.Begin(map, next);
         bool mayFinish = planned.Count == 0 && !isWaiting && StepRules.MayFinish(map, reports) && LeaversAreDone(map, reports);
-        return mayFinish ? ChangeSteps.Finish(map) : null;
+        return mayFinish ? Finishing(map) : null;
+    }
+
+    /// <summary>
+    /// Voters who leave hand their vote over first, if the others are no majority. Else they alone might know of the map that removes them, and a removed node tells nobody any more: those who stay
+    /// would wait for its vote for ever.
+    /// </summary>
+    private static ClusterMap Finishing(ClusterMap map)
+    {
+        ClusterMap last = ChangeSteps.Finish(map);
+        bool handsOver = map.Voters.Count(voter => last.NodeOf(voter) is not null) <= map.Voters.Count / 2 && last.Voters.All(voter => map.NodeOf(voter)!.State == NodeState.Normal);
+        return handsOver ? ChangeSteps.Vote(map, [.. last.Voters]) : last;
     }
 
     /// <summary>
