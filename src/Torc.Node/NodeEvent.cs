@@ -108,4 +108,8 @@ public enum NodeEventKind
 /// <summary>One event; unused fields are zero. A value, so that recording one allocates nothing but list space.</summary>
 public readonly record struct NodeEvent(
     NodeEventKind Kind, ushort Partition = 0, Version Version = default, ulong Replicas = 0, int Count = 0,
-    ConsistencyLevel Level = default, ushort Node = 0, string? Detail = null, ulong Hinted = 0, ulong Epoch = 0);
+    ConsistencyLevel Level = default, ushort Node = 0, string? Detail = null, ulong Hinted = 0, ulong Epoch = 0)
+{
+    /// <summary>Of <see cref="NodeEventKind.LevelMet"/>: since the write was first sent.</summary>
+    public long AgeMicros { get; init; }
+}

@@ -184,8 +184,8 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
             if ((happened.Hinted & (1UL << index)) != 0)
                 hinted.Add(member);
         }
-        // Whatever counted was asked after the stamp, which lies far back when the coordinator was paused. What was not stamped, a deadline that is taken off, has only its time limit.
-        long started = _stampedMicros.GetValueOrDefault(happened.Version.ToUInt128(), queue.NowMicros - 2L * settings.Node.OperationTimeoutMs * Base.Instant.MicrosPerMs);
+        // Whatever counted was asked after the stamp, which lies far back when the coordinator was paused. What was not stamped, a deadline that is taken off, tells its own age.
+        long started = _stampedMicros.GetValueOrDefault(happened.Version.ToUInt128(), queue.NowMicros - Math.Max(happened.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Base.Instant.MicrosPerMs));
         return new WriteDecided(started, queue.NowMicros, node, happened.Partition, happened.Level, counted)
         {
             Sets = sets,

@@ -39,6 +39,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
     private readonly QuorumWrite _quorum = new();
     private ushort[] _fallbacks = []; // by replica; made by the first write that meets a replica that is down
     private ByteWriter _delta = null!;
+    private long _beganMicros;
     private Version _version;
     private LastWrite _last;
     private bool _isActive;
@@ -68,7 +69,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         ReadOnlySpan<ushort> replicas = operation.Replicas;
         bool relays = Shard.Relays.IsUsed(operation.Map) && !last.IsLarge; // which passes whole rows on
         ReplicaSet across = ReplicaSet.Empty;
-        _isActive = true;
+        (_isActive, _beganMicros) = (true, Shard.Now.MonotonicMicros);
         _hasHints = false;
         _version = version;
         _last = last;
@@ -248,7 +249,7 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
                 return;
             case WriteDecision.Acknowledged:
                 _isActive = false;
-                Shard.TraceLevelMet(operation.Request, operation.Map, _version, _quorum.Counted, _quorum.Required, _quorum.Hinted.Except(_quorum.Counted));
+                Shard.TraceLevelMet(operation.Request, operation.Map, _version, _quorum.Counted, _quorum.Required, _quorum.Hinted.Except(_quorum.Counted), Shard.Now.MonotonicMicros - _beganMicros);
                 owner.OnAcknowledged();
                 return;
             case WriteDecision.Superseded:

@@ -17,10 +17,10 @@ internal static class ShardReports
     }
 
     /// <summary>A write was acknowledged by so many replicas as its level asks for.</summary>
-    public static void TraceLevelMet(this Shard shard, Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default)
+    public static void TraceLevelMet(this Shard shard, Request request, ClusterMap map, Version written, ReplicaSet counted, int required, ReplicaSet hinted = default, long ageMicros = 0)
     {
         if (shard.Options.TracesPromises && request.Kind != CommandKind.Read)
-            shard.Emit(new NodeEvent(NodeEventKind.LevelMet, request.Partition, written, Replicas: counted.Bits, Count: required, Level: request.WriteLevel, Hinted: hinted.Bits, Epoch: map.Epoch));
+            shard.Emit(new NodeEvent(NodeEventKind.LevelMet, request.Partition, written, Replicas: counted.Bits, Count: required, Level: request.WriteLevel, Hinted: hinted.Bits, Epoch: map.Epoch) { AgeMicros = ageMicros });
     }
 
     /// <summary>Subscribers are told of an acknowledged change.</summary>
