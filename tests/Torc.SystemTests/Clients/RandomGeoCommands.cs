@@ -5,6 +5,9 @@ namespace Torc.SystemTests.Clients;
 /// <summary>Places all over the earth, near its edges and close together, and every way to look for them.</summary>
 internal sealed class RandomGeoCommands(int seed)
 {
+    /// <summary>Nobody looks for places in it: distances that are taken for places lie on top of each other, and Redis gives those in any order.</summary>
+    private const string Distances = "d";
+
     private static readonly string[] Names = [.. Enumerable.Range(0, 60).Select(static name => name.ToString(CultureInfo.InvariantCulture))];
 
     private readonly Random _random = new(seed);
@@ -15,10 +18,10 @@ internal sealed class RandomGeoCommands(int seed)
         3 => [Pick("GEOPOS", "GEOHASH"), Key(), Name(), Name()],
         4 => ["GEODIST", Key(), Name(), Name(), .. Maybe(Unit())],
         5 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. Parts()],
-        6 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), Pick("STORE", "STOREDIST"), Key()],
+        6 => ["GEORADIUS", Key(), .. Point(), Size(), Unit(), .. Limits(), .. _random.Next(2) == 0 ? ["STORE", Key()] : (string[])["STOREDIST", Distances]],
         7 => ["GEORADIUSBYMEMBER_RO", Key(), Name(), Size(), Unit(), .. Limits(), .. Parts()],
-        8 => ["GEOSEARCHSTORE", Key(), Key(), .. Area(), .. Limits(), .. Maybe("STOREDIST")],
-        9 => ["ZRANGE", Key(), "0", "-1"],
+        8 => _random.Next(3) > 0 ? ["GEOSEARCHSTORE", Key(), Key(), .. Area(), .. Limits()] : ["GEOSEARCHSTORE", Distances, Key(), .. Area(), .. Limits(), "STOREDIST"],
+        9 => ["ZRANGE", Pick(Key(), Key(), Distances), "0", "-1"],
         10 => _random.Next(10) == 0 ? ["DEL", Key()] : ["ZCARD", Key()],
         _ => ["GEOSEARCH", Key(), .. Area(), .. Limits(), .. Parts()],
     };
