@@ -34,6 +34,20 @@ public class ChangeDriverTests
     }
 
     [Fact]
+    public void Voters_that_leave_do_not_decide_their_own_removal()
+    {
+        ClusterMap map = ChangePlanner.Plan(OfLevel(ClusterLevel.Newest, nodes: 6), new ChangeRequest.Leave([4, 5])).First!, before = map;
+        for (; map.Nodes.Count == 6; map = Next(map).ShouldNotBeNull())
+        {
+            // Nodes that hold nothing leave without a move, and so without the map that gives their votes away.
+            bool haveMoved = Enumerable.Range(0, map.PartitionCount).All(partition => map.MoveOf(partition) is null);
+            before = map = haveMoved && before.Voters is not [0, 4, 5] ? ChangeSteps.Vote(map, [0, 4, 5]) : map;
+            _world.Epoch = map.Epoch;
+        }
+        before.Voters.ShouldAllBe(static voter => voter < 4);
+    }
+
+    [Fact]
     public void A_change_is_carried_out_some_copies_at_a_time()
     {
         ClusterMap map = LeavingThree;
