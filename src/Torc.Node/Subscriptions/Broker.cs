@@ -22,7 +22,10 @@ public sealed class Broker
     internal const long NameBytesMax = 64 << 20;
 
     /// <summary>A SUBSCRIBE that other nodes are told of: its topics count it already, and it gets nothing from them yet. Or a CLIENT TRACKING ON.</summary>
-    private readonly record struct Entry(Request Request, Subscriber Subscriber, Topic[] Topics, ulong Number = 0, long DeadlineMicros = 0, Tracking? Tracking = null);
+    private readonly record struct Entry(Request Request, Subscriber Subscriber, Topic[] Topics, ulong Number = 0, long DeadlineMicros = 0, Tracking? Tracking = null)
+    {
+        public EarlyMessages Early { get; } = new();
+    }
 
     private readonly TorcNode _node;
     private readonly Topics _topics;
@@ -36,6 +39,7 @@ public sealed class Broker
     private readonly List<ushort> _nodes = [];
     private readonly int[] _wantedHere = new int[3]; // topics with subscribers of this node, by kind
     private int _replyStart;
+    private bool _hasTooManyEarly;
 
     internal Broker(TorcNode node)
     {
@@ -83,8 +87,9 @@ public sealed class Broker
         foreach (Entry entry in _newEntries)
             _entries.Enqueue(entry with { Number = _announcements.Number, DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs });
         _newEntries.Clear();
-        while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _announcements.IsKnown(first.Number, _node.View)))
+        while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _hasTooManyEarly || _announcements.IsKnown(first.Number, _node.View)))
             Confirm(_entries.Dequeue());
+        _hasTooManyEarly = false;
     }
 
     /// <summary>A request of this node's own client.</summary>
@@ -145,7 +150,7 @@ public sealed class Broker
         {
             PeerMessageKind.Interest => TryInterest(from, message),
             PeerMessageKind.InterestHeard => TryHeard(from, message),
-            PeerMessageKind.Publication => TryPublication(message),
+            PeerMessageKind.Publication => TryPublication(from, message),
             _ => false,
         };
         if (!isValid)
@@ -305,6 +310,7 @@ public sealed class Broker
             Confirmations.Joined(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
         }
         EndReply(request);
+        entry.Early.Push(this, subscriber);
     }
 
     private void Tell(in KeyEventRecord happened, KeyEventKinds channel)
@@ -353,7 +359,7 @@ public sealed class Broker
         }
     }
 
-    private bool TryPublication(in PeerMessage message)
+    private bool TryPublication(ushort from, in PeerMessage message)
     {
         if (!PublicationMessage.TryRead(message.Body, out PublicationMessage publication))
             return false;
@@ -364,7 +370,22 @@ public sealed class Broker
         }
         _topics.Match(publication.Kind, publication.Channel, _matches);
         Deliver(publication.Channel, publication.Payload);
+        foreach (Topic topic in _matches)
+        {
+            if (topic.Coming > 0)
+                KeepEarly(from, topic, publication.Channel.ToArray(), publication.Payload.ToArray());
+        }
         return true;
+    }
+
+    /// <summary>For those who are about to get a topic, and whom the sender counts.</summary>
+    private void KeepEarly(ushort from, Topic topic, byte[] channel, byte[] payload)
+    {
+        foreach (Entry entry in _entries.Where(entry => entry.Number <= _announcements.HeardBy(from) && entry.Topics.Contains(topic)))
+        {
+            entry.Early.Add(topic, channel, payload);
+            _hasTooManyEarly |= entry.Early.AreTooMany;
+        }
     }
 
     private bool TryInterest(ushort from, in PeerMessage message)

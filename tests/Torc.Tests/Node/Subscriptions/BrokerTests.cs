@@ -34,7 +34,7 @@ public sealed class BrokerTests
         _cluster[0].TakeOutput().ShouldBe("", "before it is confirmed it gets nothing");
         _cluster.Heal(0, 2);
         _cluster.Run();
-        _cluster[0].TakeOutput().ShouldStartWith("*3 $9 subscribe");
+        _cluster[0].TakeOutput().ShouldBe("*3 $9 subscribe $4 news :1 *3 $7 message $4 news $5 early", "who was counted gets the message");
         Publish(2, "PUBLISH", "news", "hello").ShouldBe(":1");
         _cluster[0].TakeOutput().ShouldBe("*3 $7 message $4 news $5 hello");
     }
