@@ -12,6 +12,7 @@ using Torc.Core.Clocks;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
+using Torc.Node.Access;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Scripts;
@@ -60,6 +61,7 @@ public sealed class TorcNode
         _shards = new Shard?[identity.ShardCount];
         AllPartitions = [.. Enumerable.Range(0, PartitionCount).Select(static partition => (ushort)partition)];
         Control = new ControlPlane(this, settings, identity.Self, identity.Map);
+        Access = new AccessControl(this);
         Topology = new TopologyWatch(this);
         Broker = new Broker(this);
     }
@@ -103,6 +105,9 @@ public sealed class TorcNode
     public ClusterPorts ClusterPorts { get; } = new();
 
     public ControlPlane Control { get; }
+
+    /// <summary>Users and their rights.</summary>
+    public AccessControl Access { get; }
 
     /// <summary>Publish and subscribe.</summary>
     public Broker Broker { get; }
@@ -230,6 +235,7 @@ public sealed class TorcNode
     public void ResetStatistics()
     {
         Metrics.Reset();
+        Access.Denials.ResetCounts();
         Volatile.Write(ref _keysAtReset, KeysSinceStart);
     }
 

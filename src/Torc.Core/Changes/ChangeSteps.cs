@@ -136,6 +136,14 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
+    /// <summary>The cluster has other users. This may come in the middle of a change, too.</summary>
+    public static ClusterMap SetUsers(ClusterMap map, ReadOnlyMemory<byte> users)
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        draft.Users = users;
+        return draft.ToMap();
+    }
+
     /// <summary>Others vote from this map on.</summary>
     public static ClusterMap Vote(ClusterMap map, ushort[] voters)
     {

@@ -14,6 +14,7 @@ public sealed class ClusterMap
     public const int RemovedMax = 16384;
     public const ushort NodeIdMax = 0xFEFF; // above are numbers of links with nodes that are no members
     public const int VotersMax = 5;
+    public const int UsersBytesMax = 1 << 20;
 
     private readonly ushort[] _replicas;
     private readonly byte[] _counts;
@@ -36,6 +37,7 @@ public sealed class ClusterMap
         Voters = draft.Voters;
         Keyspaces = draft.Keyspaces;
         Places = draft.Places;
+        Users = draft.Users;
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
         _places = new ushort[draft.Nodes[^1].Id + 1];
@@ -86,6 +88,9 @@ public sealed class ClusterMap
 
     /// <summary>Where their keys are stored.</summary>
     public KeyspacePlaces Places { get; }
+
+    /// <summary>Who may do what, in an encoding that nothing here looks into. Empty while the cluster has no users of its own.</summary>
+    public ReadOnlyMemory<byte> Users { get; }
 
     /// <summary>Copies wanted of each key, in all or in each data centre.</summary>
     public CopiesWanted Copies { get; }

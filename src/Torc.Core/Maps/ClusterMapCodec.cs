@@ -19,7 +19,8 @@ namespace Torc.Core.Maps;
 /// +-----------------+                 +----------+        +-------------+
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
-///  then, if keyspaces have changed places: the place of each 1     from level 5 on
+///  then, if keyspaces have changed places or there are users: the place of each keyspace 1     from level 5 on
+///  then, if there are users: their length 4, and their bytes
 /// </code>
 /// </summary>
 internal static class ClusterMapCodec
@@ -60,8 +61,10 @@ internal static class ClusterMapCodec
             if (move is not null)
                 WriteSet(to, move.Replicas);
         }
-        if (!map.Places.AreOwn)
+        if (!map.Places.AreOwn || !map.Users.IsEmpty)
             to.Write(map.Places.All);
+        if (!map.Users.IsEmpty)
+            to.WriteBlob(map.Users.Span);
     }
 
     public static void WriteNode(ByteWriter to, NodeInfo node)
@@ -136,17 +139,20 @@ internal static class ClusterMapCodec
             byte stage = from.ReadByte();
             draft.Moves[partition] = stage == 0 ? null : new ReplicaMove((MoveStage)stage, ReadSet(ref from));
         }
-        return TryReadPlaces(ref from, draft) && from.Complete && draft.TryToMap(out map);
+        return TryReadPlacesAndUsers(ref from, draft) && from.Complete && draft.TryToMap(out map);
     }
 
-    private static bool TryReadPlaces(ref ByteReader from, ClusterMapDraft draft)
+    private static bool TryReadPlacesAndUsers(ref ByteReader from, ClusterMapDraft draft)
     {
         if (from.Failed || from.Complete)
             return true;
-        if (!KeyspacePlaces.TryOf(from.Take(KeyspaceSettings.UserKeyspacesMax), out KeyspacePlaces? places) || places.AreOwn)
+        if (!KeyspacePlaces.TryOf(from.Take(KeyspaceSettings.UserKeyspacesMax), out KeyspacePlaces? places))
             return false;
         draft.Places = places;
-        return true;
+        if (from.Complete)
+            return !places.AreOwn;
+        draft.Users = from.ReadBlob().ToArray();
+        return !draft.Users.IsEmpty;
     }
 
     private static void WriteByDataCentre(ByteWriter to, CopiesWanted copies)

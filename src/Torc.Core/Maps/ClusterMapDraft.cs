@@ -23,6 +23,8 @@ internal sealed class ClusterMapDraft
 
     public KeyspacePlaces Places { get; set; } = KeyspacePlaces.Own;
 
+    public ReadOnlyMemory<byte> Users { get; set; }
+
     /// <summary>Per partition its node ids.</summary>
     public required ushort[][] Replicas { get; init; }
 
@@ -45,6 +47,7 @@ internal sealed class ClusterMapDraft
             Voters = [.. map.Voters],
             Keyspaces = [.. map.Keyspaces],
             Places = map.Places,
+            Users = map.Users,
             Replicas = new ushort[map.PartitionCount][],
             Moves = new ReplicaMove?[map.PartitionCount],
             PartitionEpochs = new ulong[map.PartitionCount],

@@ -16,6 +16,8 @@ internal static class ClusterMapRules
             return "copies by data centre at a level without them";
         if (!map.Places.AreOwn && map.Level < ClusterLevel.KeyspacePlaces)
             return "places of keyspaces at a level without them";
+        if (map.Users.Length > (map.Level < ClusterLevel.Users ? 0 : ClusterMap.UsersBytesMax))
+            return "more users than the level has room for";
         if (map.Epoch == 0)
             return "epoch 0";
         if (map.Replicas.Length is < 1 or > ClusterMap.PartitionsMax || !int.IsPow2(map.Replicas.Length))

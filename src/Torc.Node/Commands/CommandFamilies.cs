@@ -17,6 +17,7 @@ using Torc.Node.Commands.Streams;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Bits;
 using Torc.Node.Commands.Units;
+using Torc.Node.Commands.Users;
 
 namespace Torc.Node.Commands;
 
@@ -87,6 +88,7 @@ public static class CommandFamilies
         .. PublishCommands.Specs,
         .. PubSubCommand.Specs,
         .. AuthenticationCommands.Specs,
+        .. AclCommands.Specs,
         .. ConnectionCommands.Specs,
         .. ClientCommands.Specs,
         .. ConsistencyCommand.Specs,

@@ -1,6 +1,8 @@
 using System.Text;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Access;
+using Torc.Node.Peers.Messages;
 using Torc.Node.Subscriptions;
 using Torc.Protocols.Resp;
 
@@ -102,7 +104,16 @@ public sealed record CommandSpec
     /// </summary>
     public IReadOnlyList<string> KeyUses { get; init; } = [];
 
-    /// <summary>Whether an argument is a secret, which the slow log does not keep.</summary>
+    /// <summary>The same where options decide it, for a call that begins at a place among the arguments.</summary>
+    public Func<CommandBuffer, int, string>? KeyUseOfCall { get; init; }
+
+    /// <summary>What a user needs to be allowed its keys; given by the table.</summary>
+    internal KeyNeeds? KeyNeeds { get; set; }
+
+    /// <summary>Channels that a user has to be allowed: the first argument, or all.</summary>
+    public (TopicKind Kind, bool AreAll)? Channels { get; init; }
+
+    /// <summary>Whether an argument is a secret, which no log keeps.</summary>
     public Func<CommandBuffer, int, bool>? IsSecret { get; init; }
 
     /// <summary>The cluster level that it takes (<see cref="Core.Maps.ClusterLevel"/>): some member may not know it before.</summary>
@@ -165,6 +176,9 @@ public sealed record CommandSpec
     public bool Has(CommandFlags flag) => (Flags & flag) != 0;
 
     public bool IsWrite => Has(CommandFlags.Write);
+
+    /// <summary>The audit tells of each call: it administers, or changes all keys at once.</summary>
+    public bool IsAudited => Has(CommandFlags.Admin) || Name is "flushall" or "flushdb" or "swapdb";
 
     /// <summary>Redis sends it to its replicas: a change of keys, or a message. Scripts are judged by themselves.</summary>
     public bool IsForReplicas => IsWrite || Name is "publish" or "spublish" or "pfcount";

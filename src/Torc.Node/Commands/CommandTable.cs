@@ -1,5 +1,7 @@
 using System.Collections.Frozen;
+using Torc.Node.Access;
 using Torc.Node.Commands.PubSub;
+using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands;
 
@@ -16,20 +18,23 @@ public sealed class CommandTable
         foreach (CommandSpec spec in All)
         {
             Verify(spec);
-            spec.Number = Count++;
-            spec.Event = KeyEvents.OfCommand(spec.Name);
-            foreach (CommandSpec subcommand in spec.Subcommands)
+            foreach (CommandSpec one in spec.Subcommands.Prepend(spec))
             {
-                subcommand.Number = Count++;
-                subcommand.Event = KeyEvents.OfCommand(subcommand.Name);
+                one.Number = Count++;
+                one.Event = KeyEvents.OfCommand(one.Name);
+                one.KeyNeeds = KeyNeeds.Of(one);
             }
         }
+        Public = [.. All.Where(static spec => !spec.Has(CommandFlags.Internal)).SelectMany(static spec => spec.Subcommands.Prepend(spec))];
         _byName = All.ToFrozenDictionary(spec => spec.Name, StringComparer.Ordinal);
         _lookup = _byName.GetAlternateLookup<ReadOnlySpan<char>>();
     }
 
     /// <summary>In order of name, internal ones included.</summary>
     public IReadOnlyList<CommandSpec> All { get; }
+
+    /// <summary>What clients can call, each container in front of its subcommands.</summary>
+    public IReadOnlyList<CommandSpec> Public { get; }
 
     /// <summary>Commands and subcommands.</summary>
     public int Count { get; private set; }
@@ -49,6 +54,22 @@ public sealed class CommandTable
         }
         return _lookup.TryGetValue(lower[..name.Length], out CommandSpec? spec) ? spec : null;
     }
+
+    /// <summary>A command or "container|sub"; null when clients cannot call it.</summary>
+    public CommandSpec? FindPublic(ReadOnlySpan<byte> name)
+    {
+        int bar = name.IndexOf((byte)'|');
+        CommandSpec? spec = Find(bar < 0 ? name : name[..bar]);
+        if (spec is null || spec.Has(CommandFlags.Internal))
+            return null;
+        return bar < 0 ? spec : spec.FindSubcommand(name[(bar + 1)..]);
+    }
+
+    /// <summary>The command or subcommand that begins at a place among the arguments; null when clients cannot call it.</summary>
+    public CommandSpec? FindCalled(CommandBuffer arguments, int from) =>
+        Find(arguments[from]) is not { } spec || spec.Has(CommandFlags.Internal) ? null
+        : spec.Subcommands.Count > 0 && arguments.Count > from + 1 ? spec.FindSubcommand(arguments[from + 1])
+        : spec;
 
     private static void Verify(CommandSpec spec)
     {

@@ -9,6 +9,8 @@ public sealed record ClientDescription(
     long Id, string Address, string LocalAddress, string Name, long AgeSeconds, long IdleSeconds, byte Keyspace,
     int Protocol, string LastCommand, string LibraryName, string LibraryVersion, long OutputBytes, long QueryBytes)
 {
+    public string User { get; init; } = "default";
+
     /// <summary>The file descriptor of its socket; -1: it has none.</summary>
     public long Descriptor { get; init; } = -1;
 
@@ -134,6 +136,9 @@ public interface INodeSurroundings
 
     IReadOnlyList<ClientDescription> Clients { get; }
 
+    /// <summary>One of <see cref="Clients"/>; null when there is none with this id.</summary>
+    ClientDescription? Describe(long clientId) => Clients.FirstOrDefault(client => client.Id == clientId);
+
     /// <summary>Ends the connection of a client; false when there is none with this id.</summary>
     bool Kill(long clientId);
 
@@ -160,7 +165,7 @@ public interface INodeSurroundings
     /// <summary>CONFIG REWRITE: makes what <see cref="Configure"/> changed last beyond this run; why it cannot, or null when it did.</summary>
     string? RewriteConfiguration();
 
-    /// <summary>The passwords that AUTH takes; none when none is configured. While a password is changed there are two.</summary>
+    /// <summary><c>requirepass</c>: none, one, or two while it is changed. The same list for as long as they stay.</summary>
     IReadOnlyList<byte[]> Passwords { get; }
 
     /// <summary>SHUTDOWN: asks the process to stop cleanly, for the reason given, and returns at once.</summary>

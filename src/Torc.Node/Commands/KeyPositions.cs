@@ -6,7 +6,7 @@ namespace Torc.Node.Commands;
 /// <summary>Where the keys stand among the arguments, as COMMAND reports it; First 0: no keys. Last -1: to the end.</summary>
 /// <param name="CountAt">An argument that says how many keys follow it, each in a step, beside the others; 0 without one.</param>
 /// <param name="Word">The first half of what follows this word are the keys; null without one.</param>
-/// <param name="WordFrom">The word does not stand before this place.</param>
+/// <param name="WordFrom">As COMMAND tells it: the word does not stand before this place.</param>
 /// <param name="FindLast">Finds one more key behind those, by the options of a command that begins at a place; 0 without one.</param>
 public readonly record struct KeyPositions(int First, int Last, int Step, int CountAt = 0, string? Word = null, int WordFrom = 0, Func<CommandBuffer, int, int>? FindLast = null)
 {
@@ -75,9 +75,9 @@ public readonly record struct KeyPositions(int First, int Last, int Step, int Co
 
         private static (int First, int Last, int Step) FindBehindWord(in KeyPositions keys, CommandBuffer arguments, int from)
         {
-            int at = from + keys.WordFrom;
+            int at = from + 1;
             while (at < arguments.Count && !Ascii.EqualsIgnoreCase(arguments[at], keys.Word))
-                at++;
+                at += arguments[at].Is("GROUP"u8) ? 3 : 1; // a group or a consumer may be named as the word
             int first = at + 1;
             return (first, first + ((arguments.Count - first) / 2) - 1, 1);
         }

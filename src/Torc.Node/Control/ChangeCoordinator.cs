@@ -142,6 +142,12 @@ public sealed class ChangeCoordinator
             case ClusterWish.SwapKeyspaces swap:
                 Submit(request, ChangeSteps.SwapKeyspaces(map, swap.One, swap.Other), now);
                 break;
+            case ClusterWish.ChangeUsers change when change.After(map) is { } users:
+                Submit(request, ChangeSteps.SetUsers(map, users), now);
+                break;
+            case ClusterWish.ChangeUsers:
+                Report(request, ClusterRequestState.Refused, "The rules do not fit the users.");
+                break;
             case ClusterWish.Cancel when map.IsChanging:
                 Submit(request, ChangeSteps.Cancel(map), now);
                 break;

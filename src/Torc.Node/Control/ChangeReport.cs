@@ -1,4 +1,5 @@
 using Torc.Core.Changes;
+using Torc.Core.Maps;
 
 namespace Torc.Node.Control;
 
@@ -17,6 +18,10 @@ public abstract record ClusterWish
 
     /// <summary>Two keyspaces change places, also while a change is under way.</summary>
     public sealed record SwapKeyspaces(byte One, byte Other) : ClusterWish;
+
+    /// <summary>Other users, also while a change is under way.</summary>
+    /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
+    public sealed record ChangeUsers(Func<ClusterMap, byte[]?> After) : ClusterWish;
 
     /// <summary>Go on without these voters, which are gone for ever, although they are the majority.</summary>
     public sealed record RecoverVoters(IReadOnlyList<ushort> Lost) : ClusterWish;

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Torc.Node.Commands;
 using Torc.Protocols.Resp;
 
@@ -14,11 +12,8 @@ public sealed record SlowCommand(long Id, long UnixSeconds, long Micros, IReadOn
 /// </summary>
 public sealed class SlowLog
 {
-    /// <summary>More are cut, as Redis cuts them: the last one kept tells how many are missing.</summary>
     private const int ArgumentsMax = 32;
-
     private const int ArgumentBytesMax = 128;
-    private static readonly byte[] Redacted = Encoding.ASCII.GetBytes("(redacted)");
 
     private SlowCommand?[] _entries = [];
     private long _next;
@@ -63,23 +58,7 @@ public sealed class SlowLog
         if (entries.Length == 0)
             return;
         long id = Interlocked.Increment(ref _next) - 1;
-        var entry = new SlowCommand(id, now.WallMs / 1_000, micros, Cut(spec, arguments), address, clientName);
+        var entry = new SlowCommand(id, now.WallMs / 1_000, micros, ShownArguments.Of(spec, arguments, ArgumentsMax, ArgumentBytesMax), address, clientName);
         Volatile.Write(ref entries[id % entries.Length], entry);
     }
-
-    private static byte[][] Cut(CommandSpec spec, CommandBuffer arguments)
-    {
-        byte[][] kept = new byte[Math.Min(arguments.Count, ArgumentsMax)][];
-        for (int i = 0; i < kept.Length; i++)
-            kept[i] = spec.IsSecret?.Invoke(arguments, i) == true ? Redacted : Cut(arguments[i]);
-        if (arguments.Count > ArgumentsMax)
-            kept[^1] = Text($"... ({arguments.Count - ArgumentsMax + 1} more arguments)");
-        return kept;
-    }
-
-    private static byte[] Cut(ReadOnlySpan<byte> argument) => argument.Length <= ArgumentBytesMax
-        ? argument.ToArray()
-        : [.. argument[..ArgumentBytesMax], .. Text($"... ({argument.Length - ArgumentBytesMax} more bytes)")];
-
-    private static byte[] Text(FormattableString text) => Encoding.ASCII.GetBytes(text.ToString(CultureInfo.InvariantCulture));
 }

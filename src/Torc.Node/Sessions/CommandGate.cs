@@ -11,14 +11,14 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Sessions;
 
 /// <summary>
-/// Looks a command up and decides whether it may run: known, right number of arguments, authenticated, cluster formed,
+/// Looks a command up and decides whether it may run: known, right number of arguments, allowed to its user, cluster formed,
 /// arguments well formed. Errors begin as Redis's do. Sets the request's spec, kind and levels.
 /// </summary>
 internal static class CommandGate
 {
     private const int ShownBytesMax = 128;
 
-    public static bool TryAdmit(Session session, Request request, ByteWriter reply)
+    public static bool TryAdmit(Session session, Request request, ByteWriter reply, bool isOfScript = false)
     {
         CommandBuffer arguments = request.Arguments;
         CommandSpec? spec = session.FindCommand(arguments[0]);
@@ -36,11 +36,8 @@ internal static class CommandGate
             reply.Error($"ERR wrong number of arguments for '{spec.Name}' command");
             return false;
         }
-        if (!session.Authenticated && !spec.Has(CommandFlags.NoAuth))
-        {
-            WriteNoAuth(reply);
+        if (!session.Login.IsFree && !session.Login.TryAdmit(request, isOfScript, reply))
             return false;
-        }
         if (session.Broker is { Subscriber.All: > 0 } && session.Protocol == RespProtocol.Resp2 && !spec.Has(CommandFlags.WhileSubscribed))
         {
             reply.Error($"ERR Can't execute '{spec.Name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context");
@@ -48,7 +45,7 @@ internal static class CommandGate
         }
         if (RequestCommand.Is(spec))
         {
-            return RequestCommand.TryUnwrap(request, reply) && TryAdmit(session, request, reply)
+            return RequestCommand.TryUnwrap(request, reply) && TryAdmit(session, request, reply, isOfScript)
                 && (session.View.Map is not { } map || RequestCommand.Check(request, map, reply));
         }
         request.Kind = spec.KindFor?.Invoke(arguments) ?? spec.Kind;
@@ -112,8 +109,6 @@ internal static class CommandGate
         reply.Error($"ERR unknown subcommand '{Shown(name)}'. Try {request.Spec.Name.ToUpperInvariant()} HELP.");
         return false;
     }
-
-    private static void WriteNoAuth(ByteWriter reply) => reply.Error("NOAUTH Authentication required.");
 
     private static string Beginning(CommandBuffer arguments)
     {

@@ -23,6 +23,7 @@ internal sealed class CommandMeter(Session session)
         {
             _metrics.Failed(spec, micros, reply[1..].StartsWith("TIMEOUT"u8));
             _metrics.Errors.Add(reply);
+            session.Login.OnFailed(request, reply);
             return;
         }
         if (_spec != spec || _micros != micros)
@@ -37,6 +38,7 @@ internal sealed class CommandMeter(Session session)
     {
         _metrics.Rejected(request.Spec);
         _metrics.Errors.Add(reply);
+        session.Login.OnFailed(request, reply);
     }
 
     /// <summary>What was gathered becomes visible.</summary>

@@ -12,6 +12,7 @@
 using System.Buffers;
 using Torc.Core.Cells.Parts;
 using Torc.Core.Replication;
+using Torc.Node.Access;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Units;
@@ -53,7 +54,7 @@ public sealed class Session
         LocalAddress = localAddress;
         IsOfCluster = isOfCluster;
         _dispatched = new ShardQueues(node.Shards.Count);
-        Authenticated = node.Surroundings.Passwords.Count == 0;
+        Login = new Login(this);
         _meter = new CommandMeter(this);
         _turns = new CommandTurns(this, _queue);
         Broker = new BrokerCalls(this);
@@ -86,12 +87,7 @@ public sealed class Session
 
     public byte Keyspace { get; set; }
 
-    /// <summary>Who once gave the password stays in when it changes; when it is taken away all are in.</summary>
-    public bool Authenticated
-    {
-        get => field || Surroundings.Passwords.Count == 0;
-        set;
-    }
+    public Login Login { get; }
 
     /// <summary>What CLIENT NO-EVICT sets: told by CLIENT INFO; clients are never evicted.</summary>
     public bool NoEvict { get; set; }
@@ -175,6 +171,7 @@ public sealed class Session
     public void Receive(ref ReadOnlySequence<byte> input, Instant now)
     {
         _now = now;
+        Login.Refresh();
         if (_turns.IsPaused && _turns.TakePaused() is { } held)
             Proceed(held);
         long taken = 0;
@@ -197,7 +194,7 @@ public sealed class Session
         while (TakesCommands)
         {
             _next ??= RentRequest();
-            RespLimits limits = Authenticated ? _node.Limits : _node.LimitsBeforeAuthentication;
+            RespLimits limits = Login.IsIn ? _node.Limits : _node.LimitsBeforeAuthentication;
             ParseOutcome outcome = _reader.Read(ref input, _next.Arguments, limits, out RespError? error);
             if (outcome == ParseOutcome.NeedMore)
                 return true;
@@ -237,6 +234,9 @@ public sealed class Session
             FailProtocol(refusal);
         FlushReady();
     }
+
+    /// <summary>See <see cref="Login.TryLogInAs"/>.</summary>
+    public bool TryLogInAs(string user) => Login.TryLogInAs(user);
 
     /// <summary>Moves the requests for a shard into <paramref name="into"/>, in order.</summary>
     public void TakeDispatched(int shard, List<Request> into) => _dispatched.Take(shard, into);

@@ -33,6 +33,7 @@ public sealed class Broker
     private readonly ShardChannelMoves _moves;
     private readonly KeyNotifications _notifications;
     private readonly Tracker _tracker;
+    private readonly Revocations _revocations;
     private readonly Queue<Entry> _entries = new();
     private readonly List<Entry> _newEntries = []; // of this turn
     private readonly List<Topic> _matches = [];
@@ -50,6 +51,7 @@ public sealed class Broker
         _notifications = new KeyNotifications(node, _topics, _announcements);
         Monitors = new Monitors(this);
         _tracker = new Tracker(node, this, _announcements);
+        _revocations = new Revocations(node, this);
     }
 
     internal Topics Topics => _topics;
@@ -77,6 +79,7 @@ public sealed class Broker
         Now = now;
         Outbox = outbox;
         _notifications.Look();
+        _revocations.Look();
     }
 
     /// <summary>Tells other nodes what changed, and confirms subscriptions of which they know.</summary>
@@ -310,6 +313,7 @@ public sealed class Broker
             Confirmations.Joined(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
         }
         EndReply(request);
+        _revocations.Review(subscriber, entry.Topics);
         entry.Early.Push(this, subscriber);
     }
 

@@ -86,6 +86,8 @@ internal sealed class NodeHost : IDisposable
 
     internal HostParts Parts => _parts;
 
+    internal LiveSettings Settings => _live;
+
     internal ProcessSurroundings Surroundings { get; }
 
     internal IReadOnlyList<ShardHost> Shards => _shards;

@@ -117,6 +117,8 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
 
     public IReadOnlyList<ClientDescription> Clients => [.. clients.All.Select(static client => client.Describe())];
 
+    public ClientDescription? Describe(long clientId) => (clients.FindSession(clientId)?.Broker.Client as ClientConnection)?.Describe();
+
     public IReadOnlyDictionary<string, string> Configuration => NodeConfiguration.Shown(settings.Now, clusterPort, FixedSettings?.Invoke() ?? []);
 
     public IReadOnlyList<byte[]> Passwords => settings.Now.Passwords;

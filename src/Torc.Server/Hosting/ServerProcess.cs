@@ -8,6 +8,7 @@ using Torc.Server.Http;
 using Torc.Server.Logging;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Users;
 using Torc.Storage.Disk;
 
 namespace Torc.Server.Hosting;
@@ -61,6 +62,7 @@ internal static class ServerProcess
         if (ringBuffers > 0 && !transport.UsesRing)
             log.NoRing();
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax) };
+        using var users = new UsersHost(host.Parts.Node, live, log);
         host.Surroundings.StopRequested = stop.Ask;
         WebApplication web = MakeWeb(ports, provider, listener, host, new Door(shares.Peers, []), transport, http, report, survey);
 
@@ -146,6 +148,7 @@ internal static class ServerProcess
         WebApplication web = builder.Build();
         web.UseRouting();
         web.Use(HttpEndpoints.Guide);
+        web.Use(new HttpGate(host.Parts.Node.Access, host.Settings).Guard);
         HttpEndpoints.Map(web, report, survey);
         return web;
     }

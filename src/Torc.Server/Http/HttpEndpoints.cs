@@ -5,7 +5,7 @@ namespace Torc.Server.Http;
 
 /// <summary>
 /// The HTTP door: health for an orchestrator, metrics for Prometheus, status for people and for <c>torc status</c>.
-/// Read-only, without credentials, and so on loopback unless --bind says otherwise. HEAD is answered as GET is, without the text.
+/// Read-only. <see cref="HttpGate"/> guards all but the probes. HEAD is answered as GET is, without the text.
 /// </summary>
 public static class HttpEndpoints
 {
@@ -32,16 +32,16 @@ public static class HttpEndpoints
         Answer("/healthz", static () => TypedResults.Text("ok\n"));
         Answer("/readyz", () => Verdict(node.NotReadyBecause, node.Limitation is { } limitation ? $"ready, but {limitation}\n" : "ready\n"));
         Answer("/startz", () => Verdict(node.NotStartedBecause, "started\n"));
-        Answer("/metrics", () => Metrics(node));
-        Answer("/v1/node", () => TypedResults.Json(node.Self(), StatusJson.Default.NodeStatus));
+        Answer("/metrics", () => Metrics(node)).WithMetadata(new TellsAs("info"));
+        Answer("/v1/node", () => TypedResults.Json(node.Self(), StatusJson.Default.NodeStatus)).WithMetadata(new TellsAs("info"));
         Answer("/v1/status", async (CancellationToken cancelled) =>
-            TypedResults.Json(await survey.Complete(node.Cluster(), node.Self(), cancelled), StatusJson.Default.ClusterStatus));
+            TypedResults.Json(await survey.Complete(node.Cluster(), node.Self(), cancelled), StatusJson.Default.ClusterStatus)).WithMetadata(new TellsAs("info"));
         Answer("/v1/ring", Results<JsonHttpResult<RingStatus>, ContentHttpResult> () => node.Ring() is { } ring
             ? TypedResults.Json(ring, StatusJson.Default.RingStatus)
-            : Unavailable("the cluster is not formed yet"));
+            : Unavailable("the cluster is not formed yet")).WithMetadata(new TellsAs("cluster|slots"));
         Answer("/", static () => TypedResults.Text("Torc answers GET and HEAD at\n" + Listing));
 
-        void Answer(string path, Delegate handler) => routes.MapMethods(path, Methods, handler);
+        RouteHandlerBuilder Answer(string path, Delegate handler) => routes.MapMethods(path, Methods, handler);
     }
 
     /// <summary>Says what to ask instead of a path that there is not, and of a method that no route takes. To be used between routing and the routes.</summary>
@@ -68,7 +68,7 @@ public static class HttpEndpoints
         await Refuse(context, StatusCodes.Status405MethodNotAllowed, "use GET or HEAD: nothing can be changed over HTTP\n");
     }
 
-    private static Task Refuse(HttpContext context, int code, string text)
+    internal static Task Refuse(HttpContext context, int code, string text)
     {
         context.Response.StatusCode = code;
         context.Response.ContentType = "text/plain; charset=utf-8";

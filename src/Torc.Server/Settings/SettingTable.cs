@@ -85,7 +85,7 @@ public static class SettingTable
     public static readonly Setting<int> CompactionLivePercentMax = Number(StorageGroup, "compaction-live-percent-max", 50, 1, 95, " percent", "Log files are rewritten while less than this of them is live data.");
     public static readonly Setting<long> UnflushedBytesMax = Size(StorageGroup, "unflushed-bytes-max", "64mb", "1mb", "16gb", "Log bytes per shard that may wait for the disk; writes beyond wait.");
 
-    public static readonly Setting<string> RequirePass = Words(ClientsGroup, "requirepass", "", "text", "Password that clients must give with AUTH; empty for none.", static text => text.Length <= 512) with { WasReadWhole = true, IsLive = true, IsSecret = true };
+    public static readonly Setting<string> RequirePass = Words(ClientsGroup, "requirepass", "", "text", "Password of the user default at this node, unless ACL rules give it passwords; empty for none.", static text => text.Length <= 512) with { WasReadWhole = true, IsLive = true, IsSecret = true };
     public static readonly Setting<string> PreviousRequirePass = Words(ClientsGroup, "requirepass-previous", "", "text", "Another password that counts beside requirepass while clients change to that.", static text => text.Length <= 512) with { IsLive = true, IsSecret = true };
     public static readonly Setting<int> MaxClients = Number(ClientsGroup, "maxclients", 10_000, 1, 1_000_000, "", "Client connections at one time; one more is refused with an error. Lowered at the start to what the limit of open files allows.") with { IsLive = true };
     public static readonly Setting<int> Timeout = Number(ClientsGroup, "timeout", 0, 0, 31_536_000, " seconds; 0: never", "A client that is idle for longer is closed.") with { IsLive = true };
@@ -114,6 +114,7 @@ public static class SettingTable
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
+        .. UserSettings.All,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
     ];
 

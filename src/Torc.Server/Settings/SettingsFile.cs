@@ -62,39 +62,7 @@ internal static class SettingsFile
         string text = Load(path);
         if (text.Contains('\uFFFD', StringComparison.Ordinal))
             throw new SettingException($"{path} is not UTF-8. Save it so first.");
-        string target = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? Path.GetFullPath(path);
-        string temporary = target + ".new";
-        try
-        {
-            File.Delete(temporary); // one that is there would keep its own rights
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-                options.UnixCreateMode = File.GetUnixFileMode(target);
-            using (var file = new FileStream(temporary, options))
-            {
-                file.Write(Encoding.UTF8.GetBytes(Rewrite(text, values)));
-                file.Flush(flushToDisk: true);
-            }
-            File.Move(temporary, target, overwrite: true);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            TryDelete(temporary);
-            throw new SettingException($"{path} cannot be written: {error.Message}");
-        }
-    }
-
-    /// <summary>It may hold secrets.</summary>
-    private static void TryDelete(string file)
-    {
-        try
-        {
-            File.Delete(file);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            // The directory can't be written to: then there is none.
-        }
+        WholeFile.Replace(path, Encoding.UTF8.GetBytes(Rewrite(text, values)));
     }
 
     /// <summary>

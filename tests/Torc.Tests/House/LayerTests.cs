@@ -45,14 +45,15 @@ public sealed class LayerTests
     /// </summary>
     private static readonly Dictionary<string, string[]> NodeRooms = new()
     {
+        ["Access"] = ["Commands", "Monitoring", "Peers", "Sessions"],
         ["ChangeSets"] = ["Commands", "Copies", "Peers", "Requests", "Shards"],
         ["Parts"] = ["Commands", "Copies", "Peers", "Requests", "Shards"],
         ["Peers"] = ["ChangeSets", "Commands", "Control"],
         ["Control"] = ["Peers"],
         ["Monitoring"] = ["Commands"],
-        ["Commands"] = ["ChangeSets", "Control", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
-        ["Sessions"] = ["Commands", "Control", "Subscriptions"],
-        ["Subscriptions"] = ["Commands", "Control", "Peers", "Sessions"],
+        ["Commands"] = ["Access", "ChangeSets", "Control", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
+        ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
+        ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],
         ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Parts", "Peers", "Repair", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
         ["Repair"] = ["Copies", "Peers", "Shards"],

@@ -1,11 +1,10 @@
-using System.Security.Cryptography;
 using Torc.Node.Commands.Server;
 using Torc.Node.Sessions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Connection;
 
-/// <summary>AUTH and HELLO: one user, <c>default</c>, with one password or none; two while it is changed.</summary>
+/// <summary>AUTH and HELLO.</summary>
 internal static class AuthenticationCommands
 {
     private static ReadOnlySpan<byte> DefaultUser => "default"u8;
@@ -42,40 +41,17 @@ internal static class AuthenticationCommands
             context.Reply.Error(CommandErrors.Syntax);
             return;
         }
-        if (arguments.Count == 2 && context.Surroundings.Passwords.Count == 0)
+        if (arguments.Count == 2 && context.Session.Node.Access.Users.Table.Default.NeedsNoPassword)
         {
             context.Reply.Error(
                 "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"u8);
             return;
         }
         ReadOnlySpan<byte> user = arguments.Count == 3 ? arguments[1] : DefaultUser;
-        if (TryAuthenticate(context, user, arguments[arguments.Count - 1]))
+        if (context.Session.Login.TryLogIn(context.Request, user, arguments[arguments.Count - 1]))
             context.Reply.Ok();
         else
             context.Reply.Error(WrongPassword);
-    }
-
-    /// <summary>Without a configured password the default user may log in with any, as in Redis.</summary>
-    private static bool TryAuthenticate(in SessionContext context, ReadOnlySpan<byte> user, ReadOnlySpan<byte> password)
-    {
-        IReadOnlyList<byte[]> expected = context.Surroundings.Passwords;
-        bool matches = expected.Count == 0;
-        foreach (byte[] one in expected)
-            matches |= EqualInConstantTime(one, password);
-        if (!matches || !user.SequenceEqual(DefaultUser))
-            return false;
-        context.Session.Authenticated = true;
-        return true;
-    }
-
-    /// <summary>Compares digests, so that the time tells neither where the first difference is nor how long the password is.</summary>
-    private static bool EqualInConstantTime(ReadOnlySpan<byte> expected, ReadOnlySpan<byte> given)
-    {
-        Span<byte> left = stackalloc byte[SHA256.HashSizeInBytes];
-        Span<byte> right = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(expected, left);
-        SHA256.HashData(given, right);
-        return CryptographicOperations.FixedTimeEquals(left, right);
     }
 
     private ref struct HelloOptions
@@ -98,12 +74,12 @@ internal static class AuthenticationCommands
             context.Reply.Error($"ERR Syntax error in HELLO option '{arguments[wrong].Text()}'");
             return;
         }
-        if (options.HasLogin && !TryAuthenticate(context, options.User, options.Password))
+        if (options.HasLogin && !context.Session.Login.TryLogIn(context.Request, options.User, options.Password))
         {
             context.Reply.Error(WrongPassword);
             return;
         }
-        if (!context.Session.Authenticated)
+        if (!context.Session.Login.IsIn)
         {
             context.Reply.Error(
                 "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"u8);

@@ -1,5 +1,5 @@
 using System.Text;
-using Torc.Node.Subscriptions;
+using Torc.Node.Access;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Connection;
@@ -39,14 +39,7 @@ internal static class ClientListCommands
         bool isSelf = client.Id == context.Session.Id;
         long argumentBytes = client.ArgumentBytes + (isSelf ? context.Arguments.ArgumentBytes : 0);
         long queryBytes = client.QueryBytes + (isSelf ? LengthOf(context.Arguments) : 0);
-        string flags = (client.IsMonitor ? "O" : "") + (client.IsSubscriber ? "P" : "") + (client.Gathered >= 0 ? "x" : "") + (client.IsBlocked ? "b" : "") + FlagsOf(client.Tracking) + (client.NoEvict ? "e" : "") + (client.NoTouch ? "T" : "");
-        var text = new StringBuilder();
-        text.Append($"id={client.Id} addr={client.Address} laddr={client.LocalAddress} fd={client.Descriptor} name={client.Name} age={client.AgeSeconds} idle={client.IdleSeconds} ");
-        text.Append($"flags={(flags.Length == 0 ? "N" : flags)} db={client.Keyspace} sub={client.Channels} psub={client.Patterns} ssub={client.ShardChannels} multi={client.Gathered} qbuf={queryBytes} qbuf-free={client.QueryFreeBytes} ");
-        text.Append($"argv-mem={argumentBytes} multi-mem=0 rbs={client.ReplyBufferBytes} rbp={client.ReplyBytesMax} obl={client.ReplyBytes} oll={(client.OutputBytes > 0 ? 1 : 0)} ");
-        text.Append($"omem={client.OutputBytes} tot-mem={client.MemoryBytes + client.OutputBytes} events={(client.OutputBytes > 0 ? "rw" : "r")} ");
-        text.Append($"cmd={client.LastCommand} user=default redir={client.Tracking?.Redirect ?? -1} resp={client.Protocol} lib-name={client.LibraryName} lib-ver={client.LibraryVersion}\n");
-        return text.ToString();
+        return ClientLine.Of(client, argumentBytes, queryBytes) + "\n";
     }
 
     /// <summary>As it came, unless that was as a line.</summary>
@@ -57,12 +50,9 @@ internal static class ClientListCommands
         return sent.Length;
     }
 
-    private static string FlagsOf(Tracking? tracking) => tracking is null ? "" : "t" + (tracking.IsBroken ? "R" : "") + (tracking.IsBroadcast ? "B" : "");
-
     private static void OnInfo(in SessionContext context)
     {
-        long id = context.Session.Id;
-        ClientDescription? self = context.Surroundings.Clients.FirstOrDefault(client => client.Id == id);
+        ClientDescription? self = context.Surroundings.Describe(context.Session.Id);
         context.Reply.VerbatimString(self is null ? "" : Describe(self, context), context.Request.Protocol);
     }
 
@@ -126,6 +116,7 @@ internal static class ClientListCommands
         public long? Id;
         public string? Address;
         public string? LocalAddress;
+        public string? User;
         public ClientTypes Types = ClientTypes.All;
         public bool SkipSelf;
 
@@ -135,7 +126,7 @@ internal static class ClientListCommands
 
         public readonly bool Matches(ClientDescription client, long self) =>
             Is(client, Types) && (Id is null || client.Id == Id) && (Address is null || client.Address == Address)
-            && (LocalAddress is null || client.LocalAddress == LocalAddress) && !(SkipSelf && client.Id == self);
+            && (LocalAddress is null || client.LocalAddress == LocalAddress) && (User is null || client.User == User) && !(SkipSelf && client.Id == self);
     }
 
     private static void OnKill(in SessionContext context)
@@ -219,8 +210,11 @@ internal static class ClientListCommands
             filter.SkipSelf = value.Is("YES"u8);
             return true;
         }
-        if (option.Is("USER"u8) && value.SequenceEqual("default"u8))
+        if (option.Is("USER"u8) && context.Session.Node.Access.Users.Table.Find(Names.Of(value)) is not null)
+        {
+            filter.User = value.Text();
             return true;
+        }
         if (option.Is("USER"u8))
             context.Reply.Error($"ERR No such user '{value.Text()}'");
         else

@@ -16,7 +16,7 @@ internal static class ConnectionCommands
         Command("select", 2, "1.0.0", OnSelect, Plain, "index", "Changes the keyspace of the connection: 0 to 15, and on the port for cluster clients only 0."),
         Command("quit", -1, "1.0.0", OnQuit, Plain | BeforeLogin | CommandFlags.WhileSubscribed, "", "Closes the connection."),
         Command("reset", 1, "6.2.0", OnReset, Plain | BeforeLogin | CommandFlags.WhileSubscribed, "",
-            "Resets the connection: protocol, keyspace, name, subscriptions, consistency levels; with a password configured it must authenticate again."),
+            "Resets the connection: protocol, keyspace, name, subscriptions, consistency levels, user."),
         Command("readonly", 1, "3.0.0", OnOk, Plain, "", "Accepted for clients of Redis Cluster: every replica answers reads, at the connection's level."),
         Command("readwrite", 1, "3.0.0", OnOk, Plain, "", "Accepted for clients of Redis Cluster: every node takes writes."),
         Command("asking", 1, "3.0.0", OnOk, CommandFlags.Fast, "", "Accepted for clients of Redis Cluster: no command is ever answered ASK."),
@@ -96,7 +96,7 @@ internal static class ConnectionCommands
         session.NoEvict = false;
         session.NoTouch = false;
         session.EndTransaction();
-        session.Authenticated = context.Surroundings.Passwords.Count == 0;
+        session.Login.Reset();
         context.Reply.SimpleString("RESET"u8);
     }
 

@@ -37,12 +37,13 @@ internal static class GeoSearchCommands
     /// <summary>The same for a command that begins at a place; the last option counts.</summary>
     private static int FindStore(CommandBuffer arguments, int from)
     {
-        for (int at = arguments.Count - 2; at > from + 4; at--)
+        int found = 0;
+        for (int at = from + 5; at < arguments.Count - 1; at++)
         {
             if (arguments[at].Is("STORE"u8) || arguments[at].Is("STOREDIST"u8))
-                return at + 1;
+                found = ++at; // which may be named as an option
         }
-        return 0;
+        return found;
     }
 
     private static CommandSpec Reading(string name, int arity, string since, string syntax, GeoSearchForm form, string summary) => GeoCommands.Family.Read(

@@ -1,13 +1,11 @@
 using Torc.Core.Maps;
+using Torc.Node.Commands.Cluster;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Keys;
 
-/// <summary>
-/// SWAPDB: the voters decide a cluster map in which two keyspaces have changed places (<see cref="KeyspacePlaces"/>). Nodes take it over one after the other, within moments. The command is answered when all that are up
-/// have, so that whoever hears of the answer finds the keys in their new places on every node.
-/// </summary>
+/// <summary>SWAPDB: the voters decide a cluster map in which two keyspaces have changed places (<see cref="KeyspacePlaces"/>).</summary>
 internal static class SwapCommand
 {
     public static IEnumerable<CommandSpec> Specs =>
@@ -37,71 +35,18 @@ internal static class SwapCommand
         return false;
     }
 
-    private sealed class Plan : CommandPlan
+    private sealed class Plan() : MapPlan("the databases", " places")
     {
-        /// <summary>A node that is up and does not take the map over has a full disk, or is about to be found down.</summary>
-        private const int WaitMsMax = 10_000;
-
-        private long _request, _startedMicros;
-        private bool _isDecided;
-        private ulong _epoch;
-
         public override void Start(PlanContext context)
         {
             byte one = (byte)ArgumentText.Integer(context.Arguments[1]), other = (byte)ArgumentText.Integer(context.Arguments[2]);
-            if (one == other)
+            if (one != other)
             {
-                context.Reply.Ok();
-                context.Finish();
+                Ask(context, new ClusterWish.SwapKeyspaces(one, other));
                 return;
             }
-            _startedMicros = context.Session.Now.MonotonicMicros;
-            _request = context.Session.Surroundings.AskForChange(new ClusterWish.SwapKeyspaces(one, other));
-            Wait(context);
+            context.Reply.Ok();
+            context.Finish();
         }
-
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
-        {
-            if (TryAnswer(context, reply))
-                context.Finish();
-            else
-                Wait(context);
-        }
-
-        /// <summary>False: there is something to wait for.</summary>
-        private bool TryAnswer(PlanContext context, ReadOnlySpan<byte> tick)
-        {
-            ClusterView view = context.Session.View;
-            ClusterRequestReport? report = _isDecided ? null : context.Session.Node.Control.Requests.FirstOrDefault(known => known.Number == _request);
-            bool isLate = context.Session.Now.MonotonicMicros - _startedMicros > WaitMsMax * Instant.MicrosPerMs;
-            if (_epoch == 0 && _isDecided)
-                _epoch = view.Map!.Epoch; // reports of one turn are there before its map is
-            _isDecided |= report is { State: ClusterRequestState.Decided };
-            if (report is { State: ClusterRequestState.Refused })
-                context.Reply.Error($"TIMEOUT the databases may not have changed places: {report.Text}");
-            else if (_epoch > 0 && !IsAnyBehind(view))
-                context.Reply.Ok();
-            else if (ReplyReader.IsError(tick)) // this node takes no requests now: to ask it again and again would only add to that
-                context.Reply.Error($"TIMEOUT the databases may still change places: {ReplyReader.ErrorText(tick).Text()}");
-            else if (isLate)
-                context.Reply.Error(_isDecided
-                    ? "TIMEOUT the databases have changed places, but not all nodes go by that yet; torc status shows them"
-                    : "TIMEOUT the databases may still change places: the voters have not decided yet");
-            else
-                return false;
-            return true;
-        }
-
-        private bool IsAnyBehind(ClusterView view)
-        {
-            foreach (PeerState peer in view.Peers)
-            {
-                if (peer.Node.Id != view.Self && peer.IsUp && peer.MapEpoch < _epoch)
-                    return true;
-            }
-            return false;
-        }
-
-        private static void Wait(PlanContext context) => context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
     }
 }

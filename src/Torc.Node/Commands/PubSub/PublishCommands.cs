@@ -13,7 +13,7 @@ internal static class PublishCommands
         new()
         {
             Name = "publish", Arity = 3, Kind = CommandKind.Broker, OnBroker = static (broker, request) => broker.Publish(request, TopicKind.Channel),
-            Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub", Since = "2.0.0",
+            Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub", Since = "2.0.0", Channels = (TopicKind.Channel, AreAll: false),
             Complexity = "O(N+M) where N is the number of clients subscribed to the receiving channel and M is the total number of subscribed patterns (by any client).",
             Syntax = "channel message", Summary = "Posts a message to a channel. The answer counts the subscribers at all nodes.",
         },
@@ -21,7 +21,7 @@ internal static class PublishCommands
         {
             Name = "spublish", Arity = 3, Kind = CommandKind.Broker, OnBroker = static (broker, request) => broker.Publish(request, TopicKind.ShardChannel),
             Flags = Flags, Level = ClusterLevel.Publications, Categories = CategoryNames.PubSubFast, Group = "pubsub", Since = "7.0.0",
-            Keys = KeyPositions.One, KeyUses = ShardChannels.KeyUses,
+            Keys = KeyPositions.One, KeyUses = ShardChannels.KeyUses, Channels = (TopicKind.ShardChannel, AreAll: false),
             Complexity = "O(N) where N is the number of clients subscribed to the receiving shard channel.",
             Syntax = "shardchannel message", Summary = "Posts a message to a shard channel. The answer counts the subscribers at all nodes.",
         },

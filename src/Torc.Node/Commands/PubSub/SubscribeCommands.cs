@@ -32,6 +32,7 @@ internal static class SubscribeCommands
         Kind = CommandKind.Broker,
         OnBroker = arity == -1 ? (broker, request) => broker.Unsubscribe(request, kind) : (broker, request) => broker.Subscribe(request, kind),
         Flags = Flags,
+        Channels = arity == -1 ? null : (kind, AreAll: true),
         Keys = kind == TopicKind.ShardChannel ? KeyPositions.All : KeyPositions.None,
         KeyUses = kind == TopicKind.ShardChannel ? ShardChannels.KeyUses : [],
         Check = kind == TopicKind.ShardChannel ? ShardChannels.AreInOneSlot : null,

@@ -140,10 +140,12 @@ internal sealed class ScriptRun : IDisposable
 
     private void AnswerPermission()
     {
-        if (_session.FindCommand(Lua.Command[0]) is null)
+        if (_session.Node.Commands.FindCalled(Lua.Command, 0) is not { } spec)
             _reply.Error("ERR Invalid command passed to redis.acl_check_cmd()"u8);
+        else if (!spec.AcceptsArgumentCount(Lua.Command.Count))
+            _reply.Error("ERR Wrong number of args for redis.acl_check_cmd()"u8);
         else
-            _reply.Integer(1);
+            _reply.Integer(_session.Login.User.Judge(spec, Lua.Command).IsNone ? 1 : 0);
     }
 
     /// <summary>False: the answer is written.</summary>
@@ -163,7 +165,7 @@ internal sealed class ScriptRun : IDisposable
             _reply.Error(problem);
             return false;
         }
-        if (!CommandGate.TryAdmit(_session, Request, _reply))
+        if (!CommandGate.TryAdmit(_session, Request, _reply, isOfScript: true))
             return false;
         if (Request.Spec.Name != "select")
             return true;

@@ -56,16 +56,6 @@ internal static class CommandCommand
     private static CommandSpec[] Visible(in SessionContext context) =>
         [.. context.Table.All.Where(spec => !spec.Has(CommandFlags.Internal))];
 
-    /// <summary>A command or "container|sub"; null when clients cannot call it.</summary>
-    private static CommandSpec? Find(in SessionContext context, ReadOnlySpan<byte> name)
-    {
-        int bar = name.IndexOf((byte)'|');
-        CommandSpec? spec = context.Table.Find(bar < 0 ? name : name[..bar]);
-        if (spec is null || spec.Has(CommandFlags.Internal))
-            return null;
-        return bar < 0 ? spec : spec.FindSubcommand(name[(bar + 1)..]);
-    }
-
     private static void OnAll(in SessionContext context)
     {
         CommandSpec[] specs = Visible(context);
@@ -86,7 +76,7 @@ internal static class CommandCommand
         context.Reply.ArrayHeader(context.Arguments.Count - 2);
         for (int i = 2; i < context.Arguments.Count; i++)
         {
-            if (Find(context, context.Arguments[i]) is { } spec)
+            if (context.Table.FindPublic(context.Arguments[i]) is { } spec)
                 CommandDescriptions.WriteInfo(context.Reply, spec, context.Request.Protocol);
             else
                 context.Reply.NullArray(context.Request.Protocol);
@@ -100,7 +90,7 @@ internal static class CommandCommand
             specs.AddRange(Visible(context));
         for (int i = 2; i < context.Arguments.Count; i++)
         {
-            if (Find(context, context.Arguments[i]) is { } spec)
+            if (context.Table.FindPublic(context.Arguments[i]) is { } spec)
                 specs.Add(spec);
         }
         context.Reply.MapHeader(specs.Count, context.Request.Protocol);
@@ -114,7 +104,7 @@ internal static class CommandCommand
     private static void OnList(in SessionContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        CommandSpec[] specs = Visible(context);
+        CommandSpec[] specs = [.. context.Table.Public];
         if (arguments.Count != 2 && (arguments.Count != 5 || !arguments[2].Is("FILTERBY"u8)))
         {
             context.Reply.Error(CommandErrors.Syntax);
@@ -131,21 +121,17 @@ internal static class CommandCommand
             else if (filter.Is("ACLCAT"u8))
             {
                 string category = arguments[4].Text().ToLowerInvariant();
-                specs = [.. specs.SelectMany(static spec => spec.Subcommands.Prepend(spec)).Where(spec => spec.Categories.Contains(category))];
+                specs = [.. specs.Where(spec => spec.Categories.Contains(category))];
             }
             else if (filter.Is("PATTERN"u8))
             {
-                specs = [.. specs.SelectMany(static spec => spec.Subcommands.Prepend(spec)).Where(spec => GlobPattern.Matches(value, spec.NameBytes, ignoreCase: true))];
+                specs = [.. specs.Where(spec => GlobPattern.Matches(value, spec.NameBytes, ignoreCase: true))];
             }
             else
             {
                 context.Reply.Error(CommandErrors.Syntax);
                 return;
             }
-        }
-        else
-        {
-            specs = [.. specs.SelectMany(static spec => spec.Subcommands.Prepend(spec))];
         }
         context.Reply.ArrayHeader(specs.Length);
         foreach (CommandSpec spec in specs)
@@ -170,24 +156,8 @@ internal static class CommandCommand
         {
             context.Reply.ArrayHeader(2);
             context.Reply.Bulk(context.Arguments[keys[place]]);
-            CommandDescriptions.WriteWords(context.Reply, KeyFlagsOf(context, spec, place), context.Request.Protocol);
+            CommandDescriptions.WriteWords(context.Reply, spec.KeyUseOfCall?.Invoke(context.Arguments, 2).Split(' ') ?? CommandDescriptions.FlagsOfKey(spec, place), context.Request.Protocol);
         }
-    }
-
-    /// <summary>SET reads the key only with its option GET.</summary>
-    private static string[] KeyFlagsOf(in SessionContext context, CommandSpec spec, int place)
-    {
-        string[] flags = CommandDescriptions.KeyFlags(spec, place);
-        if (flags[0] == "?") // found by an option, as the destination of SORT, which is described last
-            return CommandDescriptions.KeyFlags(spec, int.MaxValue)[1..];
-        if (!flags.Contains(CommandDescriptions.VariableFlags))
-            return flags;
-        for (int i = 5; i < context.Arguments.Count; i++)
-        {
-            if (context.Arguments[i].Is("GET"u8))
-                return ["RW", "access", "update"];
-        }
-        return ["OW", "update"];
     }
 
     /// <summary>Where the keys of the command in arguments 2 and on stand; false with an error when it has none or is none.</summary>
@@ -195,7 +165,7 @@ internal static class CommandCommand
     {
         CommandBuffer arguments = context.Arguments;
         keys = [];
-        spec = Find(context, arguments[2])!;
+        spec = context.Table.FindPublic(arguments[2])!;
         if (spec is null)
         {
             context.Reply.Error("ERR Invalid command specified"u8);

@@ -5,9 +5,6 @@ namespace Torc.Node.Commands.Server;
 /// <summary>A spec as COMMAND INFO and COMMAND DOCS show it.</summary>
 internal static class CommandDescriptions
 {
-    /// <summary>Among the flags of a key: its options decide what happens to it.</summary>
-    public const string VariableFlags = "variable_flags";
-
     /// <summary>Begins the use of keys whose names come from elsewhere than the arguments.</summary>
     private const char UnknownPlace = '?';
 
@@ -47,6 +44,9 @@ internal static class CommandDescriptions
             return ["RO", "access"];
         return spec.Kind == CommandKind.ReadModifyWrite ? ["RW", "access", "update"] : ["OW", "update"];
     }
+
+    /// <summary>The same for a key that a call has. One that an option names, as the destination of SORT, is described last.</summary>
+    public static string[] FlagsOfKey(CommandSpec spec, int place) => KeyFlags(spec, place) is [not [UnknownPlace], ..] flags ? flags : KeyFlags(spec, int.MaxValue)[1..];
 
     public static void WriteWords(ByteWriter reply, IEnumerable<string> words, RespProtocol protocol)
     {

@@ -99,7 +99,11 @@ internal static class ConfigCommand
             }
             wishes.Add(KeyValuePair.Create(name, value));
         }
-        Answer(context, context.Surroundings.Configure(wishes));
+        bool isInVain = context.Session.Node.Access.IsPasswordOverruled && wishes.Exists(static wish => wish.Value.Length > 0 && wish.Key.Equals("requirepass", StringComparison.OrdinalIgnoreCase));
+        Answer(context, isInVain
+            ? "CONFIG SET failed (possibly related to argument 'requirepass') - the user default has its passwords by ACL rules. Change them with ACL SETUSER default"
+            : context.Surroundings.Configure(wishes));
+        context.Session.Login.Refresh();
     }
 
     private static void OnRewrite(in SessionContext context) => Answer(context, context.Surroundings.RewriteConfiguration());

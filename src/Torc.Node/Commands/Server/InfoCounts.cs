@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Torc.Node.Access;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Sessions;
@@ -18,6 +19,8 @@ internal static class InfoCounts
         "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits", "active_defrag_key_misses",
         "unexpected_error_replies", "dump_payload_sanitizations",
     ];
+
+    private static readonly (string Name, DenialReason Reason)[] Denials = [("auth", DenialReason.Auth), ("cmd", DenialReason.Command), ("key", DenialReason.Key), ("channel", DenialReason.Channel)];
 
     private static readonly double[] Percentiles = [50, 99, 99.9];
 
@@ -51,6 +54,8 @@ internal static class InfoCounts
         InfoSections.Line(text, "tracking_total_keys", tracked.Keys);
         InfoSections.Line(text, "tracking_total_items", tracked.Items);
         InfoSections.Line(text, "tracking_total_prefixes", tracked.Prefixes);
+        foreach ((string name, DenialReason reason) in Denials)
+            InfoSections.Line(text, "acl_access_denied_" + name, session.Node.Access.Denials.CountOf(reason));
         foreach (string name in NeverHappens)
             InfoSections.Line(text, name, 0);
     }

@@ -45,7 +45,9 @@ internal static class SortCommand
 
     private static bool Check(Request request, bool mayStore, ByteWriter reply)
     {
-        ReadOnlySpan<byte> error = SortOptions.TryParse(request.Arguments, mayStore, out _);
+        ReadOnlySpan<byte> error = SortOptions.TryParse(request.Arguments, mayStore, out SortOptions options);
+        if (error.IsEmpty && (options.By is not null || options.Get.Count > 0) && request.Session?.Login.User.MayReadAllKeysWith(request.Spec, request.Arguments) == false)
+            error = options.By is not null ? "ERR BY option of SORT denied due to insufficient ACL permissions."u8 : "ERR GET option of SORT denied due to insufficient ACL permissions."u8;
         if (!error.IsEmpty)
             reply.Error(error);
         return error.IsEmpty;

@@ -12,7 +12,7 @@ internal static class SetCommands
         {
             Name = "set", Arity = -3, Kind = CommandKind.Write, KindFor = SetKind, Check = CheckSet, OnWrite = OnSet,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, Categories = CategoryNames.StringWriteSlow,
-            KeyUses = ["RW access update variable_flags"],
+            KeyUses = ["RW access update variable_flags"], KeyUseOfCall = KeyUseOfSet,
             Group = "string", Since = "1.0.0",
             Syntax = "key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
             Summary = "Sets the string value of a key, ignoring its type. The key is created if it doesn't exist.",
@@ -49,6 +49,17 @@ internal static class SetCommands
             Summary = "Returns the previous string value of a key after setting it to a new value.",
         },
     ];
+
+    /// <summary>It reads the old value when it answers with it, and when it compares it.</summary>
+    private static string KeyUseOfSet(CommandBuffer arguments, int from)
+    {
+        for (int i = from + 3; i < arguments.Count; i++)
+        {
+            if (arguments[i].Is("GET"u8) || ValueConditions.Of(arguments[i]) != ValueCondition.None)
+                return "RW access update";
+        }
+        return "OW update";
+    }
 
     private static CommandKind SetKind(CommandBuffer arguments)
     {

@@ -66,6 +66,8 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, IUnitBody
         bool isHeld = !ReplyReader.IsError(reply) && !reply.SequenceEqual(HoldCommands.Nothing);
         if (_unit is not null && isHeld)
             return; // another key has something, too: it is let go with the other waits
+        if (_unit is null && EndIfDenied())
+            return;
         _waits.Remove(part);
         if (_unit is not null)
             return;
@@ -95,6 +97,17 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, IUnitBody
         _unblockedWithError = withError;
         if (IsWaiting)
             EndUnblocked();
+    }
+
+    /// <summary>Its user may have lost the right while it waited.</summary>
+    private bool EndIfDenied()
+    {
+        _context.Session.Login.Refresh();
+        if (_context.Session.Login.JudgeAgain(_context.Call, isOfExec: false) is not { } error)
+            return false;
+        End(default);
+        _context.Reply.Error(error);
+        return true;
     }
 
     private void EndUnblocked()

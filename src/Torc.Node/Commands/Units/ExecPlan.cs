@@ -73,7 +73,7 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
         {
             Request request = Prepare(i);
             commands.Show(request);
-            if (!IsWellFormed(request))
+            if (!MayRun(request))
                 continue;
             commands.Run(request, _context.Reply);
             if (commands.NeedsSession)
@@ -157,7 +157,7 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
     {
         _next++;
         Show(request);
-        if (!IsWellFormed(request))
+        if (!MayRun(request))
             return;
         if (request.Kind == CommandKind.Session)
         {
@@ -169,7 +169,13 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
     }
 
     /// <summary>False: the error is its answer.</summary>
-    private bool IsWellFormed(Request request) => request.Spec.Check is null || request.Spec.Check(request, _context.Reply);
+    private bool MayRun(Request request)
+    {
+        if (_context.Session.Login.JudgeAgain(request, isOfExec: true) is not { } error)
+            return request.Spec.Check is null || request.Spec.Check(request, _context.Reply);
+        _context.Reply.Error(error);
+        return false;
+    }
 
     private void EndBesideIfDone()
     {

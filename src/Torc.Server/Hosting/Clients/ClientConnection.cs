@@ -313,6 +313,7 @@ internal sealed class ClientConnection
             _session.Keyspace, (int)_session.Protocol, _session.LastCommand, _session.LibraryName, _session.LibraryVersion, WaitingBytes, Interlocked.Read(ref _unreadBytes) + arrived)
         {
             Descriptor = _connection.Features.Get<IConnectionSocketFeature>()?.Socket.Handle ?? -1,
+            User = _session.Login.UserText,
             QueryFreeBytes = free,
             ArgumentBytes = arrived,
             ReplyBufferBytes = _session.Output.Capacity,

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 
@@ -62,20 +63,32 @@ public sealed class ClusterMapTests
 
     /// <summary>From level 5 on, and only when some are not at home: a map without SWAPDB reads as before.</summary>
     [Fact]
+    public void Encoding_of_users_is_frozen()
+    {
+        ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 4, 3, [], out _);
+        byte[] bytes = ChangeSteps.SetUsers(map, "ada"u8.ToArray()).Bytes();
+
+        bytes[map.Bytes().Length..].ShouldBe([.. KeyspacePlaces.Own.All, 3, 0, 0, 0, .. "ada"u8]);
+        ClusterMap.TryDecode(bytes, out ClusterMap? read).ShouldBeTrue();
+        ChangeSteps.SwapKeyspaces(read!, 0, 1).Users.ToArray().ShouldBe("ada"u8.ToArray());
+        ClusterMap.TryDecode([.. map.Bytes(), .. KeyspacePlaces.Own.All, 0, 0, 0, 0], out _).ShouldBeFalse("one map has one encoding");
+    }
+
+    [Fact]
     public void Encoding_of_places_of_keyspaces_is_frozen()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _);
-        ClusterMap swapped = Torc.Core.Changes.ChangeSteps.SwapKeyspaces(map, 1, 15);
+        ClusterMap swapped = ChangeSteps.SwapKeyspaces(map, 1, 15);
         string hex = Convert.ToHexString(swapped.Bytes());
         hex.ShouldEndWith("000F02030405060708090A0B0C0D0E01");
         swapped.Bytes().Length.ShouldBe(map.Bytes().Length + 16);
-        Torc.Core.Changes.ChangeSteps.SwapKeyspaces(swapped, 15, 1).Bytes().Length.ShouldBe(map.Bytes().Length);
+        ChangeSteps.SwapKeyspaces(swapped, 15, 1).Bytes().Length.ShouldBe(map.Bytes().Length);
         ClusterMap.TryDecode(swapped.Bytes(), out ClusterMap? read).ShouldBeTrue();
         (read!.Places.PlaceOf(1), read.Places.NameOf(1), read.Places.PlaceOf(254)).ShouldBe(((byte)15, (byte)15, (byte)254));
         (read.IsSloppy(0), read.IsSloppy(15), read.IsSloppy(1)).ShouldBe((map.IsSloppy(0), map.IsSloppy(1), map.IsSloppy(15)), "settings go by the name");
         ClusterMap.TryDecode([.. map.Bytes(), .. KeyspacePlaces.Own.All], out _).ShouldBeFalse("one map has one encoding");
         ClusterMap.TryDecode([.. swapped.Bytes()[..^1], 2], out _).ShouldBeFalse("a place is there twice");
-        Should.Throw<InvariantException>(() => Torc.Core.Changes.ChangeSteps.SwapKeyspaces(Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _, 4), 1, 15));
+        Should.Throw<InvariantException>(() => ChangeSteps.SwapKeyspaces(Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _, 4), 1, 15));
     }
 
     [Fact]

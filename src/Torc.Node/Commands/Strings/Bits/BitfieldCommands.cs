@@ -15,6 +15,7 @@ internal static class BitfieldCommands
             OnWrite, "RW access update variable_flags", "Reads, sets and increments numbers of any width inside of a string.", isFast: false, check: Check)) with
         {
             KindFor = static arguments => HasChange(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Read,
+            KeyUseOfCall = static (arguments, from) => HasChange(arguments, from) ? "RW access update" : "RO access",
             OnRead = OnRead,
         },
         BitCommands.Family.Read("bitfield_ro", -2, "6.0.0", $"key [{Get} [{Get} ...]]", OnRead, "Reads numbers of any width inside of a string.", isFast: true, check: CheckReadOnly),
@@ -42,9 +43,9 @@ internal static class BitfieldCommands
         return false;
     }
 
-    private static bool HasChange(CommandBuffer arguments)
+    private static bool HasChange(CommandBuffer arguments, int from = 0)
     {
-        foreach (BitfieldStep step in new BitfieldSteps(arguments))
+        foreach (BitfieldStep step in new BitfieldSteps(arguments, from))
         {
             if (step.Action != BitfieldAction.Get)
                 return true;

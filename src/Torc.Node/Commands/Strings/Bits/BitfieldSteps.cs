@@ -44,9 +44,9 @@ internal readonly record struct BitfieldStep(BitfieldAction Action, long Offset,
 }
 
 /// <summary>Goes through the arguments of BITFIELD from step to step.</summary>
-internal ref struct BitfieldSteps(CommandBuffer arguments)
+internal ref struct BitfieldSteps(CommandBuffer arguments, int from = 0)
 {
-    private int _next = 2;
+    private int _next = from + 2;
     private BitfieldOverflow _overflow;
 
     public BitfieldStep Current { get; private set; }

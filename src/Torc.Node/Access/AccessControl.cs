@@ -1,0 +1,129 @@
+// Who may do what on a node. Users belong to the cluster's map: the voters decide each change, every node has it on its disk before it goes by it, and a node that starts knows its users
+// before it knows any key. In rows they would be unknown until a quorum answers, and would reach only their replicas.
+
+using System.Security.Cryptography;
+using Torc.Core.Maps;
+using Torc.Node.Commands;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Access;
+
+/// <summary>What a request over HTTP is told.</summary>
+public enum HttpVerdict
+{
+    Allowed,
+
+    /// <summary>It has to name a user and a password, or other ones.</summary>
+    Unknown,
+
+    /// <summary>The user lacks the right.</summary>
+    Forbidden,
+}
+
+/// <summary>Who asks over HTTP.</summary>
+/// <param name="Address">Of the client.</param>
+/// <param name="User">Null: it names none.</param>
+/// <param name="Password">Null: a certificate has proved the user.</param>
+public sealed record HttpCaller(string Address, string? User, byte[]? Password);
+
+/// <summary>Any thread may use it.</summary>
+public sealed class AccessControl(TorcNode node)
+{
+    private sealed record Known(ClusterMap? Map, IReadOnlyList<byte[]> Passwords, UsersInForce Users);
+
+    private UserTable _ofFile = new([User.Default(node.Commands)]);
+    private Known? _known;
+    private bool _isRescued;
+
+    /// <summary>Clients need not log in.</summary>
+    public bool IsOpen => Users.Table.IsOpen;
+
+    /// <summary><c>acl-pubsub-default</c>: new users and selectors begin with all channels.</summary>
+    public bool NewHaveAllChannels { get; set; }
+
+    /// <summary>Takes what was done and refused; null: nobody does. Set before the first session, and called from any thread.</summary>
+    public Action<AuditRecord>? Audit { get; set; }
+
+    /// <summary>Gives so many random bytes for <c>ACL GENPASS</c>. A simulation sets its own.</summary>
+    public Func<int, byte[]> RandomBytes { get; set; } = RandomNumberGenerator.GetBytes;
+
+    public DenialLog Denials { get; } = new();
+
+    /// <summary>The cluster has users, and they are not those of this node's file.</summary>
+    public bool IsFileOverruled => File is not null && !RuleText.Write(Users.ByRules).AsSpan().SequenceEqual(RuleText.Write(_ofFile));
+
+    /// <summary>The rules give <c>default</c> passwords of its own, or none at all: <c>requirepass</c> does not count.</summary>
+    public bool IsPasswordOverruled => !Users.ByRules.Default.NeedsNoPassword;
+
+    internal IUserFile? File { get; private set; }
+
+    /// <summary>The same object for as long as nothing about users changes.</summary>
+    internal UsersInForce Users
+    {
+        get
+        {
+            Known? known = Volatile.Read(ref _known);
+            ClusterMap? map = node.View.Map;
+            IReadOnlyList<byte[]> passwords = node.Surroundings.Passwords;
+            if (known is not null && known.Map == map && known.Passwords == passwords)
+                return known.Users;
+            ReadOnlyMemory<byte>? stored = _isRescued ? ReadOnlyMemory<byte>.Empty : map?.Users;
+            UsersInForce users = known is not null && known.Users.FollowFrom(stored, passwords) ? known.Users : new UsersInForce(stored, _ofFile, passwords, node.Commands);
+            Volatile.Write(ref _known, new Known(map, passwords, users));
+            return users;
+        }
+    }
+
+    /// <summary>Reads the node's file of users, before the first session. Returns what is wrong with it, or null.</summary>
+    public string? UseFile(IUserFile file)
+    {
+        File = file;
+        if (ReadFile(out string problem) is not { } users)
+            return problem;
+        _ofFile = users;
+        Volatile.Write(ref _known, null);
+        return null;
+    }
+
+    /// <summary>Before the first session: the node goes by its own settings, whatever users the cluster has. Changes of users still change the cluster's.</summary>
+    public void Rescue()
+    {
+        _isRescued = true;
+        Volatile.Write(ref _known, null);
+    }
+
+    /// <summary>Judges a request over HTTP as the command that tells the same.</summary>
+    /// <param name="caller">Who asks.</param>
+    /// <param name="command">Such as <c>cluster|slots</c>.</param>
+    /// <param name="heedsPassword">False: <c>requirepass</c> alone asks nobody to log in.</param>
+    /// <param name="now">For the logs.</param>
+    public HttpVerdict Judge(HttpCaller caller, string command, bool heedsPassword, Instant now)
+    {
+        UsersInForce users = Users;
+        CommandSpec spec = node.Commands.FindPublic(Names.Bytes(command))!;
+        using var arguments = new CommandBuffer();
+        UserTable ofStrangers = heedsPassword ? users.Table : users.ByRules;
+        if (ofStrangers.IsOpen && ofStrangers.Default.Judge(spec, arguments).IsNone)
+            return HttpVerdict.Allowed;
+        if (caller.User is null)
+            return HttpVerdict.Unknown;
+        string name = Names.OfText(caller.User);
+        User? user = users.Table.Find(name);
+        bool isKnown = caller.Password is null ? user is { IsOn: true } : Accepts(user, caller.Password);
+        Denial denial = isKnown ? user!.Judge(spec, arguments) : new Denial(DenialReason.Auth);
+        if (denial.IsNone)
+            return HttpVerdict.Allowed;
+        Denials.Add(denial, CommandOrigin.Http, isKnown ? spec.NameBytes : "AUTH"u8, name, $"addr={caller.Address}", now);
+        Audit?.Invoke(new AuditRecord(now.WallMs, caller.User, caller.Address, 0, DenialLog.WordOf(CommandOrigin.Http), spec.Name, AuditRecord.Denied) { Reason = denial.Word });
+        return isKnown ? HttpVerdict.Forbidden : HttpVerdict.Unknown;
+    }
+
+    /// <summary>The password of a user who is not there is hashed too: the time does not tell which names exist.</summary>
+    internal bool Accepts(User? user, ReadOnlySpan<byte> password) => (user ?? Users.Table.Default).Accepts(password) && user is not null;
+
+    /// <summary>Who would count here under a map.</summary>
+    internal UsersInForce By(ClusterMap map) => new(map.Users, _ofFile, node.Surroundings.Passwords, node.Commands);
+
+    internal UserTable? ReadFile(out string problem) =>
+        File!.Read(out problem) is { } bytes && RuleText.TryRead(bytes, File.Name, node.Commands, NewHaveAllChannels, out UserTable? users, out problem) ? users : null;
+}

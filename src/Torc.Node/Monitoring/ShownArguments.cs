@@ -1,0 +1,28 @@
+using System.Globalization;
+using System.Text;
+using Torc.Node.Commands;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Monitoring;
+
+/// <summary>A command as a log keeps it: without secrets, and cut as Redis cuts it. The last argument that is kept tells how many are missing.</summary>
+internal static class ShownArguments
+{
+    private static readonly byte[] Redacted = Encoding.ASCII.GetBytes("(redacted)");
+
+    public static byte[][] Of(CommandSpec spec, CommandBuffer arguments, int argumentsMax, int bytesMax)
+    {
+        byte[][] kept = new byte[Math.Min(arguments.Count, argumentsMax)][];
+        for (int i = 0; i < kept.Length; i++)
+            kept[i] = spec.IsSecret?.Invoke(arguments, i) == true ? Redacted : Cut(arguments[i], bytesMax);
+        if (arguments.Count > argumentsMax)
+            kept[^1] = Text($"... ({arguments.Count - argumentsMax + 1} more arguments)");
+        return kept;
+    }
+
+    private static byte[] Cut(ReadOnlySpan<byte> argument, int bytesMax) => argument.Length <= bytesMax
+        ? argument.ToArray()
+        : [.. argument[..bytesMax], .. Text($"... ({argument.Length - bytesMax} more bytes)")];
+
+    private static byte[] Text(FormattableString text) => Encoding.ASCII.GetBytes(text.ToString(CultureInfo.InvariantCulture));
+}

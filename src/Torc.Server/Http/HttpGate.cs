@@ -1,0 +1,44 @@
+using System.Net;
+using System.Net.Http.Headers;
+using System.Text;
+using Torc.Node.Access;
+using Torc.Server.Hosting;
+using Torc.Server.Settings;
+
+namespace Torc.Server.Http;
+
+/// <summary>Marks a route that tells what a command tells, such as <c>info</c>: it takes the right to that.</summary>
+public sealed record TellsAs(string Command);
+
+/// <summary>Users over HTTP: Basic authentication (RFC 7617) with the names and passwords of Redis clients.</summary>
+internal sealed class HttpGate(AccessControl access, LiveSettings live)
+{
+    /// <summary>To be used between routing and the routes.</summary>
+    internal Task Guard(HttpContext context, RequestDelegate next)
+    {
+        HttpAuthChoice choice = live.Now.Get(UserSettings.HttpAuth);
+        if (choice == HttpAuthChoice.No || context.GetEndpoint()?.Metadata.GetMetadata<TellsAs>() is not { } route)
+            return next(context);
+        switch (access.Judge(CallerOf(context), route.Command, heedsPassword: choice == HttpAuthChoice.Yes, HostClock.Now))
+        {
+            case HttpVerdict.Allowed:
+                return next(context);
+            case HttpVerdict.Forbidden:
+                return HttpEndpoints.Refuse(context, StatusCodes.Status403Forbidden, $"this user has no permissions to run '{route.Command}', which this path takes\n");
+            default:
+                context.Response.Headers.WWWAuthenticate = "Basic realm=\"torc\", charset=\"UTF-8\"";
+                return HttpEndpoints.Refuse(context, StatusCodes.Status401Unauthorized, $"give the name and password of a user who may run '{route.Command}'\n");
+        }
+    }
+
+    private static HttpCaller CallerOf(HttpContext context)
+    {
+        string address = context.Connection.RemoteIpAddress is { } host ? new IPEndPoint(host, context.Connection.RemotePort).ToString() : "";
+        if (!AuthenticationHeaderValue.TryParse(context.Request.Headers.Authorization, out AuthenticationHeaderValue? header)
+            || !header.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase) || header.Parameter is not { } encoded)
+            return new HttpCaller(address, null, null);
+        byte[] login = new byte[encoded.Length];
+        int colon = Convert.TryFromBase64String(encoded, login, out int length) ? Array.IndexOf(login, (byte)':', 0, length) : -1;
+        return colon < 0 ? new HttpCaller(address, null, null) : new HttpCaller(address, colon == 0 ? "default" : Encoding.UTF8.GetString(login, 0, colon), login[(colon + 1)..length]);
+    }
+}

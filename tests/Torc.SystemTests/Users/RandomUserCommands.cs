@@ -1,0 +1,88 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Torc.SystemTests.Users;
+
+/// <summary>Rules, right and wrong, logins, and questions whether a user may run a command.</summary>
+/// <param name="seed">Of all draws.</param>
+/// <param name="users">Nobody else changes them.</param>
+/// <param name="commands">Names as rules have them, with their arities.</param>
+internal sealed class RandomUserCommands(int seed, string[] users, (string Name, int Arity)[] commands)
+{
+    private static readonly string[] Categories =
+        "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting all".Split(' ');
+
+    private static readonly string[] Mistakes = ["+nothing", "-@none", "%X~a", "%~a", "%RR~a", "~a b", "&a b", "#abc", "(+get", "(on)", "word", "+get|", "+config|get|a", "+config|none", "-get|a", "+", "(~a (~b))"];
+
+    /// <summary>Where the keys stand depends on the arguments.</summary>
+    private static readonly Dictionary<string, string> Shapes = new()
+    {
+        ["eval evalsha eval_ro evalsha_ro fcall fcall_ro"] = "s 2 K K a",
+        ["zunionstore zinterstore zdiffstore"] = "K 2 K K",
+        ["zunion zinter zdiff zintercard sintercard"] = "2 K K",
+        ["lmpop zmpop"] = "2 K K LEFT",
+        ["blmpop bzmpop"] = "0 2 K K LEFT",
+        ["xread"] = "COUNT 1 STREAMS K K 0 0",
+        ["xreadgroup"] = "GROUP g c STREAMS K K > >",
+        ["sort"] = "K LIMIT 0 1 STORE K",
+        ["sort_ro"] = "K",
+        ["georadius"] = "K 0 0 1 km STORE K",
+        ["georadiusbymember"] = "K m 1 km STOREDIST K",
+        ["pfmerge"] = "K K", // with one key alone redis-server 7.0 finds none
+        ["set"] = "K v GET",
+        ["bitfield"] = "K GET u8 0 SET u8 0 1",
+    };
+
+    private readonly Random _random = new(seed);
+
+    public string[] Next() => _random.Next(100) switch
+    {
+        < 8 => ["ACL", "SETUSER", Pick(users), .. Enumerable.Range(0, _random.Next(8)).SelectMany(_ => Rule())],
+        < 20 => ["AUTH", Pick(users), Password()],
+        < 35 => ["ACL", "DRYRUN", Pick(users), Pick("publish", "spublish", "subscribe", "psubscribe", "ssubscribe", "select"), Name(), .. Maybe(Name())],
+        _ => ["ACL", "DRYRUN", Pick(users), .. Call()],
+    };
+
+    private string[] Call()
+    {
+        (string name, int arity) = Pick(commands);
+        string[] words = name.Split('|');
+        if (Shapes.FirstOrDefault(shape => shape.Key.Split(' ').Contains(name)).Value?.Split(' ') is not { } shape)
+            return [.. words, .. Enumerable.Range(0, Math.Max(Math.Abs(arity) - words.Length, 0) + (arity < 0 ? 2 * _random.Next(2) : 0)).Select(_ => Name())];
+        int length = _random.Next(2) > 0 ? shape.Length : name switch { "set" => 2, "bitfield" => 4, "sort" => 4, _ => shape.Length };
+        return [name, .. shape.Take(length).Select(word => word == "K" ? Name() : word)];
+    }
+
+    private string[] Rule() => _random.Next(100) switch
+    {
+        < 3 => [Pick(Mistakes)],
+        < 13 => [Pick("on", "ON", "on", "off", "nopass", "resetpass", "", "sanitize-payload")],
+        < 23 => [Pick(">", ">", ">", "<") + Password()],
+        < 26 => [Pick("#", "#", "!") + Convert.ToHexStringLower(SHA256.HashData(Encoding.ASCII.GetBytes(Password())))],
+        < 30 => [Pick("reset", "clearselectors", "clearselectors")],
+        < 34 => [$"({Right()} {Right()} {Right()})"],
+        < 38 => ["(" + Right(), Right(), Right() + ")"],
+        _ => [Right()],
+    };
+
+    private string Right() => _random.Next(100) switch
+    {
+        < 20 => Pick("~", "~", "%R~", "%W~", "%rw~") + Pattern(),
+        < 30 => Pick("allkeys", "resetkeys", "resetkeys", "resetkeys", "allchannels", "resetchannels", "resetchannels"),
+        < 42 => "&" + Pattern(),
+        < 56 => Pick("allcommands", "+@all", "+@ALL", "+@all", "nocommands"),
+        < 82 => Pick("+@", "+@", "-@") + Pick(Categories),
+        < 86 => Pick("+select|", "+publish|") + Name(),
+        _ => Pick("+", "-") + Pick(commands).Name,
+    };
+
+    private string Pattern() => Pick("a*", "b*", "a1", "?1", "[ab]2", "[^a]*", "*2", "a\\*");
+
+    private string Name() => Pick("a1", "a2", "a1", "b1", "b2", "a*", "c3");
+
+    private string Password() => Pick("one", "two", "three");
+
+    private T Pick<T>(params ReadOnlySpan<T> from) => from[_random.Next(from.Length)];
+
+    private string[] Maybe(string word) => _random.Next(3) > 0 ? [word] : [];
+}
