@@ -65,7 +65,7 @@ public sealed class EveryCommandTests
 
     private static bool IsDenied(string reply) => reply.StartsWith("-NOPERM", StringComparison.Ordinal) || reply.StartsWith("-NOAUTH", StringComparison.Ordinal);
 
-    private static bool HasKey(CommandSpec spec) => spec.Syntax.Split(' ', '[', ']').Any(static word => word is "key" or "key1" or "source" or "destination" or "destkey");
+    private static bool HasKey(CommandSpec spec) => spec.Syntax.Split(' ', '[', ']').Any(static word => word is "key" or "key1" or "source" or "destination" or "destkey" or "dst");
 
     private string[] DeniedTo(string user, string error) => [.. Commands.Where(spec => Reply(user, spec) == error).Select(static spec => spec.Name)];
 

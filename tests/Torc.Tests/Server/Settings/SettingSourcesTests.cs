@@ -16,7 +16,7 @@ public sealed class SettingSourcesTests
         values.FirstNodes.ToString().ShouldBe("127.0.0.1:7379");
         values.PlaceAmongFirstNodes.ShouldBe(0);
         SettingTable.All.Select(static setting => setting.Name).Distinct().Count().ShouldBe(SettingTable.All.Count);
-        SettingTable.All.Count.ShouldBe(typeof(SettingTable).GetFields().Count(static field => field.FieldType.IsAssignableTo(typeof(Setting))));
+        SettingTable.All.Count.ShouldBe(typeof(SettingTable).Assembly.GetTypes().SelectMany(static type => type.GetFields()).Count(static field => field.IsStatic && field.FieldType.IsAssignableTo(typeof(Setting))));
     }
 
     [Fact]
