@@ -66,6 +66,12 @@ public sealed record NodeOptions
     /// <summary>Deletes older than this are forgotten once every replica has them; 0: never. How old is no matter of safety: it keeps floors away from writes under way.</summary>
     public long TombstoneAgeMs { get; init; } = 3_600_000;
 
+    /// <summary>Which keys go when a shard's memory is full.</summary>
+    public EvictionPolicy Eviction { get; init; } = EvictionPolicy.None;
+
+    /// <summary>What the whole process may take, as INFO tells it; 0: no limit. The host gives each shard its part (<see cref="Node.Eviction.ShardEviction.BytesMax"/>).</summary>
+    public long ProcessBytesMax { get; init; }
+
     /// <summary>An attempt to raise a garbage floor that has not succeeded by then is given up; another follows.</summary>
     public int FloorTimeoutMs { get; init; } = 60_000;
 

@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Storage.Directory;
 using Torc.Storage.Disk;
 using Torc.Storage.Edits;
+using Torc.Storage.Eviction;
 using Torc.Storage.Large;
 using Torc.Storage.Log;
 using Torc.Storage.Maintenance;
@@ -41,16 +42,21 @@ public sealed unsafe class ShardStore : IDisposable
     private long _changes = 1; // of what a RecordPlace relies on
     private long _coldReadsTotal, _damagedReadsTotal, _stalledPutsTotal;
 
-    internal ShardStore(StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryBudget? budget, PartitionTable partitions, LogTail log, EditedRows edited)
+    internal ShardStore(StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, PartitionTable partitions, LogTail log, EditedRows edited)
     {
         (_options, _segments, _supply, _budget, _partitions, _log, _edited) = (options, segments, supply, budget, partitions, log, edited);
         _suspects = new Suspects(segments, partitions);
         _lookup = new RecordLookup(segments, _suspects);
         _scan = new HashScan(segments, log.LogId);
         var mover = new RecordMover(segments, partitions, _suspects, log);
-        _maintainer = new Maintainer(options, segments, supply, budget, mover, _suspects, log, edited);
+        _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
         _promotion = new ColdPromotion(options, mover, log);
+        var judge = new RecordJudge(hasFiles: budget == null);
+        Cache = new StoreCache(budget == null, limit, segments, partitions, _maintainer, judge, new LogHand(budget == null, segments, supply, mover, edited.Large, judge));
     }
+
+    /// <summary>Keeps the store within a limit of memory that may change.</summary>
+    public StoreCache Cache { get; }
 
     /// <summary>The log offset after the last appended record.</summary>
     public long AppendedOffset => _log.AppendedOffset;
@@ -98,6 +104,7 @@ public sealed unsafe class ShardStore : IDisposable
         PromotedRecordsTotal = _promotion.PromotedTotal,
         DamagedReadsTotal = _damagedReadsTotal,
         StalledPutsTotal = _stalledPutsTotal,
+        KeptBytesTotal = Cache.CopiedBytesTotal,
     });
 
     /// <summary>Opens or makes the log in a directory; reads synchronously. Anything but <see cref="OpenOutcome.Opened"/> leaves it untouched.</summary>
@@ -139,16 +146,17 @@ public sealed unsafe class ShardStore : IDisposable
     /// <param name="second">Of a clock that never goes back; above 0.</param>
     public void NoteUse(in RecordPlace place, uint second)
     {
-        if (place.Segment is not { IsResident: true } segment)
+        if (place.Segment is not { } segment)
             return;
+        Cache.CountUse(place.Hash);
         int offset = _segments.OffsetOf(place.Address);
-        if (offset + place.Size <= segment.WrittenEnd)
+        if (segment.Holds(offset) && offset + place.Size <= segment.WrittenEnd)
             RecordCodec.WriteUse(segment.Used(offset, place.Size), second, hasFile: _budget == null);
     }
 
     /// <summary>When the key was last used, as <see cref="NoteUse"/> was told; 0: not since its record came to where it is.</summary>
     public uint LastUse(in RecordPlace place) =>
-        place.Segment is { IsResident: true } segment ? RecordCodec.UseOf(segment.Bytes(_segments.OffsetOf(place.Address), place.Size), hasFile: _budget == null) : 0;
+        place.Segment is { } segment && _segments.OffsetOf(place.Address) is var offset && segment.Holds(offset) ? RecordCodec.UseOf(segment.Bytes(offset, place.Size), hasFile: _budget == null) : 0;
 
     /// <summary>
     /// Begins to bring a key's record towards the processor's cache: asks the memory for its bucket. For a batch of keys call it for
@@ -162,6 +170,7 @@ public sealed unsafe class ShardStore : IDisposable
             approach.End();
             return;
         }
+        Cache.Prefetch(key.Hash);
         approach.Directory = partition.Directory.Number;
         approach.IsReplaced = use == RecordUse.Change && _budget == null;
         partition.Directory.Approach(key.Hash, ref approach.Way);
@@ -215,7 +224,7 @@ public sealed unsafe class ShardStore : IDisposable
 
     private PutOutcome PutAt(in RecordKey key, in RecordPlace old, long size, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, AppendUse use)
     {
-        if (old.Segment == null && !_partitions.HasRoom)
+        if (old.Segment == null && !(_partitions.HasRoom && Cache.HasRoomForKey))
             return PutOutcome.MemoryFull;
         var header = new RecordHeader(RecordKind.Put, flags, key.Keyspace, key.Partition, version, key.Key.Length, row.Length);
         LargeRecord? large = old.Segment?.Large;
@@ -389,6 +398,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Frees memory and closes files; flushes nothing.</summary>
     public void Dispose()
     {
+        Cache.Dispose();
         _maintainer.Dispose();
         _partitions.Dispose();
         _segments.Dispose();
@@ -415,7 +425,7 @@ public sealed unsafe class ShardStore : IDisposable
         {
             case FindOutcome.Found:
                 long endOffset = located.Segment!.LogEndOf(located.Offset, located.Header.Size); // its first place is as durable as ever
-                if (!located.Segment.IsResident && _promotion.TryPromote(key, ref located))
+                if (!located.Segment.Holds(located.Offset) && _promotion.TryPromote(key, ref located))
                     _changes++;
                 else if (_maintainer.TracksReads && located.Segment!.IsResident)
                     located.Segment.Touch(located.Offset);
@@ -450,8 +460,8 @@ public sealed unsafe class ShardStore : IDisposable
     {
         foreach (long address in partition.Directory.Candidates(key.Hash))
         {
-            Segment segment = _segments.At(address, out _);
-            if (!segment.IsResident && _resolved?.Get(address, segment) is { State: ColdState.Damaged })
+            Segment segment = _segments.At(address, out int offset);
+            if (!segment.Holds(offset) && _resolved?.Get(address, segment) is { State: ColdState.Damaged })
                 _suspects.Add(address, segment, key.Key);
         }
     }

@@ -21,7 +21,7 @@ public enum StorageMode
     /// <summary>In files, with a budget of them in memory as well.</summary>
     Log,
 
-    /// <summary>In memory only. What does not fit is refused; nothing is dropped.</summary>
+    /// <summary>In memory only. What does not fit is refused, unless keys may be evicted (<see cref="Eviction.StoreCache"/>).</summary>
     Memory,
 }
 
@@ -34,7 +34,7 @@ public sealed record StorageOptions
     /// <summary>Size of a segment: a power of two. Used when the directory is made; a directory keeps the size it was made with.</summary>
     public int SegmentBytes { get; init; } = 64 << 20;
 
-    /// <summary>Memory for segments, in bytes; at least four segments are used whatever it says. In memory mode the key directories are part of it.</summary>
+    /// <summary>Memory for segments, in bytes; at least four segments are used whatever it says. In memory mode the key directories are part of it. Large rows may take half as much.</summary>
     public long ResidentBytesMax { get; init; } = 1L << 30;
 
     /// <summary>Memory for the key directories, in bytes, at about 12 a key.</summary>
@@ -76,9 +76,6 @@ public sealed record StorageOptions
 
     /// <summary>Makes large rows at the start; null: none are.</summary>
     public ILargeRowMaker? LargeRows { get; init; }
-
-    /// <summary>Memory for large rows, in bytes: those that nobody uses go back into the log when it is full. Without files they are part of <see cref="ResidentBytesMax"/>.</summary>
-    public long LargeBytesMax => ResidentBytesMax / 2;
 
     /// <summary>Recorded in every segment, so that a shard never opens the files of another.</summary>
     public int ShardIndex { get; init; }

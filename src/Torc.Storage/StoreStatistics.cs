@@ -19,7 +19,7 @@ public readonly record struct StoreStatistics
     public long ResidentBytes { get; init; }
     public long DirectoryBytes { get; init; }
 
-    /// <summary>Without files: what records and directories may take together; 0 with files.</summary>
+    /// <summary>What records and directories may take together; 0 with files, unless the host has given a limit.</summary>
     public long MemoryBytesMax { get; init; }
 
     /// <summary>Without files: what needs more memory is refused.</summary>
@@ -37,6 +37,9 @@ public readonly record struct StoreStatistics
     public long PromotedRecordsTotal { get; init; }
     public long EvictedSegmentsTotal { get; init; }
     public long StalledPutsTotal { get; init; }
+
+    /// <summary>Bytes of records that the hand copied so that they stay in memory.</summary>
+    public long KeptBytesTotal { get; init; }
 
     /// <summary>Puts that wrote only what differs to the log.</summary>
     public long EditsTotal { get; init; }

@@ -71,7 +71,11 @@ internal sealed class PendingSets(Shard shard)
     public bool HasNoVote(ulong gateKey, ChangeName asker) =>
         _byKey.TryGetValue(gateKey, out KeptSet? kept) && asker != ChangeSet.FinisherOf(kept.Set.Name);
 
-    /// <summary>The same for a plain read: where the rows are in place, they may be seen.</summary>
+    /// <summary>A set of the partition is not over that writes at or below a stamp: a garbage floor there would keep its rows out.</summary>
+    public bool HasUpTo(ushort partition, ulong stamp) =>
+        !IsEmpty && _sets.Values.Any(kept => kept.Set.Partition == partition && Array.Exists(kept.Set.Parts, part => part.Stamp.Stamp <= stamp));
+
+    /// <summary>Whether a plain read has to wait: where the rows are in place, they may be seen.</summary>
     public bool Hides(ulong gateKey) => _byKey.TryGetValue(gateKey, out KeptSet? kept) && !kept.IsMade;
 
     /// <summary>Has a request wait when its key is in a set that another node coordinates. False: it may run.</summary>
@@ -94,7 +98,7 @@ internal sealed class PendingSets(Shard shard)
         foreach (SetPart part in set.Parts)
         {
             RecordKey key = part.KeyIn(set.Partition);
-            Version promised = shard.Promises.OfWrites(key);
+            Version promised = Version.Max(shard.Promises.OfWrites(key), shard.Replicas.Fence.Of(set.Partition));
             if (_byKey.TryGetValue(part.GateKey, out KeptSet? other) && other.Set.Name != set.Name)
                 promised = Version.Max(promised, StampOf(other, part.GateKey));
             if (promised <= part.Stamp)

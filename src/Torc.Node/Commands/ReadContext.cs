@@ -23,6 +23,9 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// <summary>Seconds since this node last answered a command that used the key; null: not since it was written. Told to commands that are <see cref="CommandFlags.Passive"/>.</summary>
     public long? UnusedSeconds { readonly get; internal set; }
 
+    /// <summary>About how often the key was used lately; null unless keys are evicted by that. Told to the same commands.</summary>
+    public int? Uses { readonly get; internal set; }
+
     public readonly CommandBuffer Arguments => Request.Arguments;
 
     /// <summary>The row as stored, expired or deleted ones included; see <see cref="IsLive"/>.</summary>

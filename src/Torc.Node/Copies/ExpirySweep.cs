@@ -63,14 +63,14 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         if (!RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row))
             return;
         if (row.HasEnded(shard.Now.WallMs))
-            _expired.Add((record.Key.ToArray(), MayHaveTotals(row)));
+            _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row)));
         else if (row.HasDeadline)
             shard.Keys.SawDeadline(_keyspace, row.DeadlineMs - shard.Now.WallMs);
     }
 
     /// <summary>Here, or in a data centre that has not been heard of for a while.</summary>
-    private bool MayHaveTotals(in RowView row) =>
-        row.HasTotals || (shard.View.Map!.DataCentreCount > 1 && row is { Kind: RowKind.String, IsLoaded: true } && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
+    public static bool MayHaveTotals(Shard shard, in RowView row) =>
+        row.HasTotals || (shard.View.Map?.DataCentreCount > 1 && row is { Kind: RowKind.String, IsLoaded: true } && row.ValueLength <= NumberBytesMax && ArgumentText.TryInteger(row.Value, out _));
 
     private int LookAt(byte keyspace, ushort partition, int budget)
     {

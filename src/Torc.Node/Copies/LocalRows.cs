@@ -23,6 +23,8 @@ internal sealed class LocalRows(
     ShardStore store, Floors floors, RowTrees trees, GarbageFloors garbage, Completeness completeness, Promises promises, ReplacedChanges replaced, AwaitedKeys awaited, PartedRows parted)
 {
     private bool _isElsewhere; // what is applied just now is on other nodes already
+    private bool _isOnlyCopy; // of what is evicted just now
+    private long _evictedOffset; // after the last key that left no tombstone
     private readonly DamagedRecords _damaged = new();
     private readonly ByteWriter _joined = new();
     private readonly ByteWriter _merged = new();
@@ -31,6 +33,9 @@ internal sealed class LocalRows(
 
     /// <summary>Null while nobody wants to hear.</summary>
     public IStoredKeys? Listener { get; set; }
+
+    /// <summary>Hears of each tombstone of users.</summary>
+    public required YoungTombstones Young { private get; init; }
 
     /// <summary>The client of this node whose change is being stored; 0: another one's.</summary>
     public long Author { get; set; }
@@ -103,6 +108,7 @@ internal sealed class LocalRows(
         else
         {
             row = RowView.Absent;
+            outbox.Observe(_evictedOffset);
         }
         if (outcome == FindOutcome.Damaged)
             outcome = OnDamaged(key);
@@ -188,13 +194,16 @@ internal sealed class LocalRows(
     private bool IsPromised(in RecordKey key, in RowView delta, in RowView current, Outbox outbox, out ApplyResult refused)
     {
         // What others count is added to whatever there is, whenever it comes.
-        Version promised = promises.IsEmpty || delta.MaxVersion <= current.MaxVersion || delta.HasTotals ? Version.None : promises.Of(key);
+        bool isFree = promises.IsEmpty || delta.HasTotals || (delta.MaxVersion <= current.MaxVersion && !(IsEviction(delta, current) && promises.KeepsValueOf(key)));
+        Version promised = isFree ? Version.None : promises.Of(key);
         refused = new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
         if (promised <= delta.MaxVersion)
             return false;
         outbox.Observe(promises.EndOffset);
         return true;
     }
+
+    private static bool IsEviction(in RowView delta, in RowView current) => delta.MaxVersion == current.MaxVersion && IsTombstone(delta) && !IsTombstone(current);
 
     /// <summary>For a key whose row is absent or damaged. A row that was read is joined with the floor already; this joins what stands in its place.</summary>
     private ApplyResult MergeWithFloor(in RecordKey key, in RowView delta, in RecordPlace place, Outbox outbox)
@@ -259,6 +268,28 @@ internal sealed class LocalRows(
         return true;
     }
 
+    /// <summary>The row of a key that has a value, and its record in memory. Unlike a read it leaves the record as it is.</summary>
+    public bool TryFindValue(scoped in RecordKey key, Outbox outbox, out RowView row, out RecordPlace place)
+    {
+        row = default;
+        bool isFound = store.Find(key, null, out RecordView record, out _) == FindOutcome.Found && TryDecode(record, out row) && !IsDamaged(key, ref row);
+        place = record.Place;
+        if (isFound)
+            JoinFloor(key, ref row, outbox);
+        return isFound && row.Kind != RowKind.None;
+    }
+
+    /// <summary>Replaces what <see cref="TryFindValue"/> gave by its own delete. The only copy of a cluster of one node keeps none. False: not now.</summary>
+    public bool TryEvict(in RecordKey key, in RowView row, in RecordPlace place, in RowView delete, bool isAlone, Outbox outbox)
+    {
+        _isOnlyCopy = isAlone;
+        bool isDone = !promises.KeepsValueOf(key) && Store(key, place, row, delete, outbox) == ApplyOutcome.Applied;
+        _isOnlyCopy = false;
+        if (isDone && isAlone)
+            _evictedOffset = store.AppendedOffset;
+        return isDone;
+    }
+
     /// <summary>Stores a row as what it is beside its partition's floor. False: not now.</summary>
     public bool TryStoreJoined(in RecordKey key, ColdRead? finished, Outbox outbox)
     {
@@ -273,6 +304,9 @@ internal sealed class LocalRows(
 
     /// <summary>A delete that covers all of the row.</summary>
     public static bool IsTombstone(in RowView row) => row.Kind == RowKind.None && !row.BaseVersion.IsNone;
+
+    /// <summary>It may be what is left of an expired or evicted row of the same version: a delete by an exact change names that.</summary>
+    public static bool IsUnstampedDelete(in RowView row) => IsTombstone(row) && !row.NamesChanges;
 
     private static bool IsOfUsers(byte keyspace) => keyspace < KeyspaceSettings.UserKeyspacesMax;
 
@@ -383,7 +417,8 @@ internal sealed class LocalRows(
     private ApplyOutcome Store(in RecordKey key, in RecordPlace place, in RowView current, in RowView row, Outbox outbox)
     {
         (ulong before, ulong after) = trees.HashesOf(key, current, row);
-        bool forgets = ForgetsDeletes && IsOfUsers(key.Keyspace) && IsTombstone(row) && row.MaxVersion == row.BaseVersion;
+        bool isOfUsers = IsOfUsers(key.Keyspace), isTombstone = IsTombstone(row);
+        bool forgets = _isOnlyCopy || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
         if (current.NamesChanges && !row.NamesChanges)
             replaced.Add(key, current.Changes);
         if (forgets)
@@ -398,7 +433,11 @@ internal sealed class LocalRows(
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
             _damaged.OnStored(key);
-            if (Listener is { } listener && IsOfUsers(key.Keyspace))
+            if (isOfUsers && !isTombstone)
+                store.Cache.CountUse(key.Hash);
+            else if (isOfUsers && !forgets)
+                Young.OnStored(key, row.MaxVersion);
+            if (Listener is { } listener && isOfUsers)
                 listener.OnStored(key.Key, Author, outbox);
         }
         return outcome;

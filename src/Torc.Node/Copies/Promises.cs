@@ -75,6 +75,12 @@ internal sealed class Promises
         return Version.Max(_recent.TryGetValue(gate, out Version promised) ? promised : _older.GetValueOrDefault(gate), _pinned.GetValueOrDefault(gate));
     }
 
+    /// <summary>While keys are evicted: changes that were promised from this stamp on may still be under way.</summary>
+    public ulong? KeepsValuesFrom { get; set; }
+
+    /// <summary>A change may be about to build on the key's value, so that the value is not evicted. Older promises are those of changes that wrote nothing.</summary>
+    public bool KeepsValueOf(in RecordKey key) => !IsEmpty && KeepsValuesFrom is { } from && (_pinned.ContainsKey(GateOf(key)) || Of(key).Stamp >= from);
+
     /// <summary>A promise that time does not end. Who gives it has it in the log.</summary>
     public void Pin(ulong gate, Version stamp) => _pinned[gate] = stamp;
 

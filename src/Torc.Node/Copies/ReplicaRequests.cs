@@ -28,6 +28,8 @@ internal sealed class ReplicaRequests(Shard shard)
 
     public PendingSets Sets { get; } = new(shard);
 
+    public FloorFence Fence { get; } = new(shard);
+
     /// <summary>Messages that wait for the disk.</summary>
     public int Parked { get; set; }
 
@@ -94,9 +96,9 @@ internal sealed class ReplicaRequests(Shard shard)
             return false;
         shard.Clock.Observe(write.Delta.MaxVersion);
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
-        Version promised = shard.Promises.Floor;
-        if (write.Delta.MaxVersion < promised)
+        if (write.Delta.MaxVersion < shard.Promises.Floor || Fence.Stops(key, write.Delta, finished))
         {
+            Version promised = Version.Max(shard.Promises.Floor, Fence.Of(key.Partition));
             AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
             return true;
         }
@@ -113,7 +115,7 @@ internal sealed class ReplicaRequests(Shard shard)
         shard.Clock.Observe(delta.MaxVersion);
         var key = new RecordKey(follow.Write.Keyspace, message.Partition, follow.Write.Key);
         FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
-        Version newest = Version.Max(shard.Promises.OfWrites(key), row.MaxVersion);
+        Version newest = NewestFor(key, row);
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, follow.Write.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (found == FindOutcome.Damaged)
@@ -125,6 +127,10 @@ internal sealed class ReplicaRequests(Shard shard)
         return true;
     }
 
+    /// <summary>A last writer has to have seen this. It has not seen that its row was evicted, which has the version of that row.</summary>
+    private Version NewestFor(in RecordKey key, in RowView row) =>
+        Version.Max(Version.Max(shard.Promises.OfWrites(key), Fence.Of(key.Partition)), LocalRows.IsUnstampedDelete(row) ? row.MaxVersion.Next : row.MaxVersion);
+
     /// <summary>The same by what differs from the last write, which this copy may not have.</summary>
     private bool TryEdit(ushort from, in PeerMessage message, ColdRead? finished)
     {
@@ -133,7 +139,7 @@ internal sealed class ReplicaRequests(Shard shard)
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
         FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forPart: edit.IsLarge);
-        Version newest = edit.IsPromised ? shard.Promises.Floor : Version.Max(shard.Promises.OfWrites(key), row.MaxVersion);
+        Version newest = edit.IsPromised ? Version.Max(shard.Promises.Floor, Fence.Of(key.Partition)) : NewestFor(key, row);
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (newest > (edit.IsPromised ? edit.Version : edit.Last) && row.MaxVersion != edit.Version)
@@ -281,6 +287,13 @@ internal sealed class ReplicaRequests(Shard shard)
             ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Damaged, complete: false);
             return true;
         }
+        if (read.Floors is { } asker && !Fence.MayAnswer(from, message.Partition, asker, hasRecord: outcome == FindOutcome.Found))
+        {
+            ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Refused, complete: false);
+            return true;
+        }
+        if (!read.WantsData && promise.Stamp.IsNone && row.HasValue)
+            shard.Store.Cache.CountUse(key.Hash);
         if (shard.Replaced.TryFind(key, promise.Change, out byte[] answer)) // reading the row may have shown that it was replaced
             ReadReply.WriteMade(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)

@@ -28,6 +28,7 @@ internal sealed class KeptHints(Shard shard) : IScanVisitor
 {
     private const int NameHeaderBytes = 3;
     private const int RecordsPerScan = 256;
+    private const int CacheOneIn = 16;
 
     private readonly SortedDictionary<ushort, long> _waitingBytes = [];
     private readonly Dictionary<ushort, long> _downSinceMicros = [];
@@ -37,8 +38,8 @@ internal sealed class KeptHints(Shard shard) : IScanVisitor
     /// <summary>Bytes of hints by target; a target without any is not in it.</summary>
     public IReadOnlyDictionary<ushort, long> WaitingBytes => _waitingBytes;
 
-    /// <summary>Of one target in this shard: an even part of the node's.</summary>
-    private long BytesMax => shard.Options.HintBytesPerTargetMax / shard.ShardCount;
+    /// <summary>Of one target in this shard: an even part of the node's. In a cache they take the place of keys, so there they get little.</summary>
+    private long BytesMax => Math.Min(shard.Options.HintBytesPerTargetMax / shard.ShardCount, shard.Store.Cache.Evicts ? shard.Store.Cache.BytesMax / CacheOneIn : long.MaxValue);
 
     /// <summary>Counts what an earlier run left. Reads the disk synchronously; nothing else runs yet.</summary>
     public void Load(IDisk disk, int partitionCount)

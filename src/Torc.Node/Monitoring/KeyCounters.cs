@@ -7,15 +7,16 @@ namespace Torc.Node.Monitoring;
 /// <param name="Misses">Those that found none.</param>
 /// <param name="Expired">Keys that were deleted because their time had come.</param>
 /// <param name="Changes">Changes of keys.</param>
-public sealed record KeyCounts(long Hits, long Misses, long Expired, long Changes)
+/// <param name="Evicted">Keys that went for want of memory.</param>
+public sealed record KeyCounts(long Hits, long Misses, long Expired, long Changes, long Evicted)
 {
-    public static readonly KeyCounts None = new(0, 0, 0, 0);
+    public static readonly KeyCounts None = new(0, 0, 0, 0, 0);
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) =>
-        new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired, left.Changes + right.Changes);
+        new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired, left.Changes + right.Changes, left.Evicted + right.Evicted);
 
     public static KeyCounts operator -(KeyCounts left, KeyCounts right) =>
-        new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired, left.Changes - right.Changes);
+        new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired, left.Changes - right.Changes, left.Evicted - right.Evicted);
 }
 
 /// <summary>
@@ -25,9 +26,9 @@ public sealed record KeyCounts(long Hits, long Misses, long Expired, long Change
 public sealed class KeyCounters
 {
     private readonly double[] _meanMsToLive = new double[KeyspaceSettings.UserKeyspacesMax];
-    private long _hits, _misses, _expired, _changes;
+    private long _hits, _misses, _expired, _changes, _evicted;
 
-    public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired), Volatile.Read(ref _changes));
+    public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired), Volatile.Read(ref _changes), Volatile.Read(ref _evicted));
 
     /// <summary>About how long keys with a deadline have to live, in milliseconds, of those that the sweep for expired keys saw last; 0: it saw none.</summary>
     public double MeanMsToLive(int keyspace) => Volatile.Read(ref _meanMsToLive[keyspace]);
@@ -41,6 +42,8 @@ public sealed class KeyCounters
     }
 
     internal void Expire() => _expired++;
+
+    internal void Evict() => _evicted++;
 
     internal void Change() => _changes++;
 

@@ -6,7 +6,7 @@ namespace Torc.Node.Repair;
 
 /// <summary>
 /// Decides when this node attempts to raise the floor of one of its partitions: when it holds enough tombstones there, the floor could rise by a good part of the age, and every node of the map is up.
-/// One attempt at a time in each shard. The first replica begins; the others only when it has not, later by one such part each.
+/// One attempt at a time in each shard. The first replica begins; the others only when it has not, later by one such part each. A shard that evicts makes more (<see cref="CacheFloors"/>).
 /// </summary>
 /// <remarks>The age keeps floors from rising for a handful of tombstones, and away from writes under way; no safety hangs on it.</remarks>
 internal sealed class FloorAttempts(Shard shard)
@@ -30,14 +30,38 @@ internal sealed class FloorAttempts(Shard shard)
     /// <summary>Without memory for writes tombstones go as soon as no write of their time can be under way: then they are most of what can be freed.</summary>
     private const long AgeWhenFullMs = 10_000;
 
-    private FloorOperation? _underWay;
+    /// <summary>An attempt of a cache that cannot go on makes way for those of other partitions.</summary>
+    private const int CacheTimeoutMs = 5_000;
+
+    private readonly HashSet<ushort> _underWay = [];
+    private readonly CacheFloors _cache = new(shard);
     private long[] _notBeforeMicros = [];
     private int _next;
 
-    public void OnEnded(ushort partition)
+    public int UnderWay => _underWay.Count;
+
+    /// <summary>A node can take part in raising the floor of a partition.</summary>
+    /// <remarks>By a map of before, a node may still listen to one that was removed since, which nobody asks.</remarks>
+    public static bool IsReady(Shard shard, ClusterMap map, ushort partition, ushort node) =>
+        shard.View.PeerOf(node) is { IsUp: true } peer && peer.MapEpoch == map.Epoch && (!map.IsReplica(partition, node) || peer.IsComplete(partition));
+
+    public bool MayBegin(ClusterMap map, ushort partition) =>
+        shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.Owns(partition) && shard.IsComplete(partition) && !map.IsPending(partition) && !_underWay.Contains(partition);
+
+    /// <summary>The stamp is each replica's own: two that make an attempt in the same millisecond have different ones.</summary>
+    public void Begin(ClusterMap map, ushort partition, long ageMs, ushort[] leftOut, bool isOfCache)
     {
-        _underWay = null;
-        Wait(partition, StepMs);
+        ulong stamp = (ulong)(shard.Now.WallMs - ageMs) << Version.CounterBits | (uint)map.ReplicasOf(partition).IndexOf(shard.View.Self);
+        var operation = new FloorOperation(shard, partition, stamp, map, leftOut, isOfCache);
+        _underWay.Add(partition);
+        shard.Operations.Add(operation, shard.Deadline(isOfCache ? Math.Min(CacheTimeoutMs, shard.Options.FloorTimeoutMs) : shard.Options.FloorTimeoutMs));
+        operation.Begin();
+    }
+
+    public void OnEnded(ushort partition, bool isOfCache, bool wasRaised)
+    {
+        _underWay.Remove(partition);
+        Wait(partition, isOfCache ? _cache.OnEnded(wasRaised) : shard.Store.Cache.Evicts ? YieldMs : StepMs);
     }
 
     /// <summary>Another replica attempts it.</summary>
@@ -47,19 +71,18 @@ internal sealed class FloorAttempts(Shard shard)
     public void Run()
     {
         ClusterMap map = shard.View.Map!;
-        if (_underWay is not null || map.Level < ClusterLevel.GarbageFloors || shard.Options.TombstoneAgeMs <= 0 || !shard.View.ClockIsTrusted)
+        if (map.Level < ClusterLevel.GarbageFloors || shard.Options.TombstoneAgeMs <= 0 || !shard.View.ClockIsTrusted)
             return;
         if (_notBeforeMicros.Length == 0)
             _notBeforeMicros = new long[map.PartitionCount];
-        for (int looked = 0; looked < Math.Min(PartitionsPerTickMax, map.PartitionCount); looked++)
+        _cache.Run(this, map);
+        for (int looked = 0; _underWay.Count == 0 && looked < Math.Min(PartitionsPerTickMax, map.PartitionCount); looked++)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
             if (!IsDue(map, partition) || !AreAllUp(map, partition))
                 continue;
-            _underWay = new FloorOperation(shard, partition, StampFor(map, partition), map);
-            shard.Operations.Add(_underWay, shard.Deadline(shard.Options.FloorTimeoutMs));
-            _underWay.Begin();
+            Begin(map, partition, AgeMs, leftOut: [], isOfCache: false);
             return;
         }
     }
@@ -74,13 +97,9 @@ internal sealed class FloorAttempts(Shard shard)
 
     private long StepMs => Math.Max(1, AgeMs / StepsPerAge);
 
-    /// <summary>Each replica's own: two that make an attempt in the same millisecond have different stamps.</summary>
-    private ulong StampFor(ClusterMap map, int partition) =>
-        (ulong)(shard.Now.WallMs - AgeMs) << Version.CounterBits | (uint)map.ReplicasOf(partition).IndexOf(shard.View.Self);
-
     private bool IsDue(ClusterMap map, ushort partition)
     {
-        if (shard.Now.MonotonicMicros < _notBeforeMicros[partition] || !shard.Owns(partition) || !shard.IsComplete(partition) || map.IsPending(partition))
+        if (!MayBegin(map, partition))
             return false;
         int place = map.ReplicasOf(partition).IndexOf(shard.View.Self);
         long floorMs = (long)(shard.Garbage.Of(partition).Floor >> Version.CounterBits);
@@ -104,12 +123,7 @@ internal sealed class FloorAttempts(Shard shard)
     {
         foreach (NodeInfo node in map.Nodes)
         {
-            if (node.Id == shard.View.Self)
-                continue;
-            // By a map of before, a node may still listen to one that was removed since, which nobody asks.
-            bool isReady = shard.View.PeerOf(node.Id) is { IsUp: true } peer && peer.MapEpoch == map.Epoch
-                && (!map.IsReplica(partition, node.Id) || peer.IsComplete(partition));
-            if (!isReady)
+            if (node.Id != shard.View.Self && !IsReady(shard, map, partition, node.Id))
                 return false;
         }
         return true;

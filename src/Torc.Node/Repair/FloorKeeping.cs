@@ -11,8 +11,8 @@ namespace Torc.Node.Repair;
 /// </summary>
 internal sealed class FloorKeeping(Shard shard)
 {
-    /// <summary>By partition: what was closed last in this run, and the end of the log then. Tombstones behind it are newer to this copy than the agreement.</summary>
-    private readonly Dictionary<ushort, (ulong Stamp, long Offset)> _closed = [];
+    /// <summary>By partition: what was closed last in this run.</summary>
+    private readonly Dictionary<ushort, Closing> _closed = [];
     private readonly SortedDictionary<ushort, Hold> _holds = [];
 
     /// <summary>By partition that this node is no replica of: what it was asked to close last, and the operation before that.</summary>
@@ -22,23 +22,24 @@ internal sealed class FloorKeeping(Shard shard)
     public void OnMessage(ushort from, in FloorMessage message, ushort partition)
     {
         shard.Tombstones.Attempts.OnAsked(partition);
-        FloorAnswer answer = Answer(message.Step, partition, message.Stamp);
+        FloorAnswer answer = Answer(message.Step, partition, message.Stamp, message.LeftOut ?? []);
         shard.Outbox.Observe(shard.Garbage.EndOffset);
-        new FloorReply(message.Operation, message.Step, answer).Write(shard.Outbox.Gated(from), partition);
+        if (message.Operation != HintMessage.NoOperation)
+            new FloorReply(message.Operation, message.Step, answer).Write(shard.Outbox.Gated(from), partition);
     }
 
     /// <summary>The epoch at which the partition last changed is the asker's. An answer of done is in the log; it may be told when the log is durable that far.</summary>
-    public FloorAnswer Answer(FloorStep step, ushort partition, ulong stamp)
+    public FloorAnswer Answer(FloorStep step, ushort partition, ulong stamp, ushort[] leftOut)
     {
         ClusterMap map = shard.View.Map!;
         bool isReplica = map.IsReplica(partition, shard.View.Self);
         bool isAsReplica = !isReplica || shard.IsComplete(partition);
         // By a map of an older level this node would compare copies without their floors.
-        if (map.Level < ClusterLevel.GarbageFloors || map.IsPending(partition) || !isAsReplica)
+        if (map.Level < ClusterLevel.GarbageFloors || map.IsPending(partition) || !isAsReplica || (leftOut.Length > 0 && !LeftOutRule.LeavesMajority(map, partition, leftOut)))
             return FloorAnswer.Refused;
         return step switch
         {
-            FloorStep.Close => Close(partition, stamp, isReplica),
+            FloorStep.Close => Close(partition, stamp, isReplica, leftOut),
             _ when !isReplica => FloorAnswer.Refused,
             FloorStep.Hold => HoldUp(partition, stamp),
             _ => Raise(partition, stamp),
@@ -86,36 +87,49 @@ internal sealed class FloorKeeping(Shard shard)
                 continue;
             foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
             {
-                if (peer != shard.View.Self && !hold.Pulled.Contains(peer) && shard.View.IsUp(peer) && shard.Trees.IsReady(partition)
+                if (peer != shard.View.Self && hold.Awaits(peer) && shard.View.IsUp(peer) && shard.Trees.IsReady(partition)
                     && catchUp.TryHold(partition, peer))
                     break;
             }
         }
     }
 
-    private FloorAnswer Close(ushort partition, ulong stamp, bool isReplica)
+    private FloorAnswer Close(ushort partition, ulong stamp, bool isReplica, ushort[] leftOut)
     {
         // A stamp of the future comes from a clock that is wrong; following it would make this one wrong too.
         if ((long)(stamp >> Version.CounterBits) > shard.Now.WallMs)
             return FloorAnswer.Refused;
-        if (shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 || (!isReplica && MayStillSend(partition, stamp)))
+        if (KeepsHints(partition, leftOut) || shard.Sets.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
             return FloorAnswer.NotYet;
         shard.Clock.Observe(GarbageFloors.VersionOf(stamp));
         if (!shard.Garbage.TrySave(shard, partition, shard.Garbage.Of(partition).Close(stamp)))
             return FloorAnswer.NotYet;
-        if (isReplica && (!_closed.TryGetValue(partition, out (ulong Stamp, long Offset) closed) || closed.Stamp < stamp))
-            _closed[partition] = (stamp, shard.Store.AppendedOffset);
+        if (leftOut.Length > 0)
+            shard.Replicas.Fence.Raise(partition, stamp);
+        YoungTombstones young = shard.Tombstones.Young;
+        if (isReplica && !(_closed.GetValueOrDefault(partition)?.Stamp >= stamp))
+            _closed[partition] = new Closing(stamp, young.MarkOf(partition), young.ListsAll ? long.MaxValue : shard.Store.AppendedOffset, leftOut);
         return FloorAnswer.Done;
     }
+
+    /// <summary>Hints for a node that is left out may stay: their writes are on their coordinators, and that node will go by the floor.</summary>
+    private bool KeepsHints(ushort partition, ushort[] leftOut) =>
+        shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records > 0 && (leftOut.Length == 0 || shard.Hints.WaitingBytes.Keys.Except(leftOut).Any());
 
     private FloorAnswer HoldUp(ushort partition, ulong stamp)
     {
         _holds.TryGetValue(partition, out Hold? hold);
         if (hold?.Stamp != stamp)
         {
-            if (hold?.Stamp > stamp || !_closed.TryGetValue(partition, out (ulong Stamp, long Offset) closed) || closed.Stamp != stamp)
+            if (hold?.Stamp > stamp || !_closed.TryGetValue(partition, out Closing? closed) || closed.Stamp != stamp)
                 return FloorAnswer.Refused;
-            _holds[partition] = hold = new Hold(stamp, closed.Offset, shard.Operations.LastNumber);
+            _holds[partition] = hold = new Hold(closed, shard.Operations.LastNumber);
+        }
+        // A later agreement may have a replica that this one leaves out. That one has pulled from here, and would not get what comes now.
+        if (!hold.IsHeld && hold.Closed.LeftOut.Length > 0 && shard.Garbage.Of(partition).Closed > stamp)
+        {
+            _holds.Remove(partition);
+            return FloorAnswer.Refused;
         }
         if (!hold.IsHeld && !TryHold(partition, hold))
             return FloorAnswer.NotYet;
@@ -127,7 +141,7 @@ internal sealed class FloorKeeping(Shard shard)
     {
         foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))
         {
-            if (peer != shard.View.Self && !hold.Pulled.Contains(peer))
+            if (peer != shard.View.Self && hold.Awaits(peer))
                 return false;
         }
         // What was stamped before it was closed, and what was read before all was held, is sent no more after this.
@@ -153,9 +167,10 @@ internal sealed class FloorKeeping(Shard shard)
         CopyFloor own = shard.Garbage.Of(partition);
         if (own.Floor >= stamp)
             return FloorAnswer.Done;
-        if (!own.MayRaise(stamp))
-            return FloorAnswer.Refused;
-        return TakeIntoForce(partition, stamp) ? FloorAnswer.Done : FloorAnswer.NotYet;
+        if (own.MayRaise(stamp))
+            return TakeIntoForce(partition, stamp) ? FloorAnswer.Done : FloorAnswer.NotYet;
+        OnPeerFloor(partition, stamp);
+        return FloorAnswer.Refused;
     }
 
     private bool TakeIntoForce(ushort partition, ulong stamp)
@@ -165,15 +180,18 @@ internal sealed class FloorKeeping(Shard shard)
         shard.Emit(new NodeEvent(NodeEventKind.FloorRaised, partition, GarbageFloors.VersionOf(stamp)));
         // Only what was here when this copy closed the stamp is held by all others for certain.
         if (_holds.TryGetValue(partition, out Hold? hold) && hold.Stamp == stamp)
-            shard.Tombstones.Sweep.Begin(partition, stamp, hold.ClosedOffset);
+            shard.Tombstones.Young.OnRaised(partition, stamp, hold.Closed.Mark, hold.Closed.Offset);
         return true;
     }
 
-    private sealed class Hold(ulong stamp, long closedOffset, ulong lastOperation)
-    {
-        public ulong Stamp => stamp;
+    /// <summary>Tombstones behind the mark of <see cref="YoungTombstones"/>, or behind the offset of the log, are newer to this copy than the agreement.</summary>
+    private sealed record Closing(ulong Stamp, long Mark, long Offset, ushort[] LeftOut);
 
-        public long ClosedOffset => closedOffset;
+    private sealed class Hold(Closing closed, ulong lastOperation)
+    {
+        public ulong Stamp => closed.Stamp;
+
+        public Closing Closed => closed;
 
         /// <summary>Operations up to it began before.</summary>
         public ulong LastOperation => lastOperation;
@@ -184,5 +202,7 @@ internal sealed class FloorKeeping(Shard shard)
 
         /// <summary>The end of the log when it was said there that everything is held.</summary>
         public long SavedOffset { get; set; }
+
+        public bool Awaits(ushort peer) => !Pulled.Contains(peer) && !closed.LeftOut.Contains(peer);
     }
 }

@@ -11,17 +11,19 @@ namespace Torc.Node.Repair;
 /// </summary>
 internal sealed class FloorOperation : Operation
 {
-    private const int AskAgainMs = 100;
+    private const int AskAgainMs = 100, CacheAsksAgainMs = 30;
 
     private readonly FloorAgreement _agreement;
     private readonly ushort _partition;
+    private readonly ushort[] _leftOut;
+    private readonly bool _isOfCache;
     private long _askAgainMicros;
 
-    public FloorOperation(Shard shard, ushort partition, ulong stamp, ClusterMap map)
+    public FloorOperation(Shard shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut, bool isOfCache)
         : base(shard)
     {
-        _partition = partition;
-        _agreement = new FloorAgreement(stamp, map.Nodes.Select(node => node.Id), map.ReplicasOf(partition));
+        (_partition, _leftOut, _isOfCache) = (partition, leftOut, isOfCache);
+        _agreement = new FloorAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), [.. map.ReplicasOf(partition).ToArray().Except(leftOut)]);
     }
 
     public void Begin() => Ask();
@@ -43,19 +45,23 @@ internal sealed class FloorOperation : Operation
 
     public override void OnMapChanged(ClusterMap previous, ClusterMap map) => End();
 
-    public override void OnPeerDown(ushort node) => End();
+    public override void OnPeerDown(ushort node)
+    {
+        if (!_leftOut.Contains(node))
+            End();
+    }
 
     public override void OnTimeout() => End();
 
     /// <summary>Asks all that the step waits for, this node too: with each step it may go on at once.</summary>
     private void Ask()
     {
-        _askAgainMicros = Shard.Deadline(AskAgainMs);
+        _askAgainMicros = Shard.Deadline(_isOfCache ? CacheAsksAgainMs : AskAgainMs);
         bool hasNext = true;
         while (hasNext)
         {
             hasNext = _agreement.Awaits(Shard.View.Self)
-                && _agreement.Answered(Shard.View.Self, _agreement.Step, Shard.Tombstones.Keeping.Answer(_agreement.Step, _partition, _agreement.Stamp));
+                && _agreement.Answered(Shard.View.Self, _agreement.Step, Shard.Tombstones.Keeping.Answer(_agreement.Step, _partition, _agreement.Stamp, _leftOut));
         }
         if (_agreement.HasFailed || _agreement.IsFinished)
         {
@@ -67,13 +73,13 @@ internal sealed class FloorOperation : Operation
         foreach (ushort node in _agreement.Asked)
         {
             if (node != Shard.View.Self && _agreement.Awaits(node))
-                new FloorMessage(Id, _agreement.Step, _agreement.Stamp).Write(Shard.Outbox.Gated(node), _partition);
+                new FloorMessage(Id, _agreement.Step, _agreement.Stamp, _leftOut).Write(Shard.Outbox.Gated(node), _partition);
         }
     }
 
     private void End()
     {
         Leave();
-        Shard.Tombstones.Attempts.OnEnded(_partition);
+        Shard.Tombstones.Attempts.OnEnded(_partition, _isOfCache, _agreement.IsFinished);
     }
 }

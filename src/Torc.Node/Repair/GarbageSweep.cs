@@ -11,7 +11,7 @@ namespace Torc.Node.Repair;
 /// too, or has collected them. Key directory, Merkle tree and log forget them in one step; compaction gives the space back.
 /// </summary>
 /// <remarks>
-/// A tombstone may come later with an old version: an expired row becomes a delete of the versions that it has, and others may not have heard of that. It waits for the next floor.
+/// A tombstone may come later with an old version: an expired or evicted row becomes a delete of the versions that it has, and others may not have heard of that. It waits for the next floor (<see cref="YoungTombstones"/>).
 /// After a restart what is left waits for the next floor too.
 /// </remarks>
 internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
@@ -20,6 +20,7 @@ internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
 
     private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
     private readonly List<(byte[] Key, Version Version, ulong Digest)> _found = [];
+    private readonly HashSet<ulong> _young = [];
     private ColdRead? _finished;
     private ulong _floor, _from;
     private long _offset;
@@ -35,7 +36,7 @@ internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
 
     /// <param name="partition">Whose floor rose.</param>
     /// <param name="floor">In force.</param>
-    /// <param name="offset">The end of the log when this copy closed it.</param>
+    /// <param name="offset">What lies behind it in the log may have come after this copy closed it, though it is in no list.</param>
     public void Begin(ushort partition, ulong floor, long offset) => _toSweep[partition] = (floor, offset);
 
     /// <summary>The copy is not what it was when the floor was agreed.</summary>
@@ -67,7 +68,7 @@ internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
-        bool isCandidate = (record.Flags & RecordFlags.Tombstone) != 0 && record.EndOffset <= _offset && (ulong)(record.Version >> 64) <= _floor;
+        bool isCandidate = (record.Flags & RecordFlags.Tombstone) != 0 && record.EndOffset <= _offset && (ulong)(record.Version >> 64) <= _floor && !_young.Contains(record.Hash);
         if (!isCandidate || !RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row) || !LocalRows.IsTombstone(row))
             return;
         shard.Rows.JoinFloor(_keyspace, _partition, ref row, shard.Outbox);
@@ -103,6 +104,7 @@ internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
     private void SweepRange()
     {
         _found.Clear();
+        shard.Tombstones.Young.CopyHashes(_partition, _young);
         ScanOutcome outcome = shard.Store.Scan(_keyspace, _partition, _from, RecordsPerTickMax, _finished, this, out ulong end, out ColdRead? cold);
         ColdRead? finished = _finished;
         _finished = null;

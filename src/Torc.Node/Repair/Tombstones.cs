@@ -13,10 +13,11 @@ public sealed class Tombstones
         Keeping = new FloorKeeping(shard);
         Attempts = new FloorAttempts(shard);
         Sweep = new GarbageSweep(shard);
+        Young = new YoungTombstones(shard);
     }
 
     /// <summary>Since the start.</summary>
-    public long Collected => Sweep.Collected;
+    public long Collected => Sweep.Collected + Young.Collected;
 
     /// <summary>The wall clock's time below which those of a partition are collected; 0: no floor is known. Look at it under the shard's lock.</summary>
     public long FloorMs(int partition) => (long)(_shard.Garbage.InForce(partition) >> Version.CounterBits);
@@ -27,9 +28,12 @@ public sealed class Tombstones
 
     internal GarbageSweep Sweep { get; }
 
+    internal YoungTombstones Young { get; }
+
     /// <summary>Called each tick.</summary>
     internal void Run()
     {
+        Young.OnTick();
         Attempts.Run();
         Sweep.Run();
     }
@@ -45,6 +49,7 @@ public sealed class Tombstones
     internal void Abandon(ushort partition)
     {
         Keeping.Abandon(partition);
+        Young.Abandon(partition);
         Sweep.Abandon(partition);
     }
 }

@@ -1,10 +1,12 @@
 using Torc.Node.Commands;
+using Torc.Node.Shards;
+using Torc.Storage.Eviction;
 
 namespace Torc.Node.Requests;
 
 /// <summary>
 /// What counts as a use of a key, and in which second: by this node's monotonic clock, so that no wrong clock makes a key idle. The store remembers it in the record
-/// (<see cref="Storage.ShardStore.NoteUse"/>). Only the node that answers a client knows of a use; other replicas are asked for no more than whether they agree.
+/// (<see cref="Storage.ShardStore.NoteUse"/>). Only the node that answers a client knows when that was. Replicas that are asked whether they agree count a use for eviction, too.
 /// </summary>
 internal sealed class KeyUses
 {
@@ -18,6 +20,9 @@ internal sealed class KeyUses
     /// <summary>Whether a request uses its key, as in Redis. Looking whether a key exists does not count. With CLIENT NO-TOUCH only TOUCH does.</summary>
     public static bool Counts(Request request) =>
         !request.Spec.Has(CommandFlags.Passive) && (request.Session is not { NoTouch: true } || request.Spec.Name == "touch");
+
+    /// <summary>About how often a request's key was used lately; null unless keys are evicted by that.</summary>
+    public static int? Lately(Shard shard, Request request) => shard.Options.Eviction.Order == EvictionOrder.Frequency ? shard.Store.Cache.UsesOf(request.KeyHash) : null;
 
     /// <summary>Null for 0, which stands for never.</summary>
     public long? SecondsSince(uint second) => second == 0 ? null : Second - second;

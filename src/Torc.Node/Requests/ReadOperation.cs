@@ -75,7 +75,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (KeyUses.Counts(request))
             shard.Store.NoteUse(record.Place, shard.Uses.Second);
         else
-            context.UnusedSeconds = shard.Uses.SecondsSince(shard.Store.LastUse(record.Place));
+            (context.UnusedSeconds, context.Uses) = (shard.Uses.SecondsSince(shard.Store.LastUse(record.Place)), KeyUses.Lately(shard, request));
         LongGet.Read(shard, context);
         Count(shard, request, context.IsLive);
         shard.Replies.End(request);
@@ -94,7 +94,13 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     protected override void OnStart() => Run(null);
 
-    protected override void OnResume(ColdRead? finished) => Run(finished);
+    protected override void OnResume(ColdRead? finished)
+    {
+        if (_outbids > 0 && !MayCoordinate)
+            ReadExactly();
+        else
+            Run(finished);
+    }
 
     public override void OnReadReply(ushort from, in ReadReply reply) => _read.OnReply(from, reply);
 
@@ -138,7 +144,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         context.Found = row;
         context.Judge();
         if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, Finished, out RecordView record, out _) == FindOutcome.Found)
-            context.UnusedSeconds = Shard.Uses.SecondsSince(Shard.Store.LastUse(record.Place));
+            (context.UnusedSeconds, context.Uses) = (Shard.Uses.SecondsSince(Shard.Store.LastUse(record.Place)), KeyUses.Lately(Shard, Request));
         LongGet.Read(Shard, context);
         return context.IsLive;
     }

@@ -46,6 +46,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private readonly ByteWriter _scratch = new();
     private Version _localVersion, _mergedVersion, _promise;
     private ChangeName _change;
+    private AskerFloors? _floors; // of this copy, when its row was read
     private byte[]? _answer; // of that change, as the row of another copy has it
     private bool _hasMerged;
     private bool _isActive;
@@ -91,6 +92,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _hasUncovered = false;
         _localVersion = RowWriter.Copy(_local, local.WithoutElements);
         _asksAll = false;
+        _floors = Shard.Replicas.Fence.Told(operation.Map, operation.Request.Partition);
         Begin(rule);
     }
 
@@ -103,6 +105,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _local.Clear();
         _local.Write(_scratch.Written);
         _asksAll = true;
+        _floors = Shard.Replicas.Fence.Told(operation.Map, operation.Request.Partition);
         _isHead = false;
         ReplicaSet whole = operation.WholeReplicas.With(operation.LocalIndex);
         Begin(QuorumRule.Of(whole, whole.Count));
@@ -141,7 +144,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
-        if (reply.Status == ReadStatus.Outbid)
+        // Who refuses may just have told this copy that it was left out of a floor: then the request is another's.
+        if (reply.Status == ReadStatus.Outbid || (reply.Status == ReadStatus.Refused && !operation.MayCoordinate))
         {
             owner.OnOutbid(reply.MaxVersion);
             return;
@@ -279,9 +283,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         PeerBuffer to = Shard.Outbox.Immediate(node);
         Request request = operation.Request;
         if (_promise.IsNone)
-            ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key);
+            ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _floors);
         else
-            PromiseMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _change);
+            PromiseMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _change, _floors);
     }
 
     private void Decide()

@@ -12,6 +12,7 @@ using Torc.Node.ChangeSets;
 using Torc.Node.Commands;
 using Torc.Node.Control;
 using Torc.Node.Copies;
+using Torc.Node.Eviction;
 using Torc.Node.Hints;
 using Torc.Node.Monitoring;
 using Torc.Node.Parts;
@@ -61,7 +62,8 @@ public sealed class Shard
         Promises = new Promises(store, disk, node.Options);
         Clock.Observe(Promises.Floor);
         Replaced = new ReplacedChanges(node.Options.ChangeLifeMs * Instant.MicrosPerMs, UnsettledChanges.ClientsLifeMs * Instant.MicrosPerMs);
-        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this));
+        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this)) { Young = Tombstones.Young };
+        Eviction = new ShardEviction(this);
         _told = new ToldKeys(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);
         Placement = new PlacementGate(this);
@@ -145,6 +147,8 @@ public sealed class Shard
     public void CollectRemoteLags(IDictionary<ushort, long> behindMicros) => RemoteWrites.CollectLags(behindMicros, Now.MonotonicMicros);
 
     public Tombstones Tombstones { get; }
+
+    public ShardEviction Eviction { get; }
 
     /// <summary>What happened to keys whose requests this shard coordinated. Read from anywhere.</summary>
     public KeyCounters Keys { get; } = new();
@@ -247,6 +251,7 @@ public sealed class Shard
 
     public void EndTurn()
     {
+        Eviction.OnTurnEnded();
         _completeness.Save(this);
         ReadsOfTurn.Clear();
     }
@@ -298,12 +303,8 @@ public sealed class Shard
         Hints.OnView(view);
         foreach (PeerState peer in previous.Peers)
         {
-            if (!peer.IsUp || view.IsUp(peer.Node.Id))
-                continue;
-            RemoteWrites.OnPeerDown(peer.Node.Id);
-            Relays.OnPeerDown(peer.Node.Id);
-            Unsettled.OnPeerDown(peer.Node.Id);
-            Operations.PeerDown(peer.Node.Id, Pool);
+            if (peer.IsUp && !view.IsUp(peer.Node.Id))
+                this.OnPeerDown(peer.Node.Id);
         }
         foreach (PeerState peer in view.Peers)
         {
@@ -329,6 +330,7 @@ public sealed class Shard
     /// <summary>All that a tick does but for expired keys.</summary>
     public void TickOthers()
     {
+        Eviction.OnTick();
         OnStorageProgress();
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);
@@ -364,9 +366,6 @@ public sealed class Shard
 
     /// <summary>Owns it, or is to: the partition is moving here, and writes come already.</summary>
     internal bool Holds(int partition) => IsHere(partition) && View.Map!.IsMember(partition, View.Self);
-
-    /// <summary>Whether a node is in another data centre than this one.</summary>
-    internal bool IsRemote(ClusterMap map, ushort node) => map.DataCentreCount > 1 && map.PlaceOf(View.Self) >= 0 && map.DataCentreOf(node) != map.DataCentreOf(View.Self);
 
     /// <summary>The log is as durable up to an offset as its mode promises: what was acknowledged there is not lost.</summary>
     internal bool IsLogSafe(long offset) => SafeOffset >= offset;

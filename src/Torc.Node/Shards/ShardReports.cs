@@ -26,11 +26,18 @@ internal static class ShardReports
     /// <summary>Subscribers are told of an acknowledged change.</summary>
     public static void Tell(this Shard shard, Request request, KeyEventList events)
     {
+        if (!events.IsEmpty)
+            shard.Tell(request.Keyspace, request.Key, events);
+    }
+
+    /// <summary>The same of what no request did.</summary>
+    public static void Tell(this Shard shard, byte keyspace, ReadOnlySpan<byte> key, KeyEventList events)
+    {
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);
             if ((KeyEvents.KindOf(number) & shard.WantedEvents) != 0)
-                KeyEventRecord.Write(shard.Outbox.KeyEvents, number, shard.View.Map!.Places.NameOf(request.Keyspace), request.Key);
+                KeyEventRecord.Write(shard.Outbox.KeyEvents, number, shard.View.Map!.Places.NameOf(keyspace), key);
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Globalization;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Replication;
@@ -28,6 +27,8 @@ internal static class NodeConfiguration
         HintLifetimeMs = settings.Get(SettingTable.HintLifetimeMinutes) * 60_000L,
         RepairBytesPerSecondMax = settings.Get(SettingTable.RepairBytesPerSecondMax),
         TombstoneAgeMs = settings.Get(SettingTable.TombstoneAgeMinutes) * 60_000L,
+        Eviction = settings.Get(CacheSettings.Policy),
+        ProcessBytesMax = settings.Get(CacheSettings.MaxMemory),
         SlowLogFromMicros = settings.Get(SettingTable.SlowLogSlowerThan),
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),
@@ -107,7 +108,6 @@ internal static class NodeConfiguration
                 DurabilityChoice.EverySecond => "everysec",
                 _ => "no",
             },
-            ["maxmemory"] = settings.Get(SettingTable.Storage) == StorageChoice.Memory ? ResidentBytes(settings).ToString(CultureInfo.InvariantCulture) : "0",
             ["dir"] = settings.Get(SettingTable.Data),
         };
         foreach (Setting setting in SettingTable.All)

@@ -42,6 +42,7 @@ internal sealed class NodeHost : IDisposable
     private PeerDoor? _door;
     private PeerDialers? _dialers;
     private HostTimer? _timer;
+    private MemoryGovernor? _governor;
     private StorageTotals _totals = new() { Shards = [] };
     private long _totalsMicros;
     private long _startedMicros;
@@ -123,6 +124,8 @@ internal sealed class NodeHost : IDisposable
             hosts[shard] = new ShardHost(machine, disks[shard], StorageOptions(shard), _parts, _coldReaders, _transport.LoopFor(shard));
         }
         _shards = hosts;
+        _governor = new MemoryGovernor(_parts.Node.Shards, _live, _log);
+        _governor.Look();
         foreach (ShardHost host in hosts)
             host.FlushOpening();
     }
@@ -253,6 +256,7 @@ internal sealed class NodeHost : IDisposable
     public void Dispose()
     {
         _timer?.Dispose();
+        _governor?.Dispose();
         _coldReaders.Dispose();
         foreach (ShardHost shard in _shards)
             shard.Dispose();
@@ -315,6 +319,7 @@ internal sealed class NodeHost : IDisposable
 
     private void Tick()
     {
+        _governor!.Look();
         foreach (ShardHost shard in _shards)
             shard.Tick();
         _control.Tick();

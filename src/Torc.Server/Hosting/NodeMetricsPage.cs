@@ -62,6 +62,8 @@ internal static class NodeMetricsPage
     {
         StorageTotals totals = host.Totals();
         to.Single("torc_keys", MetricType.Gauge, "Live keys of this node's replicas.", totals.LiveKeys);
+        to.Single("torc_evicted_keys_total", MetricType.Counter, "Keys that this node evicted for want of memory.", host.Parts.Node.Shards.Sum(static shard => shard.Keys.Now.Evicted));
+        to.Single("torc_maxmemory_bytes", MetricType.Gauge, "What the process may take, by maxmemory; 0: no limit.", host.Parts.Node.Options.ProcessBytesMax);
         to.Single("torc_keys_with_deadline", MetricType.Gauge, "Live keys with a time to live.", totals.KeysWithDeadline);
         to.Family("torc_hint_waiting_bytes", MetricType.Gauge, "Bytes of writes that this node keeps for each replica that is down, until it has them.");
         foreach ((ushort target, long bytes) in totals.HintBytes)
@@ -85,7 +87,7 @@ internal static class NodeMetricsPage
         Gauge("torc_resident_bytes", "Memory for segments.", static shard => shard.ResidentBytes);
         Gauge("torc_directory_bytes", "Memory for key directories.", static shard => shard.DirectoryBytes);
         Gauge("torc_unflushed_bytes", "Appended bytes not yet written.", static shard => shard.UnflushedBytes);
-        Gauge("torc_memory_max_bytes", "With storage = memory: what records and key directories may take; 0 otherwise.", static shard => shard.MemoryBytesMax);
+        Gauge("torc_memory_max_bytes", "With storage = memory or maxmemory: what records and key directories may take; 0 otherwise.", static shard => shard.MemoryBytesMax);
         Gauge("torc_memory_full", "1 for each shard that refuses writes for lack of memory.", static shard => shard.IsMemoryFull ? 1 : 0);
         Gauge("torc_disk_full", "1 for each shard whose disk is full.", static shard => shard.IsDiskFull ? 1 : 0);
         Counter("torc_appended_bytes_total", "Bytes appended to the logs.", static shard => shard.AppendedBytesTotal);
@@ -95,6 +97,7 @@ internal static class NodeMetricsPage
         Counter("torc_compacted_segments_total", "Segments compacted.", static shard => shard.CompactedSegmentsTotal);
         Counter("torc_compacted_bytes_total", "Live bytes that compaction copied.", static shard => shard.CompactedBytesTotal);
         Counter("torc_evicted_segments_total", "Segments that left memory and stay on disk.", static shard => shard.EvictedSegmentsTotal);
+        Counter("torc_eviction_copied_bytes_total", "Bytes of records that were copied so that they stay in memory.", static shard => shard.KeptBytesTotal);
         Counter("torc_stalled_puts_total", "Appends that had to wait for space in the log.", static shard => shard.StalledPutsTotal);
 
         void Gauge(string name, string help, Func<StoreStatistics, long> figure) => Family(name, MetricType.Gauge, help, figure);

@@ -63,7 +63,7 @@ internal static partial class LogMessages
     [LoggerMessage(17, LogLevel.Information, "the disk has room again: writes are taken")]
     internal static partial void DiskRoom(this ILogger log);
 
-    [LoggerMessage(70, LogLevel.Warning, "memory is full ({Megabytes} MB, resident-bytes-max): writes that need more are refused with OOM; reads and deletes go on")]
+    [LoggerMessage(70, LogLevel.Warning, "memory is full ({Megabytes} MB for keys, by maxmemory or resident-bytes-max): writes that need more are refused with OOM; reads and deletes go on. maxmemory-policy says which keys may be evicted")]
     internal static partial void MemoryFull(this ILogger log, long megabytes);
 
     [LoggerMessage(71, LogLevel.Information, "memory has room again: writes are taken")]

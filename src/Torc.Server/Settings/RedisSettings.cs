@@ -20,7 +20,7 @@ internal static class RedisSettings
         ("stop-writes-on-bgsave-error", "no", EachWrite),
         ("databases", "16", "every cluster has as many"),
         ("cluster-enabled", "yes", "every node serves cluster clients, on its cluster-port"),
-        ("maxmemory-policy", "noeviction", "keys are never evicted"),
+        ("maxmemory-samples", "5", "no samples are taken: every key is looked at in its turn"),
         ("maxmemory-clients", "0", "clients are never evicted"),
         ("min-replicas-to-write", "0", ByLevel),
         ("min-slaves-to-write", "0", ByLevel),

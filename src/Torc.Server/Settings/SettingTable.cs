@@ -74,14 +74,14 @@ public static class SettingTable
 
     public static readonly Setting<long> RepairBytesPerSecondMax = Size(Requests, "repair-bytes-per-second-max", "64mb", "64kb", "64gb", "Bytes of rows that this node pulls from others in a second, for repairs and for partitions that move to it.") with { IsLive = true };
 
-    public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 60, 0, 1_000_000, " minutes; 0: never", "Deletes older than this are forgotten, and give their space back, once every replica has them; all nodes must be up for that.") with { IsLive = true };
+    public static readonly Setting<int> TombstoneAgeMinutes = Number(StorageGroup, "tombstone-age-minutes", 60, 0, 1_000_000, " minutes; 0: never", "Deletes older than this are forgotten, and give their space back, once every replica has them; all nodes must be up for that. A node that evicts keys forgets them as soon as they take too much memory.") with { IsLive = true };
 
     public static readonly Setting<string> Data = Words(StorageGroup, "data", "./torc-data", "a directory", "Directory of the node's data; one node each.", static text => text.Length > 0) with { WasReadWhole = true, IsPath = true };
     public static readonly Setting<DurabilityChoice> Durability = Choice(StorageGroup, "durability", DurabilityChoice.Always, "When a write is on disk: before its reply, within a second, or when the operating system likes. Before its reply the operating system has it in any case.", ("always", DurabilityChoice.Always), ("everysec", DurabilityChoice.EverySecond), ("os", DurabilityChoice.OperatingSystem));
     public static readonly Setting<StorageChoice> Storage = Choice(StorageGroup, "storage", StorageChoice.Log, "Keep data in log files, or in memory only (gone when the node stops).", ("log", StorageChoice.Log), ("memory", StorageChoice.Memory));
     public static readonly Setting<int> Shards = Number(StorageGroup, "shards", 0, 0, ShardsMax, "; 0: one an event loop", "Slices of the node, each with its own lock and log; fixed when the data directory is made.") with { HowToChange = DirectoryMade };
     public static readonly Setting<long> SegmentBytes = Size(StorageGroup, "segment-bytes", "64mb", "1mb", "1gb", "Size of a log file; a value that is written in one piece may be half of one. Fixed when the data directory is made.") with { HowToChange = DirectoryMade };
-    public static readonly Setting<long> ResidentBytesMax = Size(StorageGroup, "resident-bytes-max", "0", "0", "64tb", "Memory for records, over all shards; colder ones are read from disk. With storage = memory that is all there is: what does not fit is refused with OOM. 0: half of the memory the process may use.");
+    public static readonly Setting<long> ResidentBytesMax = Size(StorageGroup, "resident-bytes-max", "0", "0", "64tb", "Memory for records, over all shards; colder ones are read from disk. With storage = memory that is all there is: what does not fit is refused with OOM, unless maxmemory-policy evicts. 0: what maxmemory leaves, and without that half of the memory the process may use.");
     public static readonly Setting<int> CompactionLivePercentMax = Number(StorageGroup, "compaction-live-percent-max", 50, 1, 95, " percent", "Log files are rewritten while less than this of them is live data.");
     public static readonly Setting<long> UnflushedBytesMax = Size(StorageGroup, "unflushed-bytes-max", "64mb", "1mb", "16gb", "Log bytes per shard that may wait for the disk; writes beyond wait.");
 
@@ -113,6 +113,7 @@ public static class SettingTable
         ReadConsistency, WriteConsistency, ReadTimeoutMs, WriteTimeoutMs, SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
+        CacheSettings.MaxMemory, CacheSettings.Policy,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,

@@ -68,8 +68,8 @@ internal sealed class EditedRows(StorageOptions options, SegmentTable segments, 
         address = old.Address;
         if (row.Length < options.EditedRowBytesMin || old.Segment is not { IsResident: true, Large: null } segment || log.Active is not { TakesEdits: true } || !IsRecent(segment, log.Active))
             return false;
-        if (options.LargeRows?.IsStub(row) == true)
-            return false; // recovery takes its edits for those of what it stands for
+        if (options.LargeRows?.IsStub(row) == true || !segment.Holds(segments.OffsetOf(old.Address)))
+            return false; // recovery takes a stub's edits for those of what it stands for
         int offset = segments.OffsetOf(old.Address);
         ReadOnlySpan<byte> before = RecordCodec.Row(segment.Bytes(offset, old.Size));
         if (!EditCodec.TryWrite(before, row, segment.LogEndOf(offset, old.Size), row.Length / EditOneIn, _edit))

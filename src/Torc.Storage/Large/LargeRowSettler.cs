@@ -32,7 +32,7 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
             return HasRoom(due) ? new SettleTask(this, due, letsGo: false) : null;
         if (isIdle)
             _editsSeen = rows.EditsTotal;
-        return rows.Bytes > options.LargeBytesMax && LeastUsed() is { } unused && HasRoom(unused) ? new SettleTask(this, unused, letsGo: true) : null;
+        return rows.Bytes > rows.BytesMax && LeastUsed() is { } unused && HasRoom(unused) ? new SettleTask(this, unused, letsGo: true) : null;
     }
 
     private LargeRecord? FirstDue(long keptFrom, bool isIdle) =>

@@ -13,7 +13,7 @@ namespace Torc.Storage.Large;
 /// the segments which recovery would need can go (<see cref="LargeRowSettler"/>).
 /// </summary>
 /// <remarks>Why not a record for each element: the log would have more than twice as much for a change, memory too, and repair, units and deletes would need a second way.</remarks>
-internal sealed class LargeRows(StorageOptions options, SegmentTable segments, PartitionTable partitions) : IDisposable
+internal sealed class LargeRows(StorageOptions options, SegmentTable segments, PartitionTable partitions, MemoryLimit limit) : IDisposable
 {
     /// <summary>So many segments are kept for a row at least before it is written again.</summary>
     private const int SegmentsMin = 4;
@@ -37,6 +37,9 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
 
     /// <summary>Memory that all take.</summary>
     public long Bytes { get; private set; }
+
+    /// <summary>See <see cref="MemoryLimit.LargeBytesMax"/>.</summary>
+    public long BytesMax => limit.LargeBytesMax;
 
     /// <summary>Edits written since the start.</summary>
     public long EditsTotal { get; private set; }
@@ -71,7 +74,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited)
     {
         RecordPlace place = found.Place;
-        if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot || !(options.LargeRows!.IsStub(found.Row) || (segment.IsResident && Admits(found.Row.Length))))
+        if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot || !(options.LargeRows!.IsStub(found.Row) || (segment.Holds(segments.OffsetOf(place.Address)) && Admits(found.Row.Length))))
             return false;
         if ((!IsMemoryOnly && log.Active is not { TakesEdits: true }) || !options.LargeRows.TryMake(found.Version, found.Row, out ILargeRow? row))
             return false;
@@ -90,7 +93,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
 
     /// <summary>A row that is about to outgrow a record can do so only as a large one, however short memory is.</summary>
     private bool Admits(int rowBytes) => rowBytes >= options.LargeRows!.BytesMin && (rowBytes > options.RecordBytesMax / 2
-        || (rowBytes <= options.LargeBytesMax / 2 && (IsMemoryOnly || Bytes + rowBytes <= options.LargeBytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
+        || (rowBytes <= BytesMax / 2 && (IsMemoryOnly || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
 
     /// <summary>Recovery found edits of a large row: keeps it as if they had just been made.</summary>
     public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)

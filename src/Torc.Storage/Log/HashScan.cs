@@ -80,7 +80,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         foreach (long address in _collected)
         {
-            if (!segments.At(address, out _).IsResident)
+            if (!segments.At(address, out int offset).Holds(offset))
                 return true;
         }
         return false;
@@ -92,7 +92,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
         foreach (long address in _collected)
         {
             Segment segment = segments.At(address, out int offset);
-            if (segment.IsResident || finished?.Get(address, segment) != null)
+            if (segment.Holds(offset) || finished?.Get(address, segment) != null)
                 continue;
             missing ??= new ColdRead(logId, finished);
             missing.Add(address, segment, offset);
@@ -105,7 +105,7 @@ internal sealed class HashScan(SegmentTable segments, ulong logId)
     {
         Segment segment = segments.At(address, out int offset);
         logOffset = segment.Base + offset;
-        if (segment.IsResident)
+        if (segment.Holds(offset))
         {
             ReadOnlySpan<byte> record = SegmentTable.RecordAt(segment, offset, out _);
             logOffset = segment.LogEndOf(offset, record.Length) - record.Length;

@@ -22,6 +22,7 @@ internal sealed class LogTail : IDisposable
     private readonly byte? _keyspaceOfParts;
     private readonly ReachedFile? _reached;
     private readonly MemoryBudget? _budget;
+    private readonly MemoryLimit _limit;
     private readonly FlushGroup _writer, _syncer;
     private readonly List<Segment> _unwritten = [];
     private readonly List<Segment> _unsynced = [];
@@ -32,6 +33,7 @@ internal sealed class LogTail : IDisposable
     /// <param name="segments">Of the log.</param>
     /// <param name="supply">Of segments to come.</param>
     /// <param name="options">Of the store.</param>
+    /// <param name="limit">Of the store's memory.</param>
     /// <param name="budget">In memory mode.</param>
     /// <param name="reached">Null in memory mode, and when there was no space for it. Disposed with the log.</param>
     /// <param name="logId">Of the log.</param>
@@ -39,9 +41,9 @@ internal sealed class LogTail : IDisposable
     /// <param name="offset">Where the log ends.</param>
     /// <param name="now">The instant.</param>
     public LogTail(
-        SegmentTable segments, SegmentSupply supply, StorageOptions options, MemoryBudget? budget, ReachedFile? reached, ulong logId, long run, long offset, Instant now)
+        SegmentTable segments, SegmentSupply supply, StorageOptions options, MemoryLimit limit, MemoryBudget? budget, ReachedFile? reached, ulong logId, long run, long offset, Instant now)
     {
-        _budget = budget;
+        (_limit, _budget) = (limit, budget);
         _reached = reached;
         _writer = new FlushGroup(reached);
         _syncer = new FlushGroup(reached);
@@ -105,7 +107,7 @@ internal sealed class LogTail : IDisposable
     public PutOutcome Reserve(int bytes, AppendUse use)
     {
         Check.That(!_isStopped);
-        if (UnwrittenBytes > _options.UnflushedBytesMax)
+        if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && use == AppendUse.Put && _limit.IsHandBehind))
             return PutOutcome.Stalled;
         if (_budget != null && !_budget.Admits(bytes, use))
             return _budget.Refusal;

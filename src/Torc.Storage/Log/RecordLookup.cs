@@ -29,7 +29,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
         if (partition.Directory.TryGuess(key.Hash, out address, out isAbsent))
         {
             segment = segments.At(address, out offset);
-            if (segment.IsResident)
+            if (segment.Holds(offset))
             {
                 ReadOnlySpan<byte> rest = segment.Bytes(offset, segment.End - offset);
                 int keyLength = RecordCodec.KeyLength(rest);
@@ -58,7 +58,7 @@ internal sealed class RecordLookup(SegmentTable segments, Suspects suspects)
             Segment segment = segments.At(address, out int offset);
             if (!suspects.IsEmpty && suspects.IsPassedOver(address, segment, key.Key))
                 continue;
-            if (segment.IsResident)
+            if (segment.Holds(offset))
             {
                 if (!HoldsKey(segment, offset, key.Key))
                     continue;

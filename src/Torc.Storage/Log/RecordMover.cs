@@ -58,6 +58,9 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
         return true;
     }
 
+    /// <summary>The directory names the record.</summary>
+    public bool IsLive(Segment source, int offset, in RecordHeader header, ulong hash) => IsLive(source, offset, header, hash, out _);
+
     private bool IsLive(Segment source, int offset, in RecordHeader header, ulong hash, out PartitionState? partition)
     {
         partition = partitions.Get(header.Keyspace, header.Partition);

@@ -91,12 +91,13 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     }
 
     /// <summary>A segment of which nothing lives: there is nothing to copy. What is overwritten in the order in which it was written dies so.</summary>
-    public MaintenanceTask? NextDead()
+    /// <param name="isOldestMoot">Whether to ask if only forget and drop records keep the oldest segment: they cover nothing outside it.</param>
+    public MaintenanceTask? NextDead(bool isOldestMoot)
     {
         foreach (Segment segment in segments.Ordered)
         {
-            if (segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && IsDeadForSure(segment) && !edited.Needs(segment))
-                return new BuryTask(this, segment);
+            if (segment.IsSealed && !segment.IsReplaced && segment.WrittenEnd == segment.End && IsNeedless(segment, isOldestMoot) && !edited.Needs(segment))
+                return new BuryTask(this, segment, isOldestMoot);
         }
         return null;
     }
@@ -112,6 +113,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             return null;
         if (log.Reserve(RecordCodec.HeaderBytes, AppendUse.Compaction) != PutOutcome.Done)
             return null;
+        if (IsMemoryOnly)
+            _position = Math.Max(_position, _source!.Passed);
         return new CopyTask(this, _source!);
     }
 
@@ -146,6 +149,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         _replaced.Add(source);
     }
 
+    /// <summary>The task only removes a file.</summary>
+    public static bool IsRemoval(MaintenanceTask task) => task is RemoveTask;
+
     public static bool IsDeadForSure(Segment segment) => segment.LiveRecords == 0 && segment.ControlRecords == 0 && !segment.IsLiveEstimated;
 
     /// <summary>The segment is being evicted: stop copying from it.</summary>
@@ -154,6 +160,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         if (_source == segment)
             _source = null;
     }
+
+    private bool IsNeedless(Segment segment, bool isOldestMoot) => IsDeadForSure(segment) || (IsMemoryOnly && segment.Passed == segment.End)
+        || (isOldestMoot && segment == segments.Ordered[0] && !segment.HasLive && !segment.IsDamaged);
 
     /// <summary>Of how much of its bytes a segment may live and still be copied now.</summary>
     private double LiveRatioMax(CompactionPace pace)
@@ -177,10 +186,13 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             if (!segment.IsSealed || segment.IsReplaced || edited.Needs(segment))
                 continue;
             live += segment.LiveBytes;
-            bytes += segment.End;
+            bytes += HeldBy(segment);
         }
         return bytes == 0 ? 1 : live / (double)bytes;
     }
+
+    /// <summary>What to free a segment would give: without files, what was passed is free already.</summary>
+    private int HeldBy(Segment segment) => Math.Max(1, IsMemoryOnly ? segment.End - segment.Passed : segment.End);
 
     private bool TryChoose(double liveRatioMax)
     {
@@ -217,8 +229,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>The active segment of a store without files may hold most of what there is, and be as dead as any other.</summary>
     private bool TryChooseActive()
     {
-        if (!IsMemoryOnly || log.Active is not { } active || active.End < options.MaintenanceStepBytes
-            || active.LiveBytes > active.End * options.CompactionLiveRatioWhenFullMax || !log.TryTakeNext())
+        if (!IsMemoryOnly || log.Active is not { } active || HeldBy(active) < options.MaintenanceStepBytes
+            || active.LiveBytes > HeldBy(active) * options.CompactionLiveRatioWhenFullMax || !log.TryTakeNext())
             return false;
         _source = active;
         return true;
@@ -231,7 +243,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         bool isOldest = true;
         foreach (Segment segment in segments.Ordered)
         {
-            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)segment.End;
+            double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)HeldBy(segment);
             isOldest = false;
             if (!IsCandidate(segment) || !(segment.IsDamaged ? IsDeadForSure(segment) : ratio <= liveRatioMax) || ratio >= bestRatio)
                 continue;
@@ -356,9 +368,10 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     /// <summary>Gives back the memory of what was copied so far, without waiting for the rest of the segment. So compaction needs little free memory.</summary>
     private int GiveBack(Segment source)
     {
-        if (IsMemoryOnly)
-            segments.GiveBack(source, _position);
-        return source.GivenBack;
+        if (!IsMemoryOnly)
+            return source.GivenBack;
+        segments.Pass(source, _position);
+        return segments.GiveBack(source);
     }
 
     private sealed class CopyTask(Compactor compactor, Segment source) : MaintenanceTask
@@ -401,7 +414,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         return source.Bytes(_position, Math.Min(Math.Max(options.MaintenanceStepBytes, first.Size), source.End - _position));
     }
 
-    private sealed class BuryTask(Compactor compactor, Segment segment) : MaintenanceTask
+    private sealed class BuryTask(Compactor compactor, Segment segment, bool isOldestMoot) : MaintenanceTask
     {
         public override void Run(IDisk disk)
         {
@@ -411,7 +424,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         internal override void End(Instant now)
         {
             compactor.Abandon(segment);
-            if (!segment.IsReplaced && IsDeadForSure(segment))
+            if (!segment.IsReplaced && compactor.IsNeedless(segment, isOldestMoot))
                 compactor.Replace(segment);
         }
     }

@@ -46,6 +46,7 @@ internal sealed class Evictor(StorageOptions options, SegmentTable segments, Rec
     {
         if (_victim is not { IsResident: true } victim)
             return;
+        _position = Math.Max(_position, victim.Passed);
         int stop = (int)Math.Min((long)_position + options.MaintenanceStepBytes, victim.End);
         while (_position < stop)
         {

@@ -12,6 +12,13 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
     private bool _isIntact;
     private long _unreadBytes;
 
+    /// <summary>Its memory counts from now on.</summary>
+    public LoadTask Counted()
+    {
+        segments.NoteLoading(segment.End);
+        return this;
+    }
+
     public override void Run(IDisk disk)
     {
         Span<byte> memory = segments.MemoryOf(memorySlot)[..segment.End];
@@ -26,6 +33,7 @@ internal sealed class LoadTask(SegmentTable segments, Suspects suspects, ulong l
 
     internal override void End(Instant now)
     {
+        segments.NoteLoading(-segment.End);
         if (_isIntact)
         {
             segments.AttachMemory(segment, memorySlot);

@@ -27,13 +27,19 @@ internal sealed class Maintainer : IDisposable
 
     public const int MemorySlotsMin = 4;
 
-    /// <summary>A full segment without a file is at least half full, for a record that does not fit takes half at most; and some were left early.</summary>
-    private const int SparseSegments = 2;
-    private const int SparseSlots = 16;
+    /// <summary>More than any limit needs: what is in memory is bounded by that.</summary>
+    public const int MemorySlotsMax = 1 << 20;
+
+    /// <summary>Under a limit of bytes a segment is read into memory when this part of the limit, one in so many, stays free.</summary>
+    private const int FreeOneIn = 16;
+
+    /// <summary>Under a limit of fewer segments none is read from disk for its hint: that would take a whole one.</summary>
+    private const int HintedSegmentsMin = 32;
 
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
+    private readonly MemoryLimit _limit;
     private readonly MemoryBudget? _budget;
     private readonly Suspects _suspects;
     private readonly LogTail _log;
@@ -52,12 +58,12 @@ internal sealed class Maintainer : IDisposable
     private long _appendedOffset, _putBytes;
 
     public Maintainer(
-        StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryBudget? budget, RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
+        StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, RecordMover mover, Suspects suspects, LogTail log, EditedRows edited)
     {
         _edited = edited;
         _settler = new RowSettler(options, edited, supply, mover, log);
         _largeSettler = new LargeRowSettler(options, edited.Large, supply, log);
-        _budget = budget;
+        (_limit, _budget) = (limit, budget);
         _options = options;
         _segments = segments;
         _supply = supply;
@@ -69,11 +75,19 @@ internal sealed class Maintainer : IDisposable
         _salvager = new Salvager(options, segments, log, _compactor, edited);
         _evictor = new Evictor(options, segments, mover);
         _idleMemory = new IdleMemory(segments);
-        _unreadMemory = new UnreadMemory(segments, supply, log, _idleMemory);
+        _unreadMemory = new UnreadMemory(segments, supply, log, _idleMemory, limit);
     }
 
     /// <summary>Whether memory is short enough that it pays to remember which records are read: those stay in memory when others have to be read from disk.</summary>
-    public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2;
+    public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsGiven;
+
+    /// <summary>The task under way may be reading the memory of segments, outside the lock.</summary>
+    public bool IsReadingMemory => _underWay is not (null or PopulateTask or PrepareTask or SpareTask or DiscardTask or LoadTask or RosterTask) && !Compactor.IsRemoval(_underWay);
+
+    /// <summary>The task under way gives pages back in the middle of a segment: nobody else may walk through one.</summary>
+    public bool IsDiscarding => _underWay is UnreadMemory.VoidTask;
+
+    public bool IsPopulationDue => _underWay == null && _log.Active is { } active && PopulateTask.IsDue(_segments, active);
 
     public bool HasDamage
     {
@@ -100,11 +114,7 @@ internal sealed class Maintainer : IDisposable
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
     public static int MemorySlots(StorageOptions options) =>
-        (int)Math.Clamp(options.ResidentBytesMax / options.SegmentBytes, MemorySlotsMin, 1 << 20);
-
-    /// <summary>Segments that a store needs slots of memory for. Those without files are bounded by what they hold (<see cref="MemoryBudget"/>), and some may be nearly empty.</summary>
-    public static int MemorySlotsMax(StorageOptions options) =>
-        options.Mode == StorageMode.Memory ? (SparseSegments * MemorySlots(options)) + SparseSlots : MemorySlots(options) + MemorySlotsExtra;
+        (int)Math.Clamp(options.ResidentBytesMax / options.SegmentBytes, MemorySlotsMin, MemorySlotsMax - MemorySlotsExtra);
 
     /// <summary>Takes the directory of a dropped partition, to lower the live totals of its segments bit by bit.</summary>
     public void Discard(PartitionState partition) => _graveyard.Add(partition);
@@ -147,8 +157,8 @@ internal sealed class Maintainer : IDisposable
             SegmentsResident = resident,
             SegmentsDamaged = damaged,
             SegmentsSpare = _supply.SpareCount,
-            ResidentBytes = IsMemoryOnly ? _segments.HeldBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
-            MemoryBytesMax = _budget?.BytesMax ?? 0,
+            ResidentBytes = IsMemoryOnly || _limit.IsGiven ? _segments.HeldBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
+            MemoryBytesMax = IsMemoryOnly || _limit.IsGiven ? _limit.BytesMax : 0,
             IsMemoryFull = _budget is { IsFull: true },
             IsDiskFull = _supply.IsDiskFull,
             EditsTotal = _edited.Total + _edited.Large.EditsTotal,
@@ -170,7 +180,7 @@ internal sealed class Maintainer : IDisposable
         Population()
         ?? _graveyard.Next()
         ?? _compactor.NextRemoval()
-        ?? _compactor.NextDead()
+        ?? _compactor.NextDead(isOldestMoot: _limit.IsGiven)
         ?? Eviction()
         ?? Discard()
         ?? _idleMemory.Next()
@@ -194,13 +204,13 @@ internal sealed class Maintainer : IDisposable
             return CompactionPace.Urgent;
         if (_budget != null && _segments.HeldBytes > _budget.BytesMax / 2)
             return CompactionPace.Eager;
-        return TracksReads || IsIdle(now) ? CompactionPace.Eager : CompactionPace.Lazy;
+        return TracksReads || (_limit.IsGiven && !IsMemoryOnly) || IsIdle(now) ? CompactionPace.Eager : CompactionPace.Lazy;
     }
 
     private bool IsIdle(Instant now) => now.MsSince(_putSince) >= IdleAfterMs;
 
     private PopulateTask? Population() =>
-        _log.Active is { } active && PopulateTask.IsDue(active) ? new PopulateTask(_segments, active) : null;
+        _log.Active is { } active && PopulateTask.IsDue(_segments, active) ? new PopulateTask(_segments, active) : null;
 
     /// <summary>What a store without files does when something did not fit: it frees what is dead. When nothing is, it is full.</summary>
     private MaintenanceTask? Relief(Instant now)
@@ -213,14 +223,14 @@ internal sealed class Maintainer : IDisposable
         return task;
     }
 
-    /// <summary>Without files, memory that was let go is kept for the next segment only as far as the limit allows.</summary>
+    /// <summary>Without files, memory that was let go is kept for the next segment only as far as the limit allows. Under a limit of the host none is.</summary>
     private DiscardTask? Discard() =>
-        _budget != null && _segments.IdleMemorySlots > 0 && _budget.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes)
+        _segments.IdleMemorySlots > 0 && (_limit.IsGiven || _budget?.IsExceededWith((long)_segments.IdleMemorySlots * _options.SegmentBytes) == true)
         && _segments.TryRentIdleMemory(out int memorySlot) ? new DiscardTask(_segments, memorySlot) : null;
 
     private MaintenanceTask? Eviction()
     {
-        if (IsMemoryOnly)
+        if (IsMemoryOnly || _limit.IsGiven)
             return null;
         int wanted = _supply.Next == null ? _memorySlots - 1 : _memorySlots;
         return _segments.MemorySlotsInUse > wanted ? _evictor.Next(_log.Active) : null;
@@ -232,7 +242,7 @@ internal sealed class Maintainer : IDisposable
             return null;
         if (!IsMemoryOnly && _supply.SpareCount == 0 && !MayTakeSpace(now))
             return null;
-        if (!_segments.TryRentMemory(out int memorySlot))
+        if ((!IsMemoryOnly && !_limit.IsGiven && _segments.MemorySlotsInUse >= _memorySlots + MemorySlotsExtra) || !_segments.TryRentMemory(out int memorySlot))
             return null;
         long newest = _segments.Ordered.Count == 0 ? 0 : _segments.Ordered[^1].Sequence;
         long sequence = Math.Max(newest + 1, _log.Run); // The run's number is above every name that a file ever had.
@@ -248,6 +258,8 @@ internal sealed class Maintainer : IDisposable
         foreach (Segment segment in _segments.Ordered)
         {
             if (!segment.IsSealed || segment.IsHintTried || segment.IsDamaged || segment.IsReplaced || segment.WrittenEnd != segment.End)
+                continue;
+            if (_limit.IsGiven && (_limit.Evicts || !segment.IsWholeInMemory) && _limit.BytesMax < (long)HintedSegmentsMin * _options.SegmentBytes)
                 continue;
             segment.SealedSince ??= now;
             long restMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? RestMs : HalfDeadRestMs;
@@ -265,13 +277,14 @@ internal sealed class Maintainer : IDisposable
 
     private LoadTask? Load()
     {
-        if (IsMemoryOnly || _segments.MemorySlotsInUse + MemorySlotsExtra >= _memorySlots)
+        if (IsMemoryOnly || (!_limit.IsGiven && _segments.MemorySlotsInUse + MemorySlotsExtra >= _memorySlots))
             return null;
         for (int index = _segments.Ordered.Count - 1; index >= 0; index--)
         {
             Segment segment = _segments.Ordered[index];
-            if (!segment.IsResident && segment.HasLive && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced && _segments.TryRentMemory(out int memorySlot))
-                return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot);
+            if (!segment.IsResident && segment.HasLive && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced
+                && (!_limit.IsGiven || _limit.UsedBytes + segment.End <= _limit.BytesMax - (_limit.BytesMax / FreeOneIn)) && _segments.TryRentMemory(out int memorySlot))
+                return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot).Counted();
         }
         return null;
     }

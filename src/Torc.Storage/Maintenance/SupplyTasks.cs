@@ -12,7 +12,7 @@ internal sealed class PrepareTask : MaintenanceTask
     private readonly SegmentSupply _supply;
     private readonly SegmentHeader _header;
     private readonly bool _isMemoryOnly;
-    private readonly int _memorySlot;
+    private readonly int _memorySlot, _populatedBytes;
     private readonly string? _spare;
     private readonly long[] _roster;
     private DiskOutcome _outcome;
@@ -22,7 +22,7 @@ internal sealed class PrepareTask : MaintenanceTask
     {
         _segments = segments;
         _supply = supply;
-        _memorySlot = memorySlot;
+        (_memorySlot, _populatedBytes) = (memorySlot, segments.PopulatedBytes);
         _isMemoryOnly = options.Mode == StorageMode.Memory;
         _header = new SegmentHeader(sequence, options.SegmentBytes, options.ShardIndex, log.Run, options.Durability, log.DurableOffset, log.LogId,
             supply.TakesEdits ? SegmentHeader.FormatMax : SegmentHeader.WithoutEdits);
@@ -32,7 +32,7 @@ internal sealed class PrepareTask : MaintenanceTask
 
     public override void Run(IDisk disk)
     {
-        _segments.PopulateMemory(_memorySlot, 0, PopulateTask.StepBytes(_header.SegmentBytes));
+        _segments.PopulateMemory(_memorySlot, 0, _populatedBytes);
         if (_isMemoryOnly)
             return;
         _outcome = SegmentFile.Prepare(disk, _spare, _header, out _file);
@@ -52,7 +52,7 @@ internal sealed class PrepareTask : MaintenanceTask
         segment.File = _file;
         segment.TakesEdits = _header.Format > SegmentHeader.WithoutEdits;
         segment.FileBytes = _header.SegmentBytes;
-        segment.PopulatedEnd = PopulateTask.StepBytes(_header.SegmentBytes);
+        segment.PopulatedEnd = _populatedBytes;
         _segments.AttachMemory(segment, _memorySlot);
         _header.Write(segment.Writable(0, SegmentHeader.Bytes));
         _supply.Next = segment;
@@ -67,19 +67,19 @@ internal sealed class PrepareTask : MaintenanceTask
 /// </summary>
 internal sealed class PopulateTask(SegmentTable segments, Segment segment) : MaintenanceTask
 {
-    private const int StepBytesMax = 4 << 20;
-
-    private readonly int _from = segment.PopulatedEnd;
+    private readonly int _from = FromOf(segments, segment);
+    private readonly int _to = Math.Min(FromOf(segments, segment) + segments.PopulatedBytes, segment.SegmentBytes);
     private readonly int _memorySlot = segment.MemorySlot;
 
-    public static int StepBytes(int segmentBytes) => Math.Min(StepBytesMax, segmentBytes);
+    public static bool IsDue(SegmentTable segments, Segment segment) =>
+        segment.PopulatedEnd < segment.SegmentBytes && segment.PopulatedEnd - segment.End < segments.PopulatedBytes;
 
-    public static bool IsDue(Segment segment) =>
-        segment.PopulatedEnd < segment.SegmentBytes && segment.PopulatedEnd - segment.End < StepBytes(segment.SegmentBytes);
+    public override void Run(IDisk disk) => segments.PopulateMemory(_memorySlot, _from, _to - _from);
 
-    public override void Run(IDisk disk) => segments.PopulateMemory(_memorySlot, _from, StepBytes(segment.SegmentBytes));
+    internal override void End(Instant now) => segment.PopulatedEnd = _to;
 
-    internal override void End(Instant now) => segment.PopulatedEnd = _from + StepBytes(segment.SegmentBytes);
+    /// <summary>Appends may have run ahead, and what they wrote may have been given back since.</summary>
+    private static int FromOf(SegmentTable segments, Segment segment) => Math.Max(segment.PopulatedEnd, segment.End & -segments.PopulatedBytes);
 }
 
 /// <summary>Gives the memory of a segment that was let go back to the system.</summary>

@@ -11,7 +11,7 @@ namespace Torc.Storage.Maintenance;
 /// Takes memory back from segments that recovery needs and nobody else. A full segment whose live records are seldom read, or that has none, gives its memory to the next one. In others, while nobody writes, whole blocks of records that
 /// are not read there go back to the system (<see cref="UnreadRecords"/>).
 /// </summary>
-internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle)
+internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, LogTail log, IdleMemory idle, MemoryLimit limit)
 {
     private const int BlocksMin = 16;
 
@@ -24,9 +24,9 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
         {
             if (!segment.IsResident || segment.IsReplaced)
                 continue;
-            if (segment.IsSealed && (!segment.HasLive || segment is { IsSeldomRead: true, IsHintTried: true }) && segment.WrittenEnd == segment.End)
+            if (segment.IsSealed && (!segment.HasLive || segment.Passed == segment.End || segment is { IsSeldomRead: true, IsHintTried: true }) && segment.WrittenEnd == segment.End)
                 return new LockedTask(() => Release(segment, isIdle));
-            if (isIdle && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
+            if (isIdle && !limit.IsGiven && segment.Passed == 0 && segment.Unread is { } unread && unread.NewBytes >= _blockBytes)
                 return new VoidTask(segments, segment, unread, _blockBytes);
         }
         return null;
@@ -67,7 +67,7 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
     }
 
     /// <summary>What is written does not change, and what died stays dead: so the segment is walked through outside the lock.</summary>
-    private sealed class VoidTask(SegmentTable segments, Segment segment, UnreadRecords unread, int blockBytes) : MaintenanceTask
+    internal sealed class VoidTask(SegmentTable segments, Segment segment, UnreadRecords unread, int blockBytes) : MaintenanceTask
     {
         private readonly List<(int From, int To)> _voids = [];
         private readonly int _end = segment.WrittenEnd;

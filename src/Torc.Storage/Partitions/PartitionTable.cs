@@ -42,6 +42,21 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         return records;
     }
 
+    /// <summary>Of all partitions of the keyspaces below a number; without a version.</summary>
+    public PartitionCounts Sum(int keyspaces)
+    {
+        long records = 0, live = 0, withDeadline = 0, bytes = 0;
+        for (int keyspace = 0; keyspace < keyspaces; keyspace++)
+        {
+            foreach (PartitionState? state in _byKeyspace[keyspace] ?? [])
+            {
+                if (state?.Counts is { } counts)
+                    (records, live, withDeadline, bytes) = (records + counts.Records, live + counts.Live, withDeadline + counts.WithDeadline, bytes + counts.Bytes);
+            }
+        }
+        return new PartitionCounts(records, live, withDeadline, bytes, default);
+    }
+
     public void Dispose()
     {
         foreach (PartitionState?[]? partitions in _byKeyspace)

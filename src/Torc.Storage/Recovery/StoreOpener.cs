@@ -206,14 +206,15 @@ internal static class StoreOpener
     {
         supply ??= new SegmentSupply(reservedSegments: 0);
         supply.TakesEdits = options.HasEdits;
-        var segments = new SegmentTable(options.SegmentBytes, Maintainer.MemorySlotsMax(options));
+        var segments = new SegmentTable(options.SegmentBytes, Maintainer.MemorySlotsMax);
         var partitions = new PartitionTable(new BucketArena(options.DirectoryBytesMax), segments);
-        var edited = new EditedRows(options, segments, new LargeRows(options, segments, partitions));
+        var limit = new MemoryLimit(options, segments, partitions.Buckets);
+        var edited = new EditedRows(options, segments, new LargeRows(options, segments, partitions, limit));
         fill(segments, partitions, edited);
-        MemoryBudget? budget = options.Mode == StorageMode.Memory ? new MemoryBudget(options, segments, partitions.Buckets) : null;
-        var log = new LogTail(segments, supply, options, budget, reached, logId, run, run * options.SegmentBytes, now);
+        MemoryBudget? budget = options.Mode == StorageMode.Memory ? new MemoryBudget(limit) : null;
+        var log = new LogTail(segments, supply, options, limit, budget, reached, logId, run, run * options.SegmentBytes, now);
         start ??= (table, tail) => StartRun(disk: null!, options, table, supply, tail);
         start(segments, log);
-        return new ShardStore(options, segments, supply, budget, partitions, log, edited);
+        return new ShardStore(options, segments, supply, limit, budget, partitions, log, edited);
     }
 }

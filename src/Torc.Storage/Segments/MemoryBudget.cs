@@ -1,14 +1,12 @@
-using Torc.Storage.Directory;
 using Torc.Storage.Log;
 
 namespace Torc.Storage.Segments;
 
 /// <summary>
-/// What a store without files may hold in memory: its records and its key directories. Nothing is dropped to stay within it. A record that does not
-/// fit waits while compaction can make room, and is refused when it cannot. Eviction by a policy would begin where that is found out
-/// (<see cref="Maintenance.Maintainer"/>): by deleting keys, so that compaction has something to free.
+/// What a store without files does at its limit. A record that does not fit waits while compaction or the hand (<see cref="Eviction.LogHand"/>) can make room, and is
+/// refused when neither can.
 /// </summary>
-internal sealed class MemoryBudget(StorageOptions options, SegmentTable segments, BucketArena directories)
+internal sealed class MemoryBudget(MemoryLimit limit)
 {
     /// <summary>The part of the limit that is kept for deletes and compaction, one in so many, and its greatest size.</summary>
     private const int ReserveOneIn = 8;
@@ -16,48 +14,41 @@ internal sealed class MemoryBudget(StorageOptions options, SegmentTable segments
 
     private const int EaseOneIn = 8;
 
-    /// <summary>Below this a store could not even turn over its own segments.</summary>
-    private const int SegmentsMin = 4;
-    private const int SegmentBytesMax = 64 << 10;
-
     private int _refusedBytes;
     private bool _hasFreed;
 
-    private readonly long _bytesMax = Math.Max(options.ResidentBytesMax, SegmentsMin * (long)Math.Min(options.SegmentBytes, SegmentBytesMax));
-
-    public long BytesMax => _bytesMax;
+    public long BytesMax => limit.BytesMax;
 
     /// <summary>A record did not fit, and there has not been much room since.</summary>
     public bool IsShort { get; private set; }
 
-    /// <summary>It is short of memory, and compaction finds nothing to free: what does not fit is refused.</summary>
+    /// <summary>It is short of memory, and nothing is found to free: what does not fit is refused.</summary>
     public bool IsFull { get; private set; }
 
-    /// <summary>The first chunk of the directories is there however few keys there are.</summary>
-    private long UsedBytes => segments.HeldBytes + Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes);
-
-    private long ReserveBytes => Math.Min(_bytesMax / ReserveOneIn, ReserveBytesMax);
-
     /// <summary>What becomes of a record that does not fit. After something was freed it waits until compaction has looked.</summary>
-    public PutOutcome Refusal => IsFull && !_hasFreed ? PutOutcome.MemoryFull : PutOutcome.Stalled;
+    public PutOutcome Refusal => (limit.CanFree ? IsBeyondHand(_refusedBytes) : IsFull && !_hasFreed) ? PutOutcome.MemoryFull : PutOutcome.Stalled;
+
+    private long ReserveBytes => limit.HasHand ? limit.LeewayBytes : Math.Min(BytesMax / ReserveOneIn, ReserveBytesMax);
 
     /// <summary>Whether so many bytes may be appended now. Compaction always may: it gives back more than it takes, a step at a time.</summary>
     public bool Admits(int bytes, AppendUse use)
     {
-        if (use == AppendUse.Compaction || UsedBytes + bytes <= _bytesMax - (use == AppendUse.Put ? ReserveBytes : ReserveBytes / 2))
+        if (use == AppendUse.Compaction || limit.UsedBytes + bytes <= FullAt(use))
             return true;
-        IsShort = true;
         _refusedBytes = bytes;
+        if (limit.HasHand && !IsBeyondHand(bytes))
+            limit.WantedBytes = Math.Max(limit.WantedBytes, bytes);
+        IsShort |= !limit.CanFree;
         return false;
     }
 
     /// <summary>Pages that idle segments keep would take the process beyond the limit.</summary>
-    public bool IsExceededWith(long idleBytes) => UsedBytes + idleBytes > _bytesMax;
+    public bool IsExceededWith(long idleBytes) => limit.UsedBytes + idleBytes > BytesMax;
 
     /// <summary>Looks whether there is room again: for what did not fit, and some more.</summary>
     public void Observe()
     {
-        if (IsShort && UsedBytes + _refusedBytes <= _bytesMax - ReserveBytes - (ReserveBytes / EaseOneIn))
+        if (IsShort && (limit.CanFree || limit.UsedBytes + _refusedBytes <= FullAt(AppendUse.Put) - (ReserveBytes / EaseOneIn)))
             IsShort = IsFull = false;
     }
 
@@ -70,4 +61,9 @@ internal sealed class MemoryBudget(StorageOptions options, SegmentTable segments
         IsFull = IsShort && !canFree;
         _hasFreed = false;
     }
+
+    private long FullAt(AppendUse use) => limit.HasHand ? limit.FullAt(use) : BytesMax - (use == AppendUse.Put ? ReserveBytes : ReserveBytes / 2);
+
+    /// <summary>To evict all keys for such a record would hardly be enough.</summary>
+    private bool IsBeyondHand(int bytes) => bytes > BytesMax - (BytesMax / ReserveOneIn);
 }

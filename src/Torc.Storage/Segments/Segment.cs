@@ -1,3 +1,4 @@
+using System.Runtime.Intrinsics.X86;
 using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Large;
@@ -7,12 +8,13 @@ namespace Torc.Storage.Segments;
 
 /// <summary>
 /// One segment: its place in the log, its file, and its memory while it is resident. In a store with files bytes below <see cref="End"/> never change, so they are read
-/// outside the lock. The memory is given back in maintenance only, never while a flush or hint task reads it. The file goes only when <see cref="TryRetireFile"/> found
+/// outside the lock. The memory is given back in maintenance or behind the hand, never while a flush or a task reads it. The file goes only when <see cref="TryRetireFile"/> found
 /// no reader.
 /// </summary>
 internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 {
     private const int Retired = int.MinValue;
+    private const int LineBytes = 64, AheadBytesMax = 4_096;
 
     private int _readers;
     private RecordMarks _touched = new(segmentBytes);
@@ -47,8 +49,14 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
 
     public bool IsResident => Memory != null;
 
-    /// <summary>Each record can be read in memory.</summary>
-    public bool IsWholeInMemory => IsResident && Unread is not { Voids.Count: > 0 };
+    /// <summary>Each record that may live can be read in memory.</summary>
+    public bool IsWholeInMemory => IsResident && (File == null || Passed == 0) && Unread is not { Voids.Count: > 0 };
+
+    /// <summary>Records before this offset are not read in memory any more: they are dead, or on disk only. 0, or where a record begins.</summary>
+    public int Passed { get; set; }
+
+    /// <summary>Where the first record begins that was not passed.</summary>
+    public int FirstHeld => Math.Max(Passed, SegmentHeader.Bytes);
 
     /// <summary>Null as long as there are none.</summary>
     public UnreadRecords? Unread { get; private set; }
@@ -107,6 +115,16 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public long RemovalBarrier { get; set; } = -1;
 
     public bool IsReplaced => RemovalBarrier >= 0;
+
+    /// <summary>The record at the offset can be read in memory.</summary>
+    public bool Holds(int offset) => Memory != null && offset >= Passed;
+
+    /// <summary>Asks the processor to load what a walk comes to next.</summary>
+    public void PrefetchAhead(int offset, int bytes)
+    {
+        for (int at = offset; Sse.IsSupported && at < Math.Min(offset + Math.Min(bytes, AheadBytesMax), End); at += LineBytes)
+            Sse.Prefetch0(Memory + at);
+    }
 
     public void AddLive(long bytes)
     {
@@ -182,6 +200,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public int DetachMemory()
     {
         Memory = null;
+        Passed = GivenBack = 0;
         Unread?.Clear();
         _touched.Clear();
         return MemorySlot;

@@ -18,6 +18,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     private const int LineBytes = 64;
     private const int PrefetchedLines = 3;
     private const int PrefetchedLinesOfReplaced = 2;
+    private const int PopulatedBytesMax = 4 << 20;
 
     private readonly NativeArena _memory;
     private readonly SortedSet<int> _freeSlots = [];
@@ -53,6 +54,15 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
 
     /// <summary>Bytes of the records, dead ones included, that resident segments hold.</summary>
     public long HeldBytes { get; private set; }
+
+    /// <summary>Those of them that large rows take.</summary>
+    public long LargeBytes { get; private set; }
+
+    /// <summary>Pages are taken as little ahead of the log's end as can be.</summary>
+    public bool PopulatesLittle { get; set; }
+
+    /// <summary>Pages are taken so many bytes at a time.</summary>
+    public int PopulatedBytes => Math.Min(SegmentBytes, PopulatesLittle ? (int)NativeArena.HugePageBytes : PopulatedBytesMax);
 
     public bool HasFreeSlot => _freeSlots.Count > 0 || _slotsSeen < SlotsMax;
 
@@ -163,20 +173,34 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public void NoteAppended(int bytes) => HeldBytes += bytes;
 
     /// <summary>Rows that are kept beside the segments take more, or less.</summary>
-    public void NoteLarge(long bytes) => HeldBytes += bytes;
+    public void NoteLarge(long bytes) => (HeldBytes, LargeBytes) = (HeldBytes + bytes, LargeBytes + bytes);
+
+    /// <summary>A segment is being read into memory, or is no more.</summary>
+    public void NoteLoading(long bytes) => HeldBytes += bytes;
+
+    /// <summary>Of <see cref="HeldBytes"/>, at least.</summary>
+    public long CountDeadBytes()
+    {
+        long bytes = 0;
+        foreach (Segment segment in _ordered)
+            bytes += segment.IsResident ? Math.Max(0, segment.End - segment.Passed - segment.LiveBytes) : 0;
+        return bytes;
+    }
+
+    /// <summary>No record of a resident segment is needed in memory before the one at an offset.</summary>
+    public void Pass(Segment segment, int before)
+    {
+        if (before <= segment.FirstHeld)
+            return;
+        HeldBytes -= before - segment.Passed;
+        segment.Passed = before;
+    }
 
     /// <summary>
-    /// No record before an offset is needed any more: their whole pages may go, as <see cref="Segment.GivenBack"/> then says, by <see cref="DiscardPart"/>.
+    /// The whole pages of what was passed may go, up to the offset that it gives, by <see cref="DiscardPart"/>.
     /// So a segment can be copied with little more memory than it has.
     /// </summary>
-    public void GiveBack(Segment segment, int before)
-    {
-        int end = before & -(int)Math.Min(NativeArena.HugePageBytes, SegmentBytes);
-        if (end <= segment.GivenBack)
-            return;
-        HeldBytes -= end - segment.GivenBack;
-        segment.GivenBack = end;
-    }
+    public int GiveBack(Segment segment) => segment.GivenBack = segment.Passed & -(int)Math.Min(NativeArena.HugePageBytes, SegmentBytes);
 
     /// <summary>Gives a part of a rented slot's pages back to the system, outside the lock.</summary>
     public void DiscardPart(int memorySlot, int from, int to) => _memory.DiscardPart(memorySlot, from, to - from);
@@ -193,7 +217,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     {
         if (!segment.IsResident)
             return;
-        HeldBytes -= segment.End - segment.GivenBack;
+        HeldBytes -= segment.End - segment.Passed;
         _memory.Return(segment.DetachMemory());
     }
 
@@ -219,7 +243,7 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     public bool TryHashOf(long address, out ulong hash)
     {
         Segment segment = At(address, out int offset);
-        if (!segment.IsResident)
+        if (!segment.Holds(offset))
         {
             hash = 0;
             return false;

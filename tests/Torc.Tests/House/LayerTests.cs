@@ -28,7 +28,7 @@ public sealed class LayerTests
         ["Changes"] = ["Maps", "Placement", "Replication"],
         ["Membership"] = ["Changes", "Maps", "Placement"],
         ["Consensus"] = ["Clocks", "Maps"],
-        ["Repair"] = ["Cells", "Clocks", "Replication"],
+        ["Repair"] = ["Cells", "Clocks", "Maps", "Replication"],
     };
 
     private static readonly Dictionary<string, string[]> ScriptRooms = new()
@@ -55,10 +55,11 @@ public sealed class LayerTests
         ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
         ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],
         ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Parts", "Peers", "Repair", "Shards"],
+        ["Eviction"] = ["Commands", "Copies", "Peers", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
-        ["Repair"] = ["Copies", "Peers", "Shards"],
+        ["Repair"] = ["Control", "Copies", "Peers", "Shards"],
         ["Requests"] = ["ChangeSets", "Commands", "Copies", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
-        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Hints", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
+        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
     };
 
     private const int FilesInRoomMax = 25;

@@ -20,13 +20,13 @@ internal static class ObjectCommand
             Subcommands =
             [
                 Ask("encoding", OnEncoding, "Returns the internal encoding that Redis would use for the value."),
-                Ask("freq", OnFrequency, "Returns the logarithmic access frequency counter: an error, since keys are not evicted by frequency."),
+                Ask("freq", OnFrequency, "Returns about how often the key was used lately, up to 32, as the node that answers has counted. Needs an LFU `maxmemory-policy`."),
                 Ask("idletime", OnIdleTime, "Returns the seconds since the key was last used: written anywhere, or read through the node that answers, as far as it has the value in memory since."),
                 Ask("refcount", OnReferenceCount, "Returns the reference count of a value, which is 1."),
                 HelpCommand.Make("object", "2.2.3", CategoryNames.KeyspaceSlow,
                 [
                     "ENCODING <key>", "    Return the kind of internal representation used in order to store the value", "    associated with a <key>.",
-                    "FREQ <key>", "    Return the access frequency index of the <key>: an error here.",
+                    "FREQ <key>", "    Return the access frequency index of the <key>: about how often it was used lately.",
                     "IDLETIME <key>", "    Return the idle time of the <key>, in seconds.",
                     "REFCOUNT <key>", "    Return the number of references of the value associated with the specified", "    <key>.",
                 ]),
@@ -73,6 +73,8 @@ internal static class ObjectCommand
     {
         if (!context.IsLive)
             context.Reply.Null(context.Request.Protocol);
+        else if (context.Uses is { } uses)
+            context.Reply.Integer(uses);
         else
             context.Reply.Error(
                 "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust."u8);

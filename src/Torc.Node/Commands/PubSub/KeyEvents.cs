@@ -20,6 +20,7 @@ internal static class KeyEvents
         (KeyEventKinds.Generic, "expire", "expire pexpire expireat pexpireat getex"),
         (KeyEventKinds.Generic, "persist", "persist"),
         (KeyEventKinds.Expired, "expired", InternalCommands.Expire),
+        (KeyEventKinds.Evicted, "evicted", ""),
         (KeyEventKinds.New, "new", $"{InternalCommands.Set} {InternalCommands.Put}"),
         (KeyEventKinds.Missed, "keymiss", ""),
         (KeyEventKinds.Generic, "rename_from", ""),
@@ -85,13 +86,16 @@ internal static class KeyEvents
         .SelectMany(static (entry, number) => entry.Commands.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(command => (command, number)))
         .ToDictionary(static pair => pair.command, static pair => (byte)pair.number);
 
-    private static readonly byte Deleted = Find("del"), Expiry = Find("expire"), Persisted = Find("persist"), Expired = Find("expired"), Created = Find("new"), Incremented = Find("zincr"), Added = Find("zadd");
+    private static readonly byte Deleted = Find("del"), Expiry = Find("expire"), Persisted = Find("persist"), Expired = Find("expired"), Evicted = Find("evicted"), Created = Find("new"), Incremented = Find("zincr"), Added = Find("zadd");
 
     /// <summary>A group has a consumer more.</summary>
     public static byte ConsumerCreated { get; } = Find("xgroup-createconsumer");
 
     /// <summary>A read found no key.</summary>
     public static KeyEventList Missed { get; } = new KeyEventList().With(Find("keymiss"));
+
+    /// <summary>A key went for want of memory; its time may have been over, too.</summary>
+    public static KeyEventList Gone(bool wasExpired) => new KeyEventList().With(wasExpired ? Expired : Evicted);
 
     public static ReadOnlySpan<byte> NameOf(byte number) => Names[number];
 

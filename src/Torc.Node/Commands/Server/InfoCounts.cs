@@ -14,7 +14,7 @@ internal static class InfoCounts
     /// <summary>What Redis counts of features that are not here: nothing of it ever happens.</summary>
     private static readonly string[] NeverHappens =
     [
-        "sync_full", "sync_partial_ok", "sync_partial_err", "evicted_keys", "evicted_clients", "total_eviction_exceeded_time", "current_eviction_exceeded_time",
+        "sync_full", "sync_partial_ok", "sync_partial_err", "evicted_clients", "total_eviction_exceeded_time", "current_eviction_exceeded_time",
         "latest_fork_usec", "total_forks", "migrate_cached_sockets", "slave_expires_tracked_keys",
         "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits", "active_defrag_key_misses",
         "unexpected_error_replies", "dump_payload_sanitizations",
@@ -42,6 +42,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "instantaneous_output_repl_kbps", InfoSections.Decimal(traffic.Rates.PeerOutputBytes / bytesPerKilobyte, "F2"));
         InfoSections.Line(text, "rejected_connections", traffic.ConnectionsRejected);
         InfoSections.Line(text, "expired_keys", keys.Expired);
+        InfoSections.Line(text, "evicted_keys", keys.Evicted);
         InfoSections.Line(text, "keyspace_hits", keys.Hits);
         InfoSections.Line(text, "keyspace_misses", keys.Misses);
         InfoSections.Line(text, "total_error_replies", session.Node.Metrics.Errors.Total);

@@ -72,8 +72,9 @@ internal static class InfoSections
     {
         ProcessDescription process = session.Surroundings.Process;
         StorageDescription storage = session.Surroundings.Storage;
-        // Memory that was set aside for records and never touched is not there yet.
-        long used = Math.Min(process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes, process.ResidentBytes);
+        NodeOptions options = session.Node.Options;
+        // All memory counts towards maxmemory. Without that, what was set aside for records and never touched is not there yet.
+        long used = options.ProcessBytesMax > 0 ? process.ResidentBytes : Math.Min(process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes, process.ResidentBytes);
         long peak = Math.Max(process.UsedBytesMax, used);
         long dataset = Math.Min(storage.RecordBytes, storage.ResidentBytes); // the rest of the records is on disk only
         Size(text, "used_memory", used);
@@ -90,8 +91,8 @@ internal static class InfoSections
         Line(text, "number_of_cached_scripts", session.Node.Scripts.Count);
         Line(text, "number_of_functions", session.Node.Scripts.Functions.FunctionCount);
         Line(text, "number_of_libraries", session.Node.Scripts.Functions.Libraries.Count);
-        Size(text, "maxmemory", storage.MemoryBytesMax);
-        Line(text, "maxmemory_policy", "noeviction");
+        Size(text, "maxmemory", options.ProcessBytesMax > 0 ? options.ProcessBytesMax : storage.MemoryBytesMax);
+        Line(text, "maxmemory_policy", options.Eviction.Name);
         Line(text, "mem_fragmentation_ratio", Decimal(used == 0 ? 0 : (double)process.ResidentBytes / used, "F2"));
         Line(text, "mem_fragmentation_bytes", process.ResidentBytes - used);
         Line(text, "mem_clients_normal", session.Surroundings.Clients.Sum(static client => client.MemoryBytes + client.OutputBytes));

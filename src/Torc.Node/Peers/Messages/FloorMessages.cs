@@ -2,18 +2,23 @@ using Torc.Core.Repair;
 
 namespace Torc.Node.Peers.Messages;
 
-/// <summary>A step towards a higher garbage floor of a partition: <c>operation u64 | step u8 | stamp u64</c>.</summary>
+/// <summary>A step towards a higher garbage floor of a partition: <c>operation u64 | step u8 | stamp u64 | node u16 ...</c>. Nodes are named from level 5 on.</summary>
 /// <param name="Operation">Of the replica that attempts it.</param>
 /// <param name="Step">What is asked.</param>
 /// <param name="Stamp">The floor to be.</param>
-public readonly record struct FloorMessage(ulong Operation, FloorStep Step, ulong Stamp)
+/// <param name="LeftOut">Nodes that take no part; null or empty: all do.</param>
+public readonly record struct FloorMessage(ulong Operation, FloorStep Step, ulong Stamp, ushort[]? LeftOut = null)
 {
+    private const int HeadBytes = 17;
+
     public void Write(PeerBuffer to, ushort partition)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Floor, partition);
         body.WriteUInt64(Operation);
         body.WriteByte((byte)Step);
         body.WriteUInt64(Stamp);
+        foreach (ushort node in LeftOut ?? [])
+            body.WriteUInt16(node);
         to.End();
     }
 
@@ -21,6 +26,10 @@ public readonly record struct FloorMessage(ulong Operation, FloorStep Step, ulon
     {
         var reader = new ByteReader(body);
         message = new FloorMessage(reader.ReadUInt64(), (FloorStep)reader.ReadByte(), reader.ReadUInt64());
+        if (body.Length > HeadBytes)
+            message = message with { LeftOut = new ushort[(body.Length - HeadBytes) / sizeof(ushort)] };
+        foreach (ref ushort node in message.LeftOut.AsSpan())
+            node = reader.ReadUInt16();
         return reader.Complete && message.Step is >= FloorStep.Close and <= FloorStep.Raise && message.Stamp is > 0 and <= Version.StampMax;
     }
 }

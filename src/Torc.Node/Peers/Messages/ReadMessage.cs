@@ -16,9 +16,17 @@ public enum ReadStatus : byte
     Made = 4,
 }
 
-/// <summary>Asks one replica for a row or for its digest: <c>operation u64 | keyspace u8 | want data u8 | key blob</c>.</summary>
+/// <summary>The garbage floor of the copy whose row an answer will be merged with: see <see cref="Core.Repair.CopyFloor"/>.</summary>
+public readonly record struct AskerFloors(ulong Floor, ulong Proven);
+
+/// <summary>
+/// Asks one replica for a row or for its digest: <c>operation u64 | keyspace u8 | flags u8 | key blob | floor u64 | proven u64</c>.
+/// Flags: 1, it wants the row; from level 5 on 2, it tells its floors, and 4, they follow. Otherwise they are 0.
+/// </summary>
 public readonly ref struct ReadMessage
 {
+    private const byte WantsDataFlag = 1, TellsFloorsFlag = 2, HasFloorsFlag = 4;
+
     public ulong Operation { get; private init; }
 
     public byte Keyspace { get; private init; }
@@ -27,19 +35,26 @@ public readonly ref struct ReadMessage
 
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    public static void Write(PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key)
+    /// <summary>Null: the answer is not for a client's read.</summary>
+    public AskerFloors? Floors { get; private init; }
+
+    public static void Write(PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, AskerFloors? floors = null)
     {
-        WriteBody(to.Begin(PeerMessageKind.Read, partition), operation, keyspace, wantsData, key);
+        WriteBody(to.Begin(PeerMessageKind.Read, partition), operation, keyspace, wantsData, key, floors);
         to.End();
     }
 
     /// <summary>The body alone, within another message.</summary>
-    public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key)
+    public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, AskerFloors? floors = null)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
-        body.WriteByte(wantsData ? (byte)1 : (byte)0);
+        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (floors is null ? 0 : TellsFloorsFlag) | (floors?.Proven > 0 ? HasFloorsFlag : 0)));
         body.WriteBlob(key);
+        if (floors is not { Proven: > 0 } told)
+            return;
+        body.WriteUInt64(told.Floor);
+        body.WriteUInt64(told.Proven);
     }
 
     /// <summary>Only the key.</summary>
@@ -54,12 +69,15 @@ public readonly ref struct ReadMessage
     public static bool TryRead(ReadOnlySpan<byte> body, out ReadMessage message)
     {
         var reader = new ByteReader(body);
+        ulong operation = reader.ReadUInt64();
+        byte keyspace = reader.ReadByte(), flags = reader.ReadByte();
         message = new ReadMessage
         {
-            Operation = reader.ReadUInt64(),
-            Keyspace = reader.ReadByte(),
-            WantsData = reader.ReadByte() != 0,
+            Operation = operation,
+            Keyspace = keyspace,
+            WantsData = (flags & WantsDataFlag) != 0,
             Key = reader.ReadBlob(),
+            Floors = (flags & HasFloorsFlag) != 0 ? new AskerFloors(reader.ReadUInt64(), reader.ReadUInt64()) : (flags & TellsFloorsFlag) != 0 ? default(AskerFloors) : null,
         };
         return reader.Complete;
     }

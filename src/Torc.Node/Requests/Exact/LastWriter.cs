@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Node.Copies;
 using Torc.Node.Shards;
 
 namespace Torc.Node.Requests.Exact;
@@ -16,7 +17,7 @@ internal static class LastWriter
     public static bool MayFollow(KeyOperation operation, in RowView row)
     {
         Shard shard = operation.Shard;
-        if (!row.IsWhole || operation.Map.DataCentreCount > 1 || operation.Map.IsPending(operation.Request.Partition))
+        if (!row.IsWhole || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCentreCount > 1 || operation.Map.IsPending(operation.Request.Partition))
             return false;
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;

@@ -38,10 +38,11 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private readonly Rest _rest;
     private readonly HostWork _logWrite; // of what the turns of a round appended
     private readonly HostWork _heldRelease; // of what the committer has made safe
+    private readonly HostWork _evictionTurn; // one more, in the loop's next round
     private RequestBatch? _batch;
     private ReceivedFrame? _frame;
     private int _frameMessagesDone;
-    private int _tickWaits;
+    private int _tickWaits, _evictionWaits;
     private long _scannedBefore; // this turn
     private bool _isClosed;
 
@@ -57,6 +58,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         Committer = new ShardCommitter(this, storage, parts);
         _logWrite = new HostWork(Committer.WriteTurns, parts.Fate);
         _heldRelease = new HostWork(Committer.ReleaseHeld, parts.Fate);
+        _evictionTurn = new HostWork(GoOnEvicting, parts.Fate);
         _maintenance = new ShardMaintenance(this, parts.Fate);
     }
 
@@ -218,6 +220,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         try
         {
             long appended;
+            bool isBehind, wantsPages;
             lock (Gate)
             {
                 if (_isClosed)
@@ -230,8 +233,13 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 taken = RunInputs(work, available, outbox);
                 _shard.EndTurn();
                 appended = Store.AppendedOffset;
+                (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.WantsPages);
             }
             Perform(outbox, appended);
+            if (wantsPages)
+                _maintenance.Wake();
+            if (isBehind && _home is not null && Interlocked.Exchange(ref _evictionWaits, 1) == 0)
+                _home.Post(_evictionTurn);
         }
         catch (Exception error)
         {
@@ -249,6 +257,12 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             _home.Post(_rest);
         else
             base.HandOver();
+    }
+
+    private void GoOnEvicting()
+    {
+        Volatile.Write(ref _evictionWaits, 0);
+        OnStorageProgress();
     }
 
     private void AddAndPump(ShardWork work)

@@ -9,7 +9,8 @@ internal sealed class ShardMaintenance
     private readonly ShardHost _host;
     private readonly INodeFate _fate;
     private readonly Thread _thread;
-    private readonly ManualResetEventSlim _stop = new(false, spinCount: 0); // it is waited for with nothing to come soon
+    private readonly ManualResetEventSlim _wake = new(false, spinCount: 0); // it is waited for with nothing to come soon
+    private volatile bool _stops;
 
     internal ShardMaintenance(ShardHost host, INodeFate fate)
     {
@@ -20,10 +21,18 @@ internal sealed class ShardMaintenance
 
     internal void Start() => _thread.Start();
 
+    /// <summary>There is work that should not wait for the next look.</summary>
+    internal void Wake()
+    {
+        if (!_wake.IsSet)
+            _wake.Set();
+    }
+
     /// <summary>Ends the thread after the step under way. Safe to call twice, and before <see cref="Start"/>.</summary>
     internal void Stop()
     {
-        _stop.Set();
+        _stops = true;
+        _wake.Set();
         if (_thread.IsAlive)
             _thread.Join();
     }
@@ -55,10 +64,11 @@ internal sealed class ShardMaintenance
     {
         try
         {
-            while (!_stop.IsSet)
+            while (!_stops)
             {
                 if (!Step())
-                    _stop.Wait(IdleWaitMs);
+                    _wake.Wait(IdleWaitMs);
+                _wake.Reset();
             }
         }
         catch (Exception error)

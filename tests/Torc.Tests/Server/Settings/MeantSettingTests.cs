@@ -13,7 +13,7 @@ public sealed class MeantSettingTests
     [InlineData("TORC_DATA_DIR", "TORC_DATA")]
     [InlineData("TORC_REDIS_PORT", "TORC_PORT")]
     [InlineData("TORC_SECRET", "TORC_CLUSTER_SECRET")]
-    [InlineData("TORC_MAXMEMORY", "TORC_RESIDENT_BYTES_MAX")]
+    [InlineData("TORC_MEMORY", "TORC_MAXMEMORY")]
     public void A_variable_that_means_a_setting_by_another_name_is_told(string variable, string meant) =>
         SettingSources.Read(None, new Dictionary<string, string> { [variable] = "1" }, null).Warnings
             .ShouldBe([$"the environment variable {variable} is no setting and does nothing. Did you mean {meant}?"]);

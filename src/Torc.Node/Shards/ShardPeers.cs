@@ -1,0 +1,20 @@
+using Torc.Core.Maps;
+
+namespace Torc.Node.Shards;
+
+/// <summary>A shard and one other node.</summary>
+internal static class ShardPeers
+{
+    /// <summary>Whether a node is in another data centre than this one.</summary>
+    public static bool IsRemote(this Shard shard, ClusterMap map, ushort node) =>
+        map.DataCentreCount > 1 && map.PlaceOf(shard.View.Self) >= 0 && map.DataCentreOf(node) != map.DataCentreOf(shard.View.Self);
+
+    /// <summary>Tells all that wait for a node that it will not answer.</summary>
+    public static void OnPeerDown(this Shard shard, ushort node)
+    {
+        shard.RemoteWrites.OnPeerDown(node);
+        shard.Relays.OnPeerDown(node);
+        shard.Unsettled.OnPeerDown(node);
+        shard.Operations.PeerDown(node, shard.Pool);
+    }
+}
