@@ -18,6 +18,7 @@ public sealed record CommandLine
           --provoke NAME      the faults and settings that show a defect, without it: the run must not fail
           --changes           change the cluster's members in every run, not only with some seeds
           --units             send units of commands, and wait for elements of lists, in every run
+          --cache             give the nodes little memory, and fill them with keys that they evict
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
           --verbose           say what each run exercised
@@ -47,6 +48,9 @@ public sealed record CommandLine
 
     /// <summary>Every run has clients that send units, and such that wait.</summary>
     public bool Units { get; init; }
+
+    /// <summary>The nodes of every run evict keys.</summary>
+    public bool Cache { get; init; }
 
     /// <summary>What clients send for keys that are held to one order.</summary>
     public OrderedCommands? Ordered { get; init; }
@@ -80,6 +84,7 @@ public sealed record CommandLine
     {
         "--verbose" => this with { Verbose = true },
         "--changes" => this with { Changes = true },
+        "--cache" => this with { Cache = true },
         "--units" => this with { Units = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },
         _ => null,

@@ -341,6 +341,7 @@ internal sealed class NodeHost
         if (_context.Defect == Defect.FloorForgotten)
             ForgottenFloors.Run(store!, disk, Node.PartitionCount);
         var shard = new ShardHost(this, Node.OpenShard(index, store!, report!, disk, options), disk, GatingOf(options.Durability));
+        shard.Shard.Eviction.BytesMax = _context.Settings.Cache.ShardBytes;
         _shards.Add(shard);
         Outbox outbox = RentOutbox();
         shard.Shard.BeginTurn(Now, outbox);

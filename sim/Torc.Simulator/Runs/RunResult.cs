@@ -37,6 +37,9 @@ public sealed record RunResult(
     /// <summary>Increments that were acknowledged to clients that count.</summary>
     public long Counted { get; init; }
 
+    /// <summary>Keys that clients of a cache wrote, and found gone.</summary>
+    public long FoundEvicted { get; init; }
+
     /// <summary>FLUSHDBs that were acknowledged.</summary>
     public int Flushes { get; init; }
 

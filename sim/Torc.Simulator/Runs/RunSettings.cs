@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Copies;
+using Torc.Simulator.Caches;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
@@ -74,6 +75,9 @@ public sealed record RunSettings
     public CountWorkload Counts { get; init; } = CountWorkload.None;
 
     public int CountingClients => DataCentres > 1 && !IsUpgraded ? Counts.Clients : 0;
+
+    /// <summary>What clients do whose keys are evicted; see <see cref="CacheWorkload.Into"/>.</summary>
+    public CacheWorkload Cache { get; init; } = CacheWorkload.None;
 
     public FaultOptions Faults { get; init; } = new();
 

@@ -5,6 +5,7 @@ using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Commands;
+using Torc.Simulator.Caches;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
@@ -48,6 +49,7 @@ public sealed class SimulationRun
     private readonly UnitChecker _unitChecker;
     private readonly ListClients _lists;
     private readonly CountClients _counts;
+    private readonly CacheClients _caches;
     private readonly List<Violation> _violations = [];
 
     private SimulationRun(RunPlan plan)
@@ -80,6 +82,7 @@ public sealed class SimulationRun
         _units = new UnitClients(plan, callers, random.Fork("units"), ClusterContext.EpochWallMs);
         _lists = new ListClients(plan, callers, random.Fork("lists"));
         _counts = new CountClients(plan, callers, random.Fork("counts"));
+        _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _unitChecker = new UnitChecker((group, since) => UnitPlan.KeysOf(group).Min(key => HoldsUntil(key, since)), plan.MayLoseNode);
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
         {
@@ -124,6 +127,7 @@ public sealed class SimulationRun
         _units.Start();
         _lists.Start();
         _counts.Start();
+        _caches.Start();
         _injector.Schedule(_plan.Faults);
         _operator.Schedule(_plan.Changes);
         while (_queue.NowMicros < _plan.DurationMicros)
@@ -133,6 +137,7 @@ public sealed class SimulationRun
         _units.Stop();
         _lists.Stop();
         _counts.Stop();
+        _caches.Stop();
         _injector.HealAll();
         _operator.Heal();
         if (Converge("changes of the cluster did not end", () => _operator.IsDone) && Converge("the cluster did not become whole", IsWhole) && Converge("not every hint was delivered", HasNoHints))
@@ -248,6 +253,7 @@ public sealed class SimulationRun
             _units.Check(_unitChecker),
             _lists.Check(list => HoldsUntil(list, 0) != long.MaxValue - 1),
             _counts.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
+            _caches.Check(key => _observer.Counts.ContainsKey(nameof(NodeEventKind.HintStored)) && _plan.Settings.Sloppy ? -1 : HoldsUntil(key, 0)),
             _observer.Stamps.Violations,
             _observer.Quorums.Violations,
             _observer.Arrivals.Violations,
@@ -339,6 +345,7 @@ public sealed class SimulationRun
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
         Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.MadeInPart} had one made in part, {_unitChecker.SeenInPart} one seen in part, {_unitChecker.TooHard} too many to judge",
         Counted = _counts.Acknowledged,
+        FoundEvicted = _caches.Missed,
         Flushes = _history.Flushes.Count(static flush => flush.Outcome == OperationOutcome.Done),
         BytesAcross = _network.BytesSent.Where(link => IsAcross(link.Key.From, link.Key.To)).Sum(link => link.Value),
         KeyTrace = TraceOf(_violations.Find(violation => violation.Key.Length > 0)?.Key),
