@@ -6,7 +6,7 @@ import sys
 import tempfile
 import time
 
-from comparison import builds, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, sizes
+from comparison import builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, sizes
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
@@ -32,12 +32,14 @@ scenarios:
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
   join        latencies of a paced load before, while and after a fourth node joins three
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
+  cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
 """
 EXAMPLES = """examples:
   dotnet build -c Release src/Torc.Server && bench/compare
   bench/compare memory everysec --rounds 5 --json figures.json
   bench/compare memory --rounds 1 --seconds 0.5           a quick look
   bench/compare size --keys 5000000 --overwrites 5
+  bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
 """
 
@@ -58,6 +60,7 @@ def parse(arguments):
     parser.add_argument("--minutes", type=float, default=60, help="end after that long, with what was measured (default 60)")
     parser.add_argument("--keys", type=int, default=5_000_000, help="size: how many keys (default 5000000)")
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
+    caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
                         help="where data directories are made, each gone afterwards (default: the temporary directory)")
     parser.add_argument("--base-port", type=int, default=18600, help="ports from here on are used (default 18600)")
@@ -115,6 +118,10 @@ def run(options):
             facts["cold"] = colds.measure(settings)
             if not quiet:
                 report.print_cold(facts["cold"])
+        elif name == scenarios.CACHE:
+            facts["cache"] = caches.measure(options, settings)
+            if not quiet:
+                caches.print_figures(facts["cache"])
         else:
             hold_contests(name, settings, facts, quiet)
     return facts

@@ -145,13 +145,14 @@ SCENARIOS = {
     "etcd": etcd,
     "memcached": memcached,
 }
-PROGRAMS = {"floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
+PROGRAMS = {"floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
 COLD = "cold"
 ELEMENTS = "elements"
 GIANTS = "giants"
-NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD)
+CACHE = "cache"
+NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD, CACHE)
 
 
 def programs(name):
