@@ -25,6 +25,9 @@ internal sealed class CacheFloors(Shard shard)
     /// <summary>A floor rises by so much at least; each replica but the first waits so much longer.</summary>
     private const long StepMs = 250, StaggerMs = 2_000;
 
+    /// <summary>A partition has come to rest when no tombstone came for so long.</summary>
+    private const long RestMs = 5_000;
+
     private readonly List<ushort> _leftOut = [];
     private long _ageMs = AgeMsMin;
     private int _next;
@@ -39,18 +42,26 @@ internal sealed class CacheFloors(Shard shard)
     /// <summary>Called each tick.</summary>
     public void Run(FloorAttempts attempts, ClusterMap map)
     {
-        if (!shard.Store.Cache.Evicts || !Takes(RaisedOneIn))
+        if (!shard.Store.Cache.Evicts)
             return;
+        bool isShort = Takes(RaisedOneIn);
         for (int looked = 0; looked < Math.Min(PartitionsPerTickMax, map.PartitionCount) && attempts.UnderWay < AttemptsMax; looked++)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
-            if (attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
+            if ((isShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
                 attempts.Begin(map, partition, _ageMs, [.. _leftOut], isOfCache: true);
         }
     }
 
     private bool Takes(int oneIn) => shard.Tombstones.Young.Bytes > shard.Store.Cache.BytesMax / oneIn;
+
+    /// <summary>Copies forget only what they had when they closed a floor, so they differ in what came meanwhile. One more floor makes them equal.</summary>
+    private bool HasLeftovers(ushort partition)
+    {
+        long floorMs = (long)(shard.Garbage.Of(partition).Floor >> Version.CounterBits), cameMs = shard.Tombstones.Young.LastCameMs(partition);
+        return floorMs > 0 && floorMs <= cameMs && shard.Now.WallMs - cameMs >= RestMs;
+    }
 
     private bool IsDue(ClusterMap map, ushort partition)
     {

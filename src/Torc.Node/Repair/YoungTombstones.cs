@@ -27,6 +27,7 @@ internal sealed class YoungTombstones(Shard shard)
     private int _credit;
     private double _meanKeyBytes;
     private int _nextLooked;
+    private long _listsAllSinceMs;
 
     /// <summary>Each tombstone is listed: keys were evicted in this run, or could be.</summary>
     public bool ListsAll { get; private set; }
@@ -46,12 +47,16 @@ internal sealed class YoungTombstones(Shard shard)
         if (!_byPartition.TryGetValue(key.Partition, out Arrivals? arrivals))
             _byPartition.Add(key.Partition, arrivals = new Arrivals());
         arrivals.Entries.Enqueue(new Entry(key.Hash, version.Stamp, (uint)version.ActorValue, key.Keyspace));
+        arrivals.LastCameMs = shard.Now.WallMs;
         _meanKeyBytes += (key.Key.Length - _meanKeyBytes) / KeysInMean;
         _credit += 2;
     }
 
     /// <summary>Stands for all that have come so far.</summary>
     public long MarkOf(ushort partition) => _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
+
+    /// <summary>By the wall clock. What is in no list counts as having come when the lists began.</summary>
+    public long LastCameMs(ushort partition) => Math.Max(_listsAllSinceMs, _byPartition.GetValueOrDefault(partition)?.LastCameMs ?? 0);
 
     /// <summary>The hashes of those that others may not hold yet.</summary>
     public void CopyHashes(ushort partition, HashSet<ulong> to)
@@ -80,7 +85,8 @@ internal sealed class YoungTombstones(Shard shard)
 
     public void OnTick()
     {
-        ListsAll |= shard.Store.Cache.Evicts;
+        if (!ListsAll && shard.Store.Cache.Evicts)
+            (ListsAll, _listsAllSinceMs) = (true, shard.Now.WallMs);
         _credit = Math.Max(_credit, EntriesPerTick);
         _nextLooked = (_nextLooked + 1) % shard.PartitionsOfCluster;
         if (!shard.Holds(_nextLooked) && !shard.Rows.Has((ushort)_nextLooked))
@@ -141,5 +147,7 @@ internal sealed class YoungTombstones(Shard shard)
 
         /// <summary>How many have left the queue.</summary>
         public long Taken { get; set; }
+
+        public long LastCameMs { get; set; }
     }
 }
