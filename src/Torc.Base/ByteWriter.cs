@@ -96,6 +96,14 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
         Length = length;
     }
 
+    /// <summary>Drops the first <paramref name="count"/> bytes; the others move to the front.</summary>
+    public void DropFirst(int count)
+    {
+        if (count > 0)
+            Written[count..].CopyTo(_bytes);
+        Length -= count;
+    }
+
     public void Clear() => Length = 0;
 
     /// <summary>Empties the buffer for its next use, and gives the array back when it is larger than <paramref name="keptBytesMax"/>.</summary>

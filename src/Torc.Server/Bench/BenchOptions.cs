@@ -1,5 +1,6 @@
 using Torc.Server.Bench.Keys;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Bench;
 
@@ -58,6 +59,12 @@ internal sealed record BenchOptions
 
     internal string Password { get; init; } = "";
 
+    /// <summary>Whose it is; empty: the default user's.</summary>
+    internal string User { get; init; } = "";
+
+    /// <summary>Null: plain.</summary>
+    internal TlsDialling? Tls { get; init; }
+
     internal ulong Seed { get; init; } = 1;
 
     internal bool Load { get; init; }
@@ -101,6 +108,8 @@ internal sealed record BenchOptions
             throw new SettingException($"--workload {Workload.Name} reads several keys at once, which --protocol {name} does not do here. Choose another workload.");
         if (WaitReplicas > 0 || Password.Length > 0)
             throw new SettingException($"--wait-replicas and --password are for --protocol resp, not for {name}.");
+        if (Protocol == BenchProtocol.Etcd && Tls is not null)
+            throw new SettingException("--protocol etcd is spoken without TLS here. Leave --tls out.");
         if (Protocol == BenchProtocol.Etcd && Pipeline > 1)
             throw new SettingException("--protocol etcd takes one request at a time on a connection. Give --pipeline 1 and more --connections.");
     }

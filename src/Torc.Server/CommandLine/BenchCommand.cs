@@ -29,7 +29,6 @@ internal sealed class BenchCommand
     private readonly Option<int> _waitReplicas = Make("--wait-replicas", "NUMBER", 0, "WAIT for so many replicas behind each pipeline; its writes are done then.");
     private readonly Option<bool> _waitEach = new("--wait-each") { Description = "That WAIT behind each operation instead of each pipeline." };
     private readonly Option<int> _readPercent = Make("--read-percent", "NUMBER", 50, "Share of reads in the workload mixed.");
-    private readonly Option<string> _password = Make("--password", "TEXT", "", "AUTH with it first.");
     private readonly Option<ulong> _seed = Make("--seed", "NUMBER", 1UL, "The same one draws the same operations.");
     private readonly Option<bool> _load = new("--load") { Description = "First write each key once; not measured." };
     private readonly Option<bool> _json = StatusCommand.JsonOption();
@@ -41,13 +40,14 @@ internal sealed class BenchCommand
         var command = new Command("bench", "Put load on running servers: YCSB workloads, latencies, throughput.")
         {
             _workload, _distribution, _targets, _protocol, _connections, _threads, _pipeline, _keys, _valueBytes, _requests, _seconds,
-            _warmUp, _rate, _waitReplicas, _waitEach, _readPercent, _password, _seed, _load, _json,
+            _warmUp, _rate, _waitReplicas, _waitEach, _readPercent, _seed, _load, _json,
         };
-        command.SetAction(parsed => Run(Read(parsed), parsed.GetValue(_json)));
+        var access = new AccessOptions(command);
+        command.SetAction(parsed => Run(Read(parsed, access.Read(parsed, usesVariables: false)), parsed.GetValue(_json)));
         return command;
     }
 
-    private BenchOptions Read(ParseResult parsed)
+    private BenchOptions Read(ParseResult parsed, NodeAccess access)
     {
         Workload workload = ReadWorkload(parsed);
         string? distribution = parsed.GetValue(_distribution);
@@ -68,7 +68,9 @@ internal sealed class BenchCommand
             Rate = parsed.GetValue(_rate),
             WaitReplicas = parsed.GetValue(_waitReplicas),
             WaitEach = parsed.GetValue(_waitEach),
-            Password = parsed.GetValue(_password)!,
+            Password = access.Password,
+            User = access.User,
+            Tls = access.ClientsTls,
             Seed = parsed.GetValue(_seed),
             Load = parsed.GetValue(_load),
         }.Check();

@@ -4,6 +4,7 @@ using Torc.Protocols.Resp;
 using Torc.Server.Settings;
 using Torc.Server.Shell;
 using Torc.Server.Shell.Editing;
+using Torc.Server.Tls;
 
 namespace Torc.Server.CommandLine;
 
@@ -54,7 +55,7 @@ internal static class CliCommand
         }
         catch (Exception error) when (error is NoConnectionException or LostReplyException)
         {
-            string advice = error is NoConnectionException ? " Is it running? -h and -p name another server." : "";
+            string advice = error is NoConnectionException { InnerException: not ShutOutException } ? " Is it running? -h and -p name another server." : "";
             Console.Error.WriteLine($"torc: {error.Message}.{advice}");
             return ExitCode.NoConnection;
         }

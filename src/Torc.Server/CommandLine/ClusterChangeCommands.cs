@@ -41,12 +41,13 @@ internal static class ClusterChangeCommands
 
     private static Command Change(string name, string description, Argument<string[]> words)
     {
-        Option<string> at = At(), password = StatusCommand.PasswordOption();
+        Option<string> at = At();
         var planOnly = new Option<bool>("--plan") { Description = "Only show what would move and what speaks against it." };
-        var command = new Command(name, description) { words, planOnly, at, password };
+        var command = new Command(name, description) { words, planOnly, at };
+        var access = new AccessOptions(command);
         command.SetAction((parsed, _) => Complaining(async cancelled =>
         {
-            using NodeConnection node = Connect(parsed.GetValue(at)!, parsed.GetValue(password)!);
+            using NodeConnection node = Connect(parsed.GetValue(at)!, access.Read(parsed));
             var change = new ClusterChange(node, cancelled);
             string[] asked = [name.ToUpperInvariant(), .. parsed.GetValue(words)!];
             if (parsed.GetValue(planOnly))
@@ -59,11 +60,12 @@ internal static class ClusterChangeCommands
 
     private static Command Cancel()
     {
-        Option<string> at = At(), password = StatusCommand.PasswordOption();
-        var command = new Command("cancel", "End the change under way early: what has moved stays moved, the rest stays where it is.") { at, password };
+        Option<string> at = At();
+        var command = new Command("cancel", "End the change under way early: what has moved stays moved, the rest stays where it is.") { at };
+        var access = new AccessOptions(command);
         command.SetAction((parsed, _) => Complaining(async cancelled =>
         {
-            using NodeConnection node = Connect(parsed.GetValue(at)!, parsed.GetValue(password)!);
+            using NodeConnection node = Connect(parsed.GetValue(at)!, access.Read(parsed));
             await new ClusterChange(node, cancelled).Cancel();
         }));
         return command;
@@ -71,11 +73,12 @@ internal static class ClusterChangeCommands
 
     private static Command Progress()
     {
-        Option<string> at = At(), password = StatusCommand.PasswordOption();
-        var command = new Command("progress", "Watch the change under way until it is done.") { at, password };
+        Option<string> at = At();
+        var command = new Command("progress", "Watch the change under way until it is done.") { at };
+        var access = new AccessOptions(command);
         command.SetAction((parsed, _) => Complaining(async cancelled =>
         {
-            using NodeConnection node = Connect(parsed.GetValue(at)!, parsed.GetValue(password)!);
+            using NodeConnection node = Connect(parsed.GetValue(at)!, access.Read(parsed));
             await new ClusterChange(node, cancelled).Watch();
         }));
         return command;
@@ -83,17 +86,18 @@ internal static class ClusterChangeCommands
 
     private static Command RecoverVoters()
     {
-        Option<string> at = At(), password = StatusCommand.PasswordOption();
+        Option<string> at = At();
         Argument<string[]> lost = Words("node", "Id of a voter that is gone for ever; name all of them.", 1);
         var yes = new Option<bool>("--yes") { Description = "They are gone for ever: do it." };
-        var command = new Command("recover-voters", "Disaster only: go on without voters that are gone for ever, although they were the majority.") { lost, yes, at, password };
+        var command = new Command("recover-voters", "Disaster only: go on without voters that are gone for ever, although they were the majority.") { lost, yes, at };
+        var access = new AccessOptions(command);
         command.SetAction((parsed, _) => Complaining(async cancelled =>
         {
             if (!parsed.GetValue(yes))
                 throw new RefusedException("reads and writes go on without the voters; only changes of the cluster wait for them. If these voters can come back, bring them "
                     + "back instead. If one of them still runs where this node cannot see it, two halves of the cluster go on with different owners, and writes are lost when "
                     + "they meet. When they are gone for ever, run this on ONE node only, with --yes, then take them out with 'torc remove'.");
-            using NodeConnection node = Connect(parsed.GetValue(at)!, parsed.GetValue(password)!);
+            using NodeConnection node = Connect(parsed.GetValue(at)!, access.Read(parsed));
             await new ClusterChange(node, cancelled).RecoverVoters(parsed.GetValue(lost)!);
         }));
         return command;
@@ -122,7 +126,7 @@ internal static class ClusterChangeCommands
         }
     });
 
-    private static NodeConnection Connect(string address, string password) => HostAndPort.TryParse(address, out _)
-        ? NodeConnection.Open(address, password)
+    private static NodeConnection Connect(string address, NodeAccess access) => HostAndPort.TryParse(address, out _)
+        ? NodeConnection.Open(address, access)
         : throw new SettingException($"--at '{address}' is not host:port. Give a node's address, for example {DefaultNode}.");
 }

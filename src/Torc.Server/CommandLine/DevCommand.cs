@@ -23,13 +23,15 @@ internal static class DevCommand
             DefaultValueFactory = static _ => 1,
         };
         var join = new Option<bool>("--join") { Description = "Add a node to the cluster that 'torc dev' runs here. Give it the same --data and ports, if it has others than the default." };
-        var command = new Command("dev", "Run a cluster on this machine: real processes; node i adds i to each port. Ctrl-C stops all.") { nodes, dataCentres, join };
+        var tls = new Option<bool>("--tls") { Description = "Require TLS on every port. Without --tls-cert-file, certificates are made in --data." };
+        var command = new Command("dev", "Run a cluster on this machine: real processes; node i adds i to each port. Ctrl-C stops all.") { nodes, dataCentres, join, tls };
         var options = new SettingOptions(command, SettingTable.FirstNodes, SettingTable.Seeds, SettingTable.Advertise);
         command.SetAction(async (parsed, cancelled) =>
         {
             SettingValues settings = options.ReadAndWarn(parsed);
             EarlierPlace.Check(settings);
             var wish = new DevWish(parsed.GetValue(nodes), parsed.GetValue(dataCentres), settings, options.Given(parsed), options.ConfigFile(parsed));
+            wish = DevTls.AddTo(wish, parsed.GetValue(tls), parsed.GetValue(join));
             return parsed.GetValue(join) ? await Join(wish, cancelled) : await Start(wish);
         });
         return command;
@@ -42,7 +44,7 @@ internal static class DevCommand
             plans = DevClusterName.AddTo(plans, wish.Root);
         foreach (string note in notes)
             Screen.Console.WriteLine(note);
-        using var cluster = new DevCluster(Screen.Console, plans);
+        using var cluster = new DevCluster(Screen.Console, plans, wish.Access);
         return await cluster.Run();
     }
 
@@ -54,7 +56,7 @@ internal static class DevCommand
         {
             if (await DevJoin.Find(wish, cancelled) is not { } join)
                 return ExitCode.Failed;
-            using var cluster = new DevCluster(Screen.Console, join.Plans, join.LetIn);
+            using var cluster = new DevCluster(Screen.Console, join.Plans, wish.Access, join.LetIn);
             return await cluster.Run();
         }
         catch (Exception error) when (error is RefusedException or IOException)

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.CommandLine;
 
@@ -12,24 +13,28 @@ internal static class NodeClient
 
     /// <summary>The answer's text and value, or null after the failure was printed.</summary>
     /// <param name="node">Either address of a node.</param>
-    /// <param name="password">For a node that does not tell its HTTP port without.</param>
-    internal static async Task<(string Text, T Value)?> Get<T>(string node, string password, string path, JsonTypeInfo<T> type, CancellationToken cancelled)
+    /// <param name="access">Its password is for a node that does not tell its HTTP port without.</param>
+    internal static async Task<(string Text, T Value)?> Get<T>(string node, NodeAccess access, string path, JsonTypeInfo<T> type, CancellationToken cancelled)
         where T : class
     {
         if (!HostAndPort.TryParse(node, out HostAndPort address))
             throw new SettingException($"--node '{node}' is not host:port. Give a node's address, for example {StatusCommand.DefaultNode}.");
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = AnswerTimeout };
+        using HttpClient client = access.MakeHttpClient(AnswerTimeout);
         try
         {
             return await Ask(client, address, path, type, cancelled);
         }
-        catch (HttpRequestException error) when (error.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError)
+        catch (HttpRequestException error) when (error is { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError, InnerException: not ShutOutException })
         {
             return Complain<T>($"no node answers at {address} ({error.HttpRequestError}). Is it running? {WhatToGive}.");
         }
+        catch (HttpRequestException error) when (error.InnerException is ShutOutException cause && access.ClientsTls is not null)
+        {
+            return Complain<T>($"no connection to {address}: {cause.Message}.");
+        }
         catch (Exception error) when (error is HttpRequestException or JsonException)
         {
-            return await AskBehind(client, address, password, path, type, cancelled);
+            return await AskBehind(client, address, access, path, type, cancelled);
         }
         catch (OperationCanceledException) when (!cancelled.IsCancellationRequested)
         {
@@ -39,14 +44,18 @@ internal static class NodeClient
 
     /// <summary>What answers is no HTTP door; if it is the one for Redis clients, its node says where the other is.</summary>
     private static async Task<(string Text, T Value)?> AskBehind<T>(
-        HttpClient client, HostAndPort address, string password, string path, JsonTypeInfo<T> type, CancellationToken cancelled)
+        HttpClient client, HostAndPort address, NodeAccess access, string path, JsonTypeInfo<T> type, CancellationToken cancelled)
         where T : class
     {
         try
         {
-            return NodeDoors.ForHttp(address, password) is { } http
+            return NodeDoors.ForHttp(address, access) is { } http
                 ? await Ask(client, http, path, type, cancelled)
                 : Complain<T>($"what answers at {address} is no Torc node. {WhatToGive}.");
+        }
+        catch (ShutOutException error)
+        {
+            return Complain<T>($"{error.Message}.");
         }
         catch (RefusedException error)
         {

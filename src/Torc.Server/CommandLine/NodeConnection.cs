@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Server.Settings;
 using Torc.Server.Shell;
+using Torc.Server.Tls;
 
 namespace Torc.Server.CommandLine;
 
@@ -18,27 +19,31 @@ internal sealed class NodeConnection : IDisposable
     private NodeConnection(RespSocket socket) => _socket = socket;
 
     /// <summary>Takes either address of a node. Throws <see cref="IOException"/> with one line that says what is wrong.</summary>
-    internal static NodeConnection Open(string address, string password)
+    internal static NodeConnection Open(string address, NodeAccess access)
     {
         if (!HostAndPort.TryParse(address, out HostAndPort given))
             throw new IOException($"{address} is no address");
         try
         {
-            return OpenExactly(given, password);
+            return OpenExactly(given, access);
         }
-        catch (OtherProtocolException) when (NodeDoors.ForClients(given) is { } clients)
+        catch (IOException error) when (error is OtherProtocolException or ShutOutException && NodeDoors.ForClients(given, access) is { } clients)
         {
-            return OpenExactly(clients, password);
+            return OpenExactly(clients, access);
         }
     }
 
     /// <summary>The same with the port for Redis clients only.</summary>
-    internal static NodeConnection OpenExactly(HostAndPort address, string password)
+    internal static NodeConnection OpenExactly(HostAndPort address, NodeAccess access)
     {
         RespSocket socket;
         try
         {
-            socket = RespSocket.Connect(address.Host, address.Port, RespReplyLimits.Default, TimeLimitMs);
+            socket = RespSocket.Connect(address.Host, address.Port, access.ClientsTls, RespReplyLimits.Default, TimeLimitMs);
+        }
+        catch (ShutOutException error)
+        {
+            throw new ShutOutException($"no connection to {address}: {error.Message}", error);
         }
         catch (IOException error)
         {
@@ -47,7 +52,7 @@ internal sealed class NodeConnection : IDisposable
         var connection = new NodeConnection(socket);
         try
         {
-            connection.Greet(address, password);
+            connection.Greet(address, access);
             return connection;
         }
         catch
@@ -58,13 +63,17 @@ internal sealed class NodeConnection : IDisposable
     }
 
     /// <summary>Gives the password, and finds out whether that is a port for Redis clients at all.</summary>
-    private void Greet(HostAndPort address, string password)
+    private void Greet(HostAndPort address, NodeAccess access)
     {
         try
         {
-            Call(password.Length > 0 ? ["AUTH", password] : ["PING"]);
+            Call(access.Login ?? ["PING"]);
         }
-        catch (RefusedException) when (password.Length == 0)
+        catch (RefusedException error) when (error.Message.StartsWith(ShutOutException.Word, StringComparison.Ordinal))
+        {
+            throw new ShutOutException($"the node at {address} says: {error.Message}", error);
+        }
+        catch (RefusedException) when (access.Login is null)
         {
             // It speaks the protocol. What it refuses it says again.
         }

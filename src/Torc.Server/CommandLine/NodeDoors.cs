@@ -2,6 +2,7 @@ using System.Text.Json;
 using Torc.Protocols.Resp;
 using Torc.Server.Http;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.CommandLine;
 
@@ -14,9 +15,9 @@ internal static class NodeDoors
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The port for Redis clients of the node whose HTTP port is at an address; null when no node's is.</summary>
-    internal static HostAndPort? ForClients(HostAndPort http)
+    internal static HostAndPort? ForClients(HostAndPort http, NodeAccess access)
     {
-        using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = AnswerTimeout };
+        using HttpClient client = access.MakeHttpClient(access.HttpTls is null ? AnswerTimeout : TlsPipe.HandshakePatience);
         try
         {
             using HttpResponseMessage response = client.Send(new HttpRequestMessage(HttpMethod.Get, $"http://{http}/v1/node"));
@@ -32,17 +33,17 @@ internal static class NodeDoors
 
     /// <summary>
     /// The HTTP port of the node whose port for Redis clients is at an address; null when no node's is. Throws <see cref="RefusedException"/> when the node
-    /// does not tell without a password.
+    /// does not tell without a password, and <see cref="ShutOutException"/> when it does not take the connection.
     /// </summary>
-    internal static HostAndPort? ForHttp(HostAndPort clients, string password)
+    internal static HostAndPort? ForHttp(HostAndPort clients, NodeAccess access)
     {
         try
         {
-            using NodeConnection node = NodeConnection.OpenExactly(clients, password);
+            using NodeConnection node = NodeConnection.OpenExactly(clients, access);
             RespValue setting = node.Call("CONFIG", "GET", SettingTable.HttpPort.Name);
             return int.TryParse(setting[SettingTable.HttpPort.Name]?.Text, out int port) ? clients with { Port = port } : null;
         }
-        catch (IOException)
+        catch (IOException error) when (error is not ShutOutException)
         {
             return null;
         }
@@ -53,7 +54,11 @@ internal static class NodeDoors
     {
         try
         {
-            return ForClients(address) is not null || ForHttp(address, "") is not null;
+            return ForClients(address, NodeAccess.Plain) is not null || ForHttp(address, NodeAccess.Plain) is not null;
+        }
+        catch (ShutOutException)
+        {
+            return true;
         }
         catch (RefusedException error)
         {

@@ -21,13 +21,13 @@ internal static class RepairCommand
     internal static Command Make()
     {
         Option<string> node = StatusCommand.NodeOption();
-        Option<string> password = StatusCommand.PasswordOption();
         var partitions = new Argument<string[]>("partition") { Description = "Only these; torc ring --partitions lists them. Default: all.", Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("repair", "Compare all replicas with each other now, and bring over what one lacks.") { partitions, node, password };
+        var command = new Command("repair", "Compare all replicas with each other now, and bring over what one lacks.") { partitions, node };
+        var access = new AccessOptions(command);
         command.SetAction((parsed, _) =>
         {
             int[] chosen = [.. (parsed.GetValue(partitions) ?? []).Select(NumberOf)];
-            return Interruption.Watch(cancelled => Run(parsed.GetValue(node)!, parsed.GetValue(password)!, chosen, cancelled));
+            return Interruption.Watch(cancelled => Run(parsed.GetValue(node)!, access.Read(parsed), chosen, cancelled));
         });
         return command;
     }
@@ -36,9 +36,9 @@ internal static class RepairCommand
         ? partition
         : throw new SettingException($"'{text}' is no number of a partition. torc repair takes those that it is to compare (torc ring --partitions lists them), or none for all.");
 
-    private static async Task<int> Run(string node, string password, int[] partitions, CancellationToken cancelled)
+    private static async Task<int> Run(string node, NodeAccess access, int[] partitions, CancellationToken cancelled)
     {
-        if (await NodeClient.Get(node, password, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
+        if (await NodeClient.Get(node, access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return ExitCode.Failed;
         ClusterStatus cluster = answer.Value;
         if (cluster.Nodes.Any(asked => asked.Id == cluster.AnsweredBy && asked.State == "removed"))
@@ -49,7 +49,7 @@ internal static class RepairCommand
         var nodes = new List<RepairedNode>();
         try
         {
-            bool isWhole = Start(cluster, password, [.. partitions.Select(static partition => $"{partition}")], nodes);
+            bool isWhole = Start(cluster, access, [.. partitions.Select(static partition => $"{partition}")], nodes);
             if (nodes.Count == 0)
                 return ExitCode.Failed;
             await Follow(nodes, cancelled);
@@ -74,14 +74,14 @@ internal static class RepairCommand
     }
 
     /// <summary>False: not all nodes take part.</summary>
-    private static bool Start(ClusterStatus cluster, string password, string[] partitions, List<RepairedNode> nodes)
+    private static bool Start(ClusterStatus cluster, NodeAccess access, string[] partitions, List<RepairedNode> nodes)
     {
         bool isWhole = true;
         foreach (NodeStatus status in cluster.Nodes)
         {
             try
             {
-                var repaired = new RepairedNode(status.Id, NodeConnection.Open(status.RespAddress, password));
+                var repaired = new RepairedNode(status.Id, NodeConnection.Open(status.RespAddress, access));
                 nodes.Add(repaired);
                 if (!repaired.Start(partitions))
                     Screen.Console.WriteLine($"node {status.Id}: a repair is under way already; following that one");

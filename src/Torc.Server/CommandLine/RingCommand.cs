@@ -10,17 +10,17 @@ internal static class RingCommand
     internal static Command Make()
     {
         Option<string> node = StatusCommand.NodeOption();
-        Option<string> password = StatusCommand.PasswordOption();
         Option<bool> json = StatusCommand.JsonOption();
         var all = new Option<bool>("--partitions") { Description = "List every partition with its slots and replicas." };
-        var command = new Command("ring", "Show which nodes hold which partitions of the ring.") { node, password, json, all };
-        command.SetAction((parsed, cancelled) => Run(parsed.GetValue(node)!, parsed.GetValue(password)!, parsed.GetValue(json), parsed.GetValue(all), cancelled));
+        var command = new Command("ring", "Show which nodes hold which partitions of the ring.") { node, json, all };
+        var access = new AccessOptions(command);
+        command.SetAction((parsed, cancelled) => Run(parsed.GetValue(node)!, access.Read(parsed), parsed.GetValue(json), parsed.GetValue(all), cancelled));
         return command;
     }
 
-    private static async Task<int> Run(string node, string password, bool json, bool all, CancellationToken cancelled)
+    private static async Task<int> Run(string node, NodeAccess access, bool json, bool all, CancellationToken cancelled)
     {
-        if (await NodeClient.Get(node, password, "/v1/ring", StatusJson.Default.RingStatus, cancelled) is not { } answer)
+        if (await NodeClient.Get(node, access, "/v1/ring", StatusJson.Default.RingStatus, cancelled) is not { } answer)
             return ExitCode.Failed;
         if (json)
             Console.Out.WriteLine(answer.Text);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.CommandLine;
 
@@ -17,6 +18,7 @@ internal static class SettingsCommand
         command.SetAction(parsed =>
         {
             SettingValues values = settings.ReadAndWarn(parsed);
+            TlsPolicy.Load(values);
             foreach (Setting setting in SettingTable.All)
                 parsed.InvocationConfiguration.Output.WriteLine(Line(setting, values, parsed.GetValue(secrets)));
             return ExitCode.Done;

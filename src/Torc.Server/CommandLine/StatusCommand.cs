@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Spectre.Console;
 using Torc.Server.Http;
-using Torc.Server.Shell;
+using Torc.Server.Tls;
 
 namespace Torc.Server.CommandLine;
 
@@ -18,28 +18,21 @@ internal static class StatusCommand
         DefaultValueFactory = static _ => DefaultNode,
     };
 
-    internal static Option<string> PasswordOption() => new("--password")
-    {
-        Description = "AUTH with it first. Default: where torc cli finds it, so that it does not show in the list of processes.",
-        HelpName = "TEXT",
-        DefaultValueFactory = static _ => ShellOptions.PasswordIn(Environment.GetEnvironmentVariable) ?? "",
-    };
-
     internal static Option<bool> JsonOption() => new("--json") { Description = "JSON for programs instead of tables." };
 
     internal static Command Make()
     {
         Option<string> node = NodeOption();
-        Option<string> password = PasswordOption();
         Option<bool> json = JsonOption();
-        var command = new Command("status", "Show each node of a cluster: addresses, process, state, epoch, keys, bytes.") { node, password, json };
-        command.SetAction((parsed, cancelled) => Run(parsed.GetValue(node)!, parsed.GetValue(password)!, parsed.GetValue(json), cancelled));
+        var command = new Command("status", "Show each node of a cluster: addresses, process, state, epoch, keys, bytes.") { node, json };
+        var access = new AccessOptions(command);
+        command.SetAction((parsed, cancelled) => Run(parsed.GetValue(node)!, access.Read(parsed), parsed.GetValue(json), cancelled));
         return command;
     }
 
-    private static async Task<int> Run(string node, string password, bool json, CancellationToken cancelled)
+    private static async Task<int> Run(string node, NodeAccess access, bool json, CancellationToken cancelled)
     {
-        if (await NodeClient.Get(node, password, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
+        if (await NodeClient.Get(node, access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return ExitCode.Failed;
         if (json)
             Console.Out.WriteLine(answer.Text);
@@ -65,8 +58,28 @@ internal static class StatusCommand
         Screen.WriteWhole(table);
         foreach (NodeStatus node in cluster.Nodes.Where(static node => node.Problem.Length > 0))
             Screen.Console.WriteLine($"Node {Screen.Count(node.Id)} ({node.RespAddress}): {node.Problem}");
+        foreach (NodeStatus node in cluster.Nodes)
+        {
+            foreach (string warning in node.Warnings)
+                Console.Out.WriteLine($"Warning of node {Screen.Count(node.Id)}: {warning}.");
+        }
+        if (cluster.Nodes.Any(static node => node.Tls is not null))
+            PrintTls(cluster);
         if (cluster.Nodes.Any(static node => node.RemoteDataCentres.Count > 0))
             PrintLags(cluster);
+    }
+
+    private static void PrintTls(ClusterStatus cluster)
+    {
+        Table table = Screen.Table("node", "TLS for clients", "peers", "HTTP", "plain clients", "plain links", "certificate until", "authority");
+        foreach (NodeStatus node in cluster.Nodes.Where(static node => node.ProcessId != 0))
+        {
+            string[] cells = node.Tls is { } tls
+                ? [tls.Clients, tls.Peers, tls.Http, Screen.Count(tls.PlainClients), Screen.Count(tls.PlainLinks), CertificateFacts.Day(tls.Expires), tls.Authority]
+                : ["off", "off", "off"];
+            table.AddRow([Screen.Count(node.Id), .. cells.Select(Markup.Escape)]);
+        }
+        Screen.WriteWhole(table);
     }
 
     /// <summary>From each data centre to each other: what the nodes of the one say of the other, the furthest behind and all the hints.</summary>

@@ -35,6 +35,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc dev --nodes 5 --data /tmp/five",
             "torc dev --port 7000 --peer-port 7100 --http-port 7200 --durability os",
             "torc dev --join                   one node more for the cluster that runs here",
+            "torc dev --tls                    with TLS on every port, and certificates made for it",
         ],
         ["cli"] =
         [
@@ -50,6 +51,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc settings --config /etc/torc.conf",
             "torc settings --config /etc/torc.conf > all.conf      a file with every setting",
         ],
+        ["certificates"] = CertificatesCommand.Examples,
         ["status"] =
         [
             "torc status",
@@ -85,7 +87,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
         output.WriteLine(command.Description);
         output.WriteLine();
         output.WriteLine($"Usage: torc{(name.Length == 0 ? " COMMAND" : " " + name)}{Arguments(command)} [options]");
-        WriteRows(output, "Commands", command.Subcommands.Where(static sub => !sub.Hidden).Select(static sub => (sub.Name, sub.Description ?? "")), 12);
+        WriteRows(output, "Commands", command.Subcommands.Where(static sub => !sub.Hidden).Select(static sub => (sub.Name, sub.Description ?? "")), 14);
         if (Examples.TryGetValue(name, out string[]? examples))
         {
             output.WriteLine();

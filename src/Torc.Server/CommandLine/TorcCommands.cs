@@ -60,6 +60,7 @@ public static class TorcCommands
             ServeCommand.Make(),
             DevCommand.Make(),
             SettingsCommand.Make(),
+            CertificatesCommand.Make(),
             CliCommand.Make(),
             StatusCommand.Make(),
             RingCommand.Make(),

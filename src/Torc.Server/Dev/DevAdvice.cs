@@ -19,7 +19,7 @@ internal static class DevAdvice
         yield return "Try, in another terminal:";
         yield return $"  {Cli(torc, first)} set hello world";
         yield return $"  {Cli(torc, last)} get hello";
-        yield return $"  {torc} status{(first.HttpAddress.ToString() == StatusCommand.DefaultNode ? "" : $" --node {first.HttpAddress}")}";
+        yield return $"  {torc} status{(first.HttpAddress.ToString() == StatusCommand.DefaultNode ? "" : $" --node {first.HttpAddress}")}{first.TlsOptions}";
         if (!isCluster || (nodes.Count >= CopiesMin && HasCopies(first)))
             yield return $"  kill -9 {nodes[^1].ProcessId}        a node dies; the others go on";
         if (first.HasPassword)
@@ -42,6 +42,6 @@ internal static class DevAdvice
     {
         var standard = new ShellOptions();
         string host = node.RespAddress.Host == standard.Host ? "" : $" -h {node.RespAddress.Host}";
-        return $"{torc} cli{host}{(node.RespAddress.Port == standard.Port ? "" : $" -p {node.RespAddress.Port}")}";
+        return $"{torc} cli{host}{(node.RespAddress.Port == standard.Port ? "" : $" -p {node.RespAddress.Port}")}{node.TlsOptions}";
     }
 }

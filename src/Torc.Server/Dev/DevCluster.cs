@@ -11,8 +11,9 @@ namespace Torc.Server.Dev;
 /// </summary>
 /// <param name="console">For people.</param>
 /// <param name="plans">The nodes.</param>
+/// <param name="access">How they are reached.</param>
 /// <param name="letIn">Has a running cluster take the nodes in; null when they make one themselves.</param>
-internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan> plans, Func<CancellationToken, Task>? letIn = null) : IDisposable
+internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan> plans, NodeAccess access, Func<CancellationToken, Task>? letIn = null) : IDisposable
 {
     private static readonly TimeSpan StartPatience = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(15);
@@ -21,7 +22,7 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     private readonly IAnsiConsole _console = console;
     private readonly List<DevNode> _nodes = [];
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(2) };
+    private readonly HttpClient _client = access.MakeHttpClient(TimeSpan.FromSeconds(2));
 
     internal async Task<int> Run()
     {
@@ -150,7 +151,7 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     {
         Table table = Screen.Table("node", "Redis clients", "cluster clients", "HTTP", "process", "data");
         foreach (DevNode node in _nodes)
-            table.AddRow($"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node), $"http://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
+            table.AddRow($"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node), $"{(access.HttpTls is null ? "http" : "https")}://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
         Screen.WriteWhole(table);
         foreach (string line in DevAdvice.Try(_nodes, OwnProgram.Typed, isCluster: letIn is null))
             WriteToCopy(line);

@@ -14,12 +14,12 @@ internal sealed class DevJoin
     private const int PollMs = 100;
     private static readonly TimeSpan AskPatience = TimeSpan.FromSeconds(30);
     private readonly HostAndPort _member;
-    private readonly string _password;
+    private readonly NodeAccess _access;
 
-    private DevJoin(HostAndPort member, string password, IReadOnlyList<DevNodePlan> plans)
+    private DevJoin(HostAndPort member, NodeAccess access, IReadOnlyList<DevNodePlan> plans)
     {
         _member = member;
-        _password = password;
+        _access = access;
         Plans = plans;
     }
 
@@ -30,30 +30,31 @@ internal sealed class DevJoin
     {
         int http = wish.Settings.Get(SettingTable.HttpPort);
         HostAndPort[] doors = [.. Enumerable.Range(http, DevWish.NodesMax).Select(wish.Address)];
-        HostAndPort door = Array.Find(doors, static door => NodeDoors.ForClients(door) is not null);
+        HostAndPort door = Array.Find(doors, door => NodeDoors.ForClients(door, wish.Access) is not null);
         if (door == default)
-            throw new SettingException($"no cluster runs here: no node answers at {doors[0]} or the next ports. Start one with '{OwnProgram.Typed} dev', or give --http-port (and --port, --peer-port, --data) as that one has them.");
-        if (await NodeClient.Get($"{door}", "", "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
+            throw new SettingException($"no cluster runs here: no node answers at {doors[0]} or the next ports. Start one with '{OwnProgram.Typed} dev', or give --http-port (and --port, --peer-port, --data, --tls) as that one has them.");
+        if (await NodeClient.Get($"{door}", wish.Access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
             return null;
         NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
-        HostAndPort member = NodeDoors.ForClients(door) ?? throw new IOException($"the node at {door} is gone");
+        HostAndPort member = NodeDoors.ForClients(door, wish.Access) ?? throw new IOException($"the node at {door} is gone");
         string password = wish.Settings.Get(SettingTable.RequirePass) is { Length: > 0 } given ? given : ShellOptions.PasswordIn(Environment.GetEnvironmentVariable) ?? "";
+        NodeAccess access = wish.Access with { Password = password };
         // Where the cluster was started from another directory, the new node's data still lies beside the others'.
-        if (wish.Settings.IsDefault(SettingTable.Data) && Path.GetDirectoryName(Ask(member, password, SettingTable.Data)) is { Length: > 0 } root && Directory.Exists(root))
+        if (wish.Settings.IsDefault(SettingTable.Data) && Path.GetDirectoryName(Ask(member, access, SettingTable.Data)) is { Length: > 0 } root && Directory.Exists(root))
             wish = wish with { Root = root };
         int first = Math.Max(DevData.Read(wish.Root).Next, answer.Value.Nodes.Max(static node => node.Id) + 1);
         int[] numbers = [.. Enumerable.Range(first, wish.Nodes ?? 1)];
         IPAddress bind = IPAddress.Parse(wish.Settings.Get(SettingTable.Bind));
         DevPorts ports = DevPorts.Wanted(numbers, wish.Settings).Free(port => ListeningPorts.IsFree(bind, port), out _);
         IReadOnlyList<DevNodePlan> plans = DevPlanner.PlanJoin(wish, [.. up.Select(static node => node.PeerAddress)], numbers, ports);
-        return new DevJoin(member, password, wish.Settings.IsDefault(SettingTable.ClusterName) ? DevClusterName.Add(plans, Ask(member, password, SettingTable.ClusterName)) : plans);
+        return new DevJoin(member, access, wish.Settings.IsDefault(SettingTable.ClusterName) ? DevClusterName.Add(plans, Ask(member, access, SettingTable.ClusterName)) : plans);
     }
 
     /// <summary>Waits until the nodes ask the cluster to be taken in, lets them, and shows how their part of the data moves to them.</summary>
     internal async Task LetIn(CancellationToken cancelled)
     {
         string[] addresses = [.. Plans.Select(static plan => $"{plan.PeerAddress}")];
-        using NodeConnection member = NodeConnection.Open($"{_member}", _password);
+        using NodeConnection member = NodeConnection.Open($"{_member}", _access);
         var waited = System.Diagnostics.Stopwatch.StartNew();
         while (!addresses.All(Candidates(member).Contains))
         {
@@ -65,9 +66,9 @@ internal sealed class DevJoin
     }
 
     /// <summary>What a setting of a member is.</summary>
-    private static string Ask(HostAndPort member, string password, Setting setting)
+    private static string Ask(HostAndPort member, NodeAccess access, Setting setting)
     {
-        using NodeConnection node = NodeConnection.Open($"{member}", password);
+        using NodeConnection node = NodeConnection.Open($"{member}", access);
         return node.Call("CONFIG", "GET", setting.Name)[setting.Name]?.Text ?? "";
     }
 

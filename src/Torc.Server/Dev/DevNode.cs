@@ -11,6 +11,9 @@ internal sealed record DevNodePlan(int Number, HostAndPort RespAddress, HostAndP
 
     /// <summary>Clients have to give one, wherever the node was told it.</summary>
     internal bool HasPassword { get; init; }
+
+    /// <summary>What commands need to reach it, each option behind a space; empty for a node that takes them plain.</summary>
+    internal string TlsOptions { get; init; } = "";
 }
 
 /// <summary>

@@ -58,6 +58,7 @@ internal static class DevPlanner
         return new DevNodePlan(node, wish.Address(ports[SettingTable.Port, place]), PeerAddress(wish, ports, place), wish.Address(ports[SettingTable.HttpPort, place]), directory, arguments)
         {
             HasPassword = wish.Settings.Get(SettingTable.RequirePass).Length > 0,
+            TlsOptions = wish.Tls.IsAsked ? " " + wish.Tls.Typed : "",
         };
     }
 

@@ -1,3 +1,4 @@
+using Torc.Server.CommandLine;
 using Torc.Server.Settings;
 
 namespace Torc.Server.Dev;
@@ -18,6 +19,12 @@ internal sealed record DevWish(int? Nodes, int DataCentres, SettingValues Settin
 
     /// <summary>Beneath it each node has its directory.</summary>
     internal string Root { get; init; } = Path.GetFullPath(Settings.Get(SettingTable.Data));
+
+    /// <summary>How this process reaches the nodes; without a password.</summary>
+    internal NodeAccess Access { get; init; } = NodeAccess.Plain;
+
+    /// <summary>How a person does.</summary>
+    internal TlsWish Tls { get; init; } = new();
 
     internal HostAndPort Address(int port) => new(Host, port);
 }

@@ -12,6 +12,20 @@ internal static class Farewell
     private const long UnreadBytesMax = 256L << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>To a connection that is not taken, and has been sent nothing else.</summary>
+    internal static async Task Say(IDuplexPipe connection, byte[] lastWords)
+    {
+        try
+        {
+            await connection.Output.WriteAsync(lastWords);
+            await Say(connection);
+        }
+        catch (Exception gone) when (gone is IOException or OperationCanceledException)
+        {
+            // It left before it was told.
+        }
+    }
+
     /// <summary>Everything was sent.</summary>
     internal static async Task Say(IDuplexPipe connection)
     {

@@ -12,6 +12,7 @@ using Torc.Server.Hosting.Shards;
 using Torc.Server.Logging;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Tls;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -85,6 +86,8 @@ internal sealed class NodeHost : IDisposable
     /// <summary>Peers at one time that have not shown yet who they are.</summary>
     internal required int StrangersMax { get; init; }
 
+    internal required NodeTls Tls { get; init; }
+
     internal HostParts Parts => _parts;
 
     internal LiveSettings Settings => _live;
@@ -137,7 +140,7 @@ internal sealed class NodeHost : IDisposable
             shard.Start();
         _control.Start(_shards);
         _door = new PeerDoor(_parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Now.ClusterSecrets), StrangersMax, _log, _stopping.Token);
-        _dialers = new PeerDialers(_transport, _parts.Links, _door.OnDialled, _log, _stopping.Token);
+        _dialers = new PeerDialers(_transport, Tls.Dialling, _parts.Links, _door.OnDialled, _log, _stopping.Token);
         _control.Dial(_dialers);
         _timer = new HostTimer(_parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fate);
         _startedMicros = HostClock.MonotonicMicros;

@@ -7,11 +7,12 @@ using Torc.Server.Hosting.Shards;
 using Torc.Server.Http;
 using Torc.Server.Metrics;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Hosting;
 
 /// <summary>Tells the HTTP door of a node, from its first moment on: <see cref="Host"/> is absent until the node was made.</summary>
-internal sealed class NodeReport(SettingValues settings, RespListener listener) : INodeReport
+internal sealed class NodeReport(SettingValues settings, RespListener listener, NodeTls tls, Exposure exposure) : INodeReport
 {
     private volatile NodeHost? _host;
     private volatile bool _wasWhole; // since the start
@@ -21,6 +22,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener) 
         get => _host;
         set => _host = value;
     }
+
+    internal Exposure Exposure => exposure;
 
     public string? NotReadyBecause
     {
@@ -110,6 +113,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener) 
             Version = TorcCommands.Version,
             Durability = SettingTable.Durability.Show(settings.Get(SettingTable.Durability)),
             Storage = SettingTable.Storage.Show(settings.Get(SettingTable.Storage)),
+            Tls = tls.Status(),
+            Warnings = [.. exposure.Warnings(), .. tls.Warnings],
         };
         if (Host is not { IsServing: true } host)
             return listed with { State = "starting", Problem = NotReadyBecause ?? "" };
@@ -185,6 +190,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener) 
     public void WriteMetrics(PrometheusWriter to)
     {
         to.Single("torc_ready", MetricType.Gauge, "1 when the node takes commands.", NotReadyBecause is null ? 1 : 0);
+        tls.WriteMetrics(to);
         if (Host is { IsServing: true } host)
             NodeMetricsPage.Write(to, host);
     }

@@ -1,4 +1,3 @@
-using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Torc.Node.Peers.Links;
 using Torc.Server.CommandLine;
@@ -8,6 +7,7 @@ using Torc.Server.Http;
 using Torc.Server.Logging;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Tls;
 using Torc.Server.Users;
 using Torc.Storage.Disk;
 
@@ -41,6 +41,7 @@ internal static class ServerProcess
         live.Changed += (_, now) => provider.Least = now.Get(SettingTable.LogLevel);
         using var watch = new SettingsWatch(live, log);
         using var stop = new StopRequest(stopWithInput);
+        TlsPolicy firstTls = TlsPolicy.Load(settings);
         using NodeHome home = NodeHome.Open(settings);
         using ListeningPorts ports = ListeningPorts.Take(settings);
         log.Starts(TorcCommands.Version, home.NodeId == Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {home.NodeId}", Environment.ProcessId, home.Name);
@@ -52,18 +53,21 @@ internal static class ServerProcess
             log.NoBatchPolicy();
 
         var fate = new ProcessFate(log);
+        using var tls = new NodeTls(live, firstTls, loggers.CreateLogger("Tls"), fate.Fail);
+        var exposure = new Exposure(() => live.Now);
         var clients = new ClientRegistry();
-        var listener = new RespListener(clients, () => live.Now.Get(SettingTable.MaxClients), shares, loggers.CreateLogger("Clients"));
+        var listener = new RespListener(clients, () => live.Now.Get(SettingTable.MaxClients), exposure, shares, loggers.CreateLogger("Clients"));
         var http = new HttpConnections(shares.Http, loggers.CreateLogger("Http"));
-        var report = new NodeReport(settings, listener);
-        using var survey = new ClusterSurvey();
+        var report = new NodeReport(settings, listener, tls, exposure);
+        using var survey = new ClusterSurvey(tls.MakeHttpHandler());
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
         using var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fate.Fail);
         if (ringBuffers > 0 && !transport.UsesRing)
             log.NoRing();
-        using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax) };
+        using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax), Tls = tls };
         using var users = new UsersHost(host.Parts.Node, live, log);
         host.Surroundings.StopRequested = stop.Ask;
+        exposure.IsOpen = () => host.Surroundings.Passwords.Count == 0;
         WebApplication web = MakeWeb(ports, provider, listener, host, new Door(shares.Peers, []), transport, http, report, survey);
 
         await Serve(web, settings, listener, host, report, clients, stop, log);
@@ -76,9 +80,6 @@ internal static class ServerProcess
     private static void WarnOfSecret(SettingValues settings, ILogger log)
     {
         int length = settings.ClusterSecrets.Select(static secret => secret.Length).DefaultIfEmpty().Min();
-        bool loopback = IPAddress.IsLoopback(IPAddress.Parse(settings.Get(SettingTable.Bind)));
-        if (length == 0 && !loopback)
-            log.NoClusterSecret($"{settings.Get(SettingTable.Bind)}:{settings.Get(SettingTable.PeerPort)}");
         if (length is > 0 and < ClusterSecret.LengthAdvised)
             log.ShortClusterSecret(ClusterSecret.LengthAdvised);
     }
@@ -101,6 +102,8 @@ internal static class ServerProcess
             await web.StopAsync(patience.Token);
             throw error.InnerExceptions[0];
         }
+        foreach (string warning in report.Exposure.Warnings())
+            log.Unsafe(warning);
         host.Start();
         report.Host = host;
         listener.Start(host.OpenClient);
@@ -137,11 +140,11 @@ internal static class ServerProcess
             kestrel.AddServerHeader = false;
             kestrel.Limits.KeepAliveTimeout = HttpPatience;
             kestrel.Limits.RequestHeadersTimeout = HttpPatience;
-            kestrel.Listen(ports.ForHttp(), options => options.Use(next => connection => http.Serve(connection, next)));
-            kestrel.Listen(ports.ForLoops(SettingTable.Port, listener.Door), options => options.Run(connection => listener.OnConnected(connection, isOfCluster: false)));
+            kestrel.Listen(ports.ForHttp(), options => options.Use(next => connection => http.Serve(connection, next)).Use(next => connection => host.Tls.ServeHttp(connection, next)));
+            kestrel.Listen(ports.ForLoops(SettingTable.Port, listener.Door), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: false))));
             if (ports.ClusterPort > 0)
-                kestrel.Listen(ports.ForLoops(SettingTable.ClusterPort, listener.Door), options => options.Run(connection => listener.OnConnected(connection, isOfCluster: true)));
-            kestrel.Listen(ports.ForLoops(SettingTable.PeerPort, peers), options => options.Run(host.OnPeerConnected));
+                kestrel.Listen(ports.ForLoops(SettingTable.ClusterPort, listener.Door), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: true))));
+            kestrel.Listen(ports.ForLoops(SettingTable.PeerPort, peers), options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);
         builder.Services.AddSingleton<IConnectionListenerFactory>(http);

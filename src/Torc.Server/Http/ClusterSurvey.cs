@@ -1,4 +1,6 @@
+using System.Net;
 using System.Text.Json;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Http;
 
@@ -39,7 +41,15 @@ public sealed class ClusterSurvey : IDisposable
         }
         catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException)
         {
-            return node with { State = "down", Problem = error is HttpRequestException ? "no connection to its HTTP port" : "no answer in time" };
+            return node with { State = "down", Problem = Why(error) };
         }
     }
+
+    private static string Why(Exception error) => error switch
+    {
+        HttpRequestException { InnerException: ShutOutException cause } => $"no TLS with its HTTP port: {cause.Message}",
+        HttpRequestException { StatusCode: HttpStatusCode.Forbidden } => "its HTTP port refuses the node that asked; its log says why",
+        HttpRequestException => "no connection to its HTTP port",
+        _ => "no answer in time",
+    };
 }

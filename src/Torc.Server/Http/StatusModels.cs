@@ -60,7 +60,16 @@ public sealed record NodeStatus
 
     /// <summary>What is wrong, in one line; empty when nothing is.</summary>
     public string Problem { get; init; } = "";
+
+    /// <summary>What does not keep the node from working, and has to be seen to: an open port, a certificate near its end. A line each.</summary>
+    public IReadOnlyList<string> Warnings { get; init => field = value ?? []; } = [];
+
+    /// <summary>Null while no port of the node takes TLS.</summary>
+    public TlsStatus? Tls { get; init; }
 }
+
+/// <summary>A node's TLS: off, optional or required for each kind of port; who signed its certificate and when that ends; and the connections that are plain still.</summary>
+public sealed record TlsStatus(string Clients, string Peers, string Http, string Authority, DateTime Expires, int PlainClients, int PlainLinks);
 
 /// <summary>How far a data centre is behind: the age of the oldest write that one of its replicas has not answered, and bytes of writes kept for it.</summary>
 public sealed record LagStatus(string DataCentre, double BehindSeconds, long HintBytes);

@@ -99,9 +99,6 @@ internal static partial class LogMessages
     [LoggerMessage(47, LogLevel.Critical, "node {Node} runs twice and this process takes no commands any more, {Detail}. Stop one of the two")]
     internal static partial void Replaced(this ILogger log, int node, string detail);
 
-    [LoggerMessage(30, LogLevel.Warning, "peers are taken at {Address} without a cluster secret: whoever reaches that port can read and change everything. Give every node the same --cluster-secret")]
-    internal static partial void NoClusterSecret(this ILogger log, string address);
-
     [LoggerMessage(31, LogLevel.Warning, "the cluster secret is shorter than {Advised} characters: who sees a link could guess it. Give every node a longer one")]
     internal static partial void ShortClusterSecret(this ILogger log, int advised);
 

@@ -15,6 +15,9 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
 
     internal SettingValues Now => _now;
 
+    /// <summary>Called before each change, one at a time, with the values now and next. A <see cref="SettingException"/> refuses it.</summary>
+    internal event Action<SettingValues, SettingValues>? Checking;
+
     /// <summary>Called after each change, one at a time, with the values before and now.</summary>
     internal event Action<SettingValues, SettingValues>? Changed;
 
@@ -115,6 +118,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
             SettingValues before = _now, next = before.With(changes);
             if ((before.ClusterSecrets.Count == 0) != (next.ClusterSecrets.Count == 0))
                 throw new SettingException($"{SettingTable.ClusterSecret.Name}: nodes with a secret and nodes without one refuse each other. Stop all nodes of the cluster, and start them with the same one");
+            Checking?.Invoke(before, next);
             _now = next;
             Changed?.Invoke(before, _now);
             return true;

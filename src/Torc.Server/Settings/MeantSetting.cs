@@ -47,6 +47,11 @@ internal static class MeantSetting
         ["verbosity"] = SettingTable.LogLevel,
         ["threads"] = SettingTable.EventLoops,
         ["io-threads"] = SettingTable.EventLoops,
+        ["tls"] = TlsSettings.Mode,
+        ["ssl"] = TlsSettings.Mode,
+        ["tls-port"] = TlsSettings.Clients,
+        ["tls-cluster"] = TlsSettings.Peers,
+        ["tls-replication"] = TlsSettings.Peers,
     };
 
     /// <summary>The setting that was probably meant, or null.</summary>

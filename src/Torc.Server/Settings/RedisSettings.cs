@@ -28,7 +28,6 @@ internal static class RedisSettings
         ("busy-reply-threshold", "0", OthersGoOn),
         ("replicaof", "", NoMaster),
         ("slaveof", "", NoMaster),
-        ("protected-mode", "no", "the setting bind says from where clients can connect"),
         ("daemonize", "no", "it stays with the process that started it"),
     ];
 

@@ -1,5 +1,7 @@
+using System.Net.Security;
 using System.Net.Sockets;
 using Torc.Protocols.Resp;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Shell;
 
@@ -11,33 +13,51 @@ internal sealed class RespSocket : IDisposable
 {
     private const int InputBytes = 64 << 10;
     private readonly Socket _socket;
+    private readonly SslStream? _tls;
     private readonly RespReplyReader _reader;
     private readonly byte[] _input = new byte[InputBytes];
     private int _inputStart, _inputEnd;
 
-    private RespSocket(Socket socket, RespReplyLimits limits)
+    private RespSocket(Socket socket, SslStream? tls, RespReplyLimits limits)
     {
         _socket = socket;
+        _tls = tls;
         _reader = new RespReplyReader(limits);
     }
 
     /// <param name="host">A name or an address.</param>
     /// <param name="port">Its port.</param>
+    /// <param name="tls">Null: plain.</param>
     /// <param name="limits">Of a reply.</param>
     /// <param name="limitMs">How long connecting may take, and then each reply until <see cref="ReplyLimitMs"/> says otherwise.</param>
-    internal static RespSocket Connect(string host, int port, RespReplyLimits limits, int limitMs)
+    internal static RespSocket Connect(string host, int port, TlsDialling? tls, RespReplyLimits limits, int limitMs)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, SendTimeout = limitMs, ReceiveTimeout = limitMs };
         try
         {
             using var limit = new CancellationTokenSource(limitMs);
             socket.ConnectAsync(host, port, limit.Token).AsTask().GetAwaiter().GetResult();
-            return new RespSocket(socket, limits);
+            return new RespSocket(socket, tls is null ? null : Secure(socket, tls, host), limits);
         }
         catch (Exception error) when (error is SocketException or OperationCanceledException)
         {
             socket.Dispose();
             throw new IOException(error is SocketException refused ? refused.Message : $"no answer within {limitMs / 1000} s", error);
+        }
+    }
+
+    private static SslStream Secure(Socket socket, TlsDialling tls, string host)
+    {
+        var ssl = new SslStream(new NetworkStream(socket, ownsSocket: true));
+        try
+        {
+            tls.Greet(ssl, host);
+            return ssl;
+        }
+        catch
+        {
+            ssl.Dispose();
+            throw;
         }
     }
 
@@ -54,7 +74,7 @@ internal sealed class RespSocket : IDisposable
         {
             try
             {
-                return _inputStart == _inputEnd && _socket.Poll(0, SelectMode.SelectRead) && _socket.Available == 0;
+                return _inputStart == _inputEnd && _socket.Poll(0, SelectMode.SelectRead) && (_tls is null ? _socket.Available == 0 : !IsEstablished);
             }
             catch (Exception error) when (error is SocketException or ObjectDisposedException)
             {
@@ -63,11 +83,24 @@ internal sealed class RespSocket : IDisposable
         }
     }
 
+    /// <summary>As the system sees it. TLS ends with a notice, so that bytes wait to be read on a connection that is over.</summary>
+    private bool IsEstablished
+    {
+        get
+        {
+            const int tcpInfo = 11, established = 1;
+            Span<byte> state = stackalloc byte[1];
+            _socket.GetRawSocketOption((int)ProtocolType.Tcp, tcpInfo, state);
+            return state[0] == established;
+        }
+    }
+
     internal void Send(ReadOnlySpan<byte> bytes)
     {
         try
         {
-            while (!bytes.IsEmpty)
+            _tls?.Write(bytes);
+            while (_tls is null && !bytes.IsEmpty)
                 bytes = bytes[_socket.Send(bytes)..];
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
@@ -97,14 +130,13 @@ internal sealed class RespSocket : IDisposable
 
     private void Receive()
     {
-        _inputStart = 0;
+        _inputStart = _inputEnd = 0;
         try
         {
-            _inputEnd = _socket.Receive(_input);
+            _inputEnd = _tls?.Read(_input) ?? _socket.Receive(_input);
         }
         catch (Exception error) when (error is SocketException or ObjectDisposedException)
         {
-            _inputEnd = 0;
             throw new IOException(error.Message, error);
         }
         if (_inputEnd == 0)

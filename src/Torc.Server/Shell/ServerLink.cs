@@ -3,11 +3,12 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Server.CommandLine;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Shell;
 
 /// <summary>No server was reached; nothing was sent.</summary>
-internal sealed class NoConnectionException(string message) : IOException(message);
+internal sealed class NoConnectionException(string message, Exception? cause = null) : IOException(message, cause);
 
 /// <summary>A command was sent and its reply did not come: nobody here knows whether it was carried out.</summary>
 internal sealed class LostReplyException(string message) : IOException(message);
@@ -40,7 +41,7 @@ internal sealed class ServerLink(HostAndPort first, SessionMemory memory, Action
         if (IsConnected)
             return;
         Close();
-        string? problem = null;
+        NoConnectionException? problem = null;
         foreach (HostAndPort address in Others.Prepend(At).Distinct())
         {
             try
@@ -50,10 +51,10 @@ internal sealed class ServerLink(HostAndPort first, SessionMemory memory, Action
             }
             catch (IOException error)
             {
-                problem ??= $"no connection to {address}: {error.Message}";
+                problem ??= new NoConnectionException($"no connection to {address}: {error.Message}", error);
             }
         }
-        throw new NoConnectionException(problem!);
+        throw problem!;
     }
 
     /// <summary>Sends a command; its reply. Push messages that come first go to <paramref name="onPush"/>.</summary>
@@ -114,20 +115,21 @@ internal sealed class ServerLink(HostAndPort first, SessionMemory memory, Action
 
     private void Open(HostAndPort address)
     {
-        RespSocket socket = RespSocket.Connect(address.Host, address.Port, Limits, GreetingLimitMs);
+        RespSocket? socket = null;
         try
         {
+            socket = RespSocket.Connect(address.Host, address.Port, memory.Access.ClientsTls, Limits, GreetingLimitMs);
             Greet(socket);
         }
-        catch (IOException) when (NodeDoors.ForClients(address) is { } clients)
+        catch (IOException error) when ((socket is not null || error is ShutOutException) && NodeDoors.ForClients(address, memory.Access) is { } clients)
         {
-            socket.Dispose(); // It was the node's port for HTTP.
+            socket?.Dispose(); // It was the node's port for HTTP.
             Open(clients);
             return;
         }
         catch
         {
-            socket.Dispose();
+            socket?.Dispose();
             throw;
         }
         socket.ReplyLimitMs = 0;
@@ -142,7 +144,7 @@ internal sealed class ServerLink(HostAndPort first, SessionMemory memory, Action
         foreach ((byte[] told, bool isNeeded) in memory.Told)
         {
             socket.Send(told);
-            if (socket.Read() is { IsError: true } refusal)
+            if (ReadGreeting(socket) is { IsError: true } refusal)
             {
                 if (isNeeded && !refusal.Text.StartsWith("NOAUTH", StringComparison.Ordinal))
                     throw new NoConnectionException(refusal.Text);
@@ -153,7 +155,14 @@ internal sealed class ServerLink(HostAndPort first, SessionMemory memory, Action
         if (isTold)
             return;
         socket.Send("*1\r\n$4\r\nPING\r\n"u8);
-        socket.Read();
+        ReadGreeting(socket);
+    }
+
+    /// <summary>A server that does not take the connection says why in the place of its first reply.</summary>
+    private static RespValue ReadGreeting(RespSocket socket)
+    {
+        RespValue reply = socket.Read();
+        return reply.IsError && reply.Text.StartsWith(ShutOutException.Word, StringComparison.Ordinal) ? throw new ShutOutException(reply.Text.TrimEnd('.')) : reply;
     }
 
     /// <summary>Goes where <c>MOVED slot host:port</c> or <c>ASK slot host:port</c> leads; the server did not carry the command out.</summary>

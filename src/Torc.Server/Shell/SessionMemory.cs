@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Protocols.Resp;
+using Torc.Server.CommandLine;
 
 namespace Torc.Server.Shell;
 
@@ -21,6 +22,7 @@ internal sealed class SessionMemory
         if (options.Database > 0)
             Keep("select", ["SELECT", $"{options.Database}"]);
         Database = $"{options.Database}";
+        Access = options.Tls.Open();
     }
 
     /// <summary>The same for another connection beside.</summary>
@@ -28,7 +30,11 @@ internal sealed class SessionMemory
     {
         _told.AddRange(other._told);
         Database = other.Database;
+        Access = other.Access;
     }
+
+    /// <summary>The TLS of every connection.</summary>
+    internal NodeAccess Access { get; }
 
     internal string Database { get; private set; }
 

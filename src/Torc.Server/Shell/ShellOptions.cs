@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Torc.Server.CommandLine;
 using Torc.Server.Settings;
 
 namespace Torc.Server.Shell;
@@ -43,6 +44,8 @@ internal sealed record ShellOptions
 
     internal string? User { get; init; }
 
+    internal TlsWish Tls { get; init; } = new();
+
     internal int Database { get; init; }
 
     internal bool IsResp3 { get; init; }
@@ -70,6 +73,7 @@ internal sealed record ShellOptions
         new(["--raw"], null, "Replies as they are, also on a terminal.", static (options, _) => options with { Style = ReplyStyle.Raw }),
         new(["--no-raw"], null, "Readable replies, also where no terminal reads them.", static (options, _) => options with { Style = ReplyStyle.Readable }),
         new(["--cluster", "-c"], null, "For the habits of redis-cli: MOVED and ASK are always followed.", static (options, _) => options),
+        .. TlsWish.Options.Select(static tls => new ShellOption([tls.Name], tls.Value, tls.Meaning, (options, value) => options with { Tls = tls.Apply(options.Tls, value) })),
     ];
 
     /// <param name="words">What follows <c>torc cli</c>.</param>
@@ -97,7 +101,7 @@ internal sealed record ShellOptions
         }
         if (options.ReadsLastArgument && at == words.Count)
             throw new SettingException("-x gives a command its last argument, and there is no command. Name one, for example: torc cli -x set key < file.");
-        return options with { OptionWords = at };
+        return options with { OptionWords = at, Tls = options.Tls.Within(variable) };
     }
 
     /// <summary>In a node's own surroundings, a container for example, its settings lead to it. Other software sets variables of these names too; what is no port is none of ours.</summary>

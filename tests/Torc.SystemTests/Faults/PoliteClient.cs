@@ -11,14 +11,16 @@ internal sealed class PoliteClient : IDisposable
 {
     private const int PauseMs = 1;
     private readonly RespClient _client;
+    private readonly string _key;
     private readonly Thread _thread;
     private volatile bool _stop;
     private volatile int _rounds;
     private volatile Exception? _failure;
     private TimeSpan _longest;
 
-    internal PoliteClient(TorcNode node)
+    internal PoliteClient(TorcNode node, string key = "polite")
     {
+        _key = key;
         _client = node.Connect();
         _thread = new Thread(Run) { IsBackground = true, Name = "polite client" };
         _thread.Start();
@@ -53,8 +55,8 @@ internal sealed class PoliteClient : IDisposable
             {
                 string value = _rounds.ToString(CultureInfo.InvariantCulture);
                 long began = Stopwatch.GetTimestamp();
-                _client.Text("SET", "polite", value).ShouldBe("OK");
-                _client.Text("GET", "polite").ShouldBe(value);
+                _client.Text("SET", _key, value).ShouldBe("OK");
+                _client.Text("GET", _key).ShouldBe(value);
                 TimeSpan took = Stopwatch.GetElapsedTime(began);
                 if (took > _longest)
                     _longest = took;

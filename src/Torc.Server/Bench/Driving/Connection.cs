@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Net.Sockets;
+using Torc.Base;
 using Torc.Server.Bench.Wire;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Bench.Driving;
 
@@ -8,13 +10,16 @@ namespace Torc.Server.Bench.Driving;
 /// One connection: requests to be written, requests whose replies are to come, and what arrived of those. It is filled with a
 /// whole pipeline, and again once every reply of that one is here, as redis-benchmark does it.
 /// </summary>
-internal sealed class Connection(int index, Socket socket, IWireProtocol protocol) : IDisposable
+internal sealed class Connection(int index, Socket socket, IWireProtocol protocol, TlsChannel? tls) : IDisposable
 {
     internal const int InputBytesMax = 256 * 1024 * 1024;
     private const int InputBytes = 64 * 1024;
 
-    private byte[] _input = new byte[InputBytes];
-    private int _inputLength;
+    private readonly ByteWriter _input = new(InputBytes);
+
+    /// <summary>With TLS: what the socket brought, and what it is to take.</summary>
+    private readonly byte[] _records = tls is null ? [] : new byte[InputBytes];
+    private readonly ArrayBufferWriter<byte> _encrypted = new();
     private int _sent;
 
     internal int Index { get; } = index;
@@ -40,21 +45,31 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
     /// <summary>Whether the thread was asked to say when the socket takes more.</summary>
     internal bool WantsWritable { get; set; }
 
-    internal bool HasUnsent => _sent < Output.WrittenCount;
+    internal bool HasUnsent => Output.WrittenCount + _encrypted.WrittenCount > 0;
+
+    /// <summary>What arrived, and was not consumed.</summary>
+    internal ReadOnlySpan<byte> Input => _input.Written;
 
     /// <summary>Writes what the socket takes; false when the connection is gone.</summary>
     internal bool Send()
     {
-        while (HasUnsent)
+        if (tls is not null && Output.WrittenCount > 0)
         {
-            int sent = Socket.Send(Output.WrittenSpan[_sent..], SocketFlags.None, out SocketError error);
+            if (!tls.TryEncrypt(Output.WrittenMemory, _encrypted))
+                return false;
+            Output.ResetWrittenCount();
+        }
+        ArrayBufferWriter<byte> bytes = tls is null ? Output : _encrypted;
+        while (_sent < bytes.WrittenCount)
+        {
+            int sent = Socket.Send(bytes.WrittenSpan[_sent..], SocketFlags.None, out SocketError error);
             if (error == SocketError.WouldBlock)
                 return true;
             if (error != SocketError.Success)
                 return false;
             _sent += sent;
         }
-        Output.ResetWrittenCount();
+        bytes.ResetWrittenCount();
         _sent = 0;
         return true;
     }
@@ -62,34 +77,44 @@ internal sealed class Connection(int index, Socket socket, IWireProtocol protoco
     /// <summary>Takes what arrived, once; false when the connection is gone.</summary>
     internal bool Receive()
     {
-        if (_inputLength == _input.Length)
+        if (_input.Length >= InputBytesMax)
+            return false;
+        int received = Socket.Receive(tls is null ? _input.GetSpan(1) : _records, SocketFlags.None, out SocketError error);
+        if (error != SocketError.Success || received == 0)
+            return error == SocketError.WouldBlock;
+        if (tls is null)
         {
-            if (_input.Length >= InputBytesMax)
-                return false;
-            Array.Resize(ref _input, _input.Length * 2);
-        }
-        int received = Socket.Receive(_input.AsSpan(_inputLength), SocketFlags.None, out SocketError error);
-        if (error == SocketError.WouldBlock)
+            _input.Advance(received);
             return true;
-        _inputLength += received;
-        return error == SocketError.Success && received > 0;
+        }
+        try
+        {
+            // What came before the end is read first; the socket tells the end again.
+            int before = _input.Length;
+            return tls.Decrypt(_records.AsMemory(0, received), _input) || _input.Length > before;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
     }
 
     /// <summary>The next reply among what arrived.</summary>
     internal WireReply Read(ref int at, out long number, out string error)
     {
-        ReadOnlySpan<byte> input = _input.AsSpan(at, _inputLength - at);
+        ReadOnlySpan<byte> input = Input[at..];
         WireReply reply = Protocol.Read(ref input, Output, out number, out error);
-        at = _inputLength - input.Length;
+        at = _input.Length - input.Length;
         return reply;
     }
 
     /// <summary>Forgets what was read.</summary>
-    internal void Consume(int read)
-    {
-        _input.AsSpan(read, _inputLength - read).CopyTo(_input);
-        _inputLength -= read;
-    }
+    internal void Consume(int read) => _input.DropFirst(read);
 
-    public void Dispose() => Socket.Dispose();
+    public void Dispose()
+    {
+        Socket.Dispose();
+        tls?.Dispose();
+        _input.Dispose();
+    }
 }

@@ -1,13 +1,15 @@
 using System.Buffers;
 using System.Net.Sockets;
-using System.Text;
+using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Server.Bench.Wire;
+using Torc.Server.CommandLine;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Bench.Driving;
 
-/// <summary>Opens connections and, with a password, signs in, before any of them is driven.</summary>
+/// <summary>Opens connections, with TLS where that is asked for, and with a password signs in, before any of them is driven.</summary>
 internal static class Dialer
 {
     private const int TimeoutMs = 10_000;
@@ -19,10 +21,16 @@ internal static class Dialer
         try
         {
             socket.Connect(target.Host, target.Port);
-            if (options.Password.Length > 0)
-                SignIn(socket, target, options.Password);
+            var connection = new Connection(index, socket, MakeProtocol(options, target), options.Tls is { } tls ? Secure(socket, tls, target) : null);
+            if (options.Password.Length > 0 || (options.Tls is not null && options.Protocol == BenchProtocol.Resp))
+                SignIn(connection, target, options);
             socket.Blocking = false;
-            return new Connection(index, socket, MakeProtocol(options, target));
+            return connection;
+        }
+        catch (ShutOutException error)
+        {
+            socket.Dispose();
+            throw new BenchFailedException($"no connection to {target}: {error.Message}.");
         }
         catch (SocketException error)
         {
@@ -43,27 +51,32 @@ internal static class Dialer
         _ => new RespWire(options.ValueBytes),
     };
 
-    private static void SignIn(Socket socket, HostAndPort target, string password)
+    private static TlsChannel Secure(Socket socket, TlsDialling tls, HostAndPort target)
     {
-        byte[] bytes = Encoding.UTF8.GetBytes(password);
-        var output = new ArrayBufferWriter<byte>();
-        output.Put("*2\r\n$4\r\nAUTH\r\n$"u8);
-        output.PutNumber(bytes.Length);
-        output.Put("\r\n"u8);
-        output.Put(bytes);
-        output.Put("\r\n"u8);
-        socket.Send(output.WrittenSpan);
+        using var network = new NetworkStream(socket, ownsSocket: false);
+        var channel = new TlsChannel(network, network);
+        tls.Greet(channel.Ssl, target.Host);
+        return channel;
+    }
+
+    /// <summary>Without a password a PING shows whether the server has taken the certificate.</summary>
+    private static void SignIn(Connection connection, HostAndPort target, BenchOptions options)
+    {
+        string[]? login = (NodeAccess.Plain with { Password = options.Password, User = options.User }).Login;
+        using var command = new ByteWriter();
+        command.Command(login ?? ["PING"]);
+        connection.Output.Write(command.Written);
         var reader = new RespReplyReader();
-        byte[] input = new byte[4096];
-        while (true)
+        RespValue? reply = null;
+        ReplyOutcome outcome = ReplyOutcome.NeedMore;
+        for (bool isOpen = connection.Send(); isOpen && outcome == ReplyOutcome.NeedMore;)
         {
-            int received = socket.Receive(input);
-            ReadOnlySpan<byte> rest = input.AsSpan(0, received);
-            ReplyOutcome outcome = reader.Read(ref rest, out RespValue? reply, out _);
-            if (outcome == ReplyOutcome.Reply && !reply!.IsError)
-                return;
-            if (received == 0 || outcome != ReplyOutcome.NeedMore)
-                throw new BenchFailedException($"{target} refuses the password: {reply?.Text ?? "it closed the connection"}");
+            isOpen = connection.Receive();
+            ReadOnlySpan<byte> input = connection.Input;
+            outcome = reader.Read(ref input, out reply, out _);
+            connection.Consume(connection.Input.Length);
         }
+        if (outcome != ReplyOutcome.Reply || reply!.IsError)
+            throw new BenchFailedException($"{target} refuses the {(login is null ? "connection" : "password")}: {reply?.Text ?? "it closed the connection"}");
     }
 }

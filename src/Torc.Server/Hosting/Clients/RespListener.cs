@@ -1,21 +1,23 @@
-using System.Buffers;
 using System.Collections.Concurrent;
 using System.Net;
+using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Torc.Server.Disks;
 using Torc.Server.Logging;
 using Torc.Server.Sockets;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Hosting.Clients;
 
 /// <summary>What a running node does for a new client; absent while the node starts and while it stops.</summary>
 internal delegate ClientConnection ClientOpener(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster);
 
-/// <summary>Takes new client connections, of all ports for clients: refuses those over the limit with an error, answers early ones with LOADING, and serves the others.</summary>
-internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax, DescriptorShares shares, ILogger log)
+/// <summary>Takes new client connections, of all ports for clients: refuses those over the limit and those that protected mode keeps out with an error, answers early ones with LOADING, and serves the others.</summary>
+internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax, Exposure exposure, DescriptorShares shares, ILogger log)
 {
     private static readonly byte[] TooMany = "-ERR max number of clients reached\r\n"u8.ToArray();
     private static readonly byte[] Stopping = "-LOADING this node stops; connect to another one, or again when it is back\r\n"u8.ToArray();
+    private static readonly byte[] Denied = Encoding.UTF8.GetBytes(TlsPort.Clients.Refusal(Exposure.Denial));
     private readonly ConcurrentDictionary<long, ConnectionContext> _early = new();
     private volatile ClientOpener? _open;
     private volatile bool _isStopping;
@@ -48,13 +50,19 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             return;
         if (_isStopping)
         {
-            await Refuse(connection, Stopping);
+            await Farewell.Say(connection.Transport, Stopping);
+            return;
+        }
+        if (exposure.Denies(connection))
+        {
+            clients.CountRejected();
+            await Farewell.Say(connection.Transport, Denied);
             return;
         }
         if (clients.Count >= ClientsMax)
         {
             clients.CountRejected();
-            await Refuse(connection, TooMany);
+            await Farewell.Say(connection.Transport, TooMany);
             return;
         }
         ClientConnection client = _open!(connection, id, Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), isOfCluster);
@@ -87,18 +95,4 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     }
 
     private static string Text(EndPoint? endPoint) => endPoint?.ToString() ?? "";
-
-    private static async Task Refuse(ConnectionContext connection, byte[] error)
-    {
-        try
-        {
-            connection.Transport.Output.Write(error);
-            await connection.Transport.Output.FlushAsync();
-            await Farewell.Say(connection.Transport);
-        }
-        catch (Exception gone) when (gone is IOException or OperationCanceledException or ConnectionAbortedException)
-        {
-            // It left before it was told.
-        }
-    }
 }

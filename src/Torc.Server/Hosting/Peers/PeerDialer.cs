@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Torc.Server.Logging;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Hosting.Peers;
 
@@ -11,7 +12,7 @@ namespace Torc.Server.Hosting.Peers;
 /// greets, serves, and after an end tries again, at growing intervals with some randomness, for ever.
 /// </summary>
 internal sealed class PeerDialer(
-    ushort? peer, HostAndPort address, LoopTransport transport, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve, ILogger log)
+    ushort? peer, HostAndPort address, LoopTransport transport, PeerTls tls, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve, ILogger log)
 {
     private const int FirstPauseMs = 50;
     private const int PauseMsMax = 1_000;
@@ -39,18 +40,20 @@ internal sealed class PeerDialer(
 
     private async Task<string> Once(CancellationToken cancelled)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(ConnectPatience);
-        ConnectionContext connection;
         try
         {
-            connection = transport.Adopt(await Connector.Connect(address.Host, address.Port, patience.Token));
+            return await tls.Dial(address, () => Connect(cancelled), connection => serve(connection, peer), cancelled);
         }
         catch (Exception error) when (error is SocketException or OperationCanceledException or IOException or ObjectDisposedException)
         {
             return error is OperationCanceledException ? "no connection in time" : error.Message;
         }
-        await using (connection)
-            return await serve(connection, peer);
+    }
+
+    private async Task<ConnectionContext> Connect(CancellationToken cancelled)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        patience.CancelAfter(ConnectPatience);
+        return transport.Adopt(await Connector.Connect(address.Host, address.Port, patience.Token));
     }
 }

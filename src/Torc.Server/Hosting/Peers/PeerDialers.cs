@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Connections;
 using Torc.Node.Control;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Hosting.Peers;
 
@@ -10,7 +11,7 @@ namespace Torc.Server.Hosting.Peers;
 /// One dialler for each node that the control plane wants a link with. One that is wanted no more dials no more; the link that it has stays until
 /// the control plane ends it.
 /// </summary>
-internal sealed class PeerDialers(LoopTransport transport, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve, ILogger log, CancellationToken stopping)
+internal sealed class PeerDialers(LoopTransport transport, PeerTls tls, PeerLinks links, Func<ConnectionContext, ushort?, Task<string>> serve, ILogger log, CancellationToken stopping)
 {
     private readonly Dictionary<LinkTarget, CancellationTokenSource> _dialers = [];
     private readonly List<Task> _running = [];
@@ -49,7 +50,7 @@ internal sealed class PeerDialers(LoopTransport transport, PeerLinks links, Func
             return;
         var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         _dialers.Add(target, end);
-        var dialer = new PeerDialer(target.Node, address, transport, links, serve, log);
+        var dialer = new PeerDialer(target.Node, address, transport, tls, links, serve, log);
         _running.Add(Task.Run(() => dialer.Run(end.Token)));
     }
 }

@@ -16,7 +16,7 @@ namespace Torc.Server.Hosting.Peers;
 internal sealed class PeerDoor(
     TorcNode node, PeerLinks links, ControlHost control, BrokerHost broker, ShardHost[] shards, LinkSecrets secrets, int strangersMax, ILogger log, CancellationToken stopping)
 {
-    private readonly RefusalLog _refusals = new(log);
+    private readonly RefusalLog _refusals = new();
     private readonly CrossedLinks _crossed = new(peer => links.Of(peer) is not null);
     private int _strangers;
 
@@ -65,7 +65,8 @@ internal sealed class PeerDoor(
         {
             if (handshake is { IsSecretInDoubt: true } && secrets.TryNext(address))
                 return refused.Message;
-            _refusals.Add(refused.Message, HostClock.MonotonicMicros);
+            if (_refusals.IsNews(refused.Message, HostClock.MonotonicMicros))
+                log.PeerRefused(refused.Message);
             if (handshake is { OwnLogWentBack: true })
                 control.OnLogWentBack(refused.Message);
             if (handshake is { IsReplaced: true })

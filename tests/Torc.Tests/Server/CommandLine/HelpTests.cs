@@ -20,7 +20,7 @@ public sealed class HelpTests
     {
         string help = Help("ring", "--help");
         help.ShouldContain("List every partition");
-        help.ShouldNotContain("TORC_");
+        help.ShouldNotContain("TORC_PEER_PORT");
         help.ShouldNotContain("--partitions VALUE");
         Help("serve", "--help").ShouldContain("--partitions VALUE");
     }

@@ -1,0 +1,76 @@
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Torc.Server.Settings;
+
+namespace Torc.Server.Tls;
+
+/// <summary>Where a certificate and its key lie.</summary>
+internal sealed record PairPaths(string Certificate, string Key)
+{
+    internal bool Exist => File.Exists(Certificate) || File.Exists(Key);
+}
+
+/// <summary>The directory of an <see cref="Authority"/>: <c>ca.crt</c> and <c>ca.key</c>, and such a pair for each node and each client.</summary>
+internal sealed class CertificateDirectory(string path)
+{
+    private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    internal PairPaths OfAuthority => Paths("ca");
+
+    internal PairPaths OfNode(string host) => Paths("node-" + host.Replace("*", "any", StringComparison.Ordinal).Replace(':', '-'));
+
+    internal PairPaths OfClient(string name) => Paths("client-" + name);
+
+    /// <summary>The one that is here, or a new one that is written here.</summary>
+    /// <exception cref="SettingException">The one that is here cannot sign.</exception>
+    internal Authority OpenAuthority(DateTimeOffset now)
+    {
+        const string name = "the authority";
+        if (!OfAuthority.Exist)
+        {
+            Authority made = Authority.Make(now);
+            Write(OfAuthority, made.Pair);
+            return made;
+        }
+        PemFile file = PemFile.Read(name, OfAuthority.Certificate);
+        if (!File.Exists(OfAuthority.Key))
+            throw file.Wrong($"cannot sign without its key, {OfAuthority.Key}. Bring that back, or make a new authority in another directory");
+        X509Certificate2 own = file.CertificateWith(PemFile.Read(name, OfAuthority.Key));
+        if (!own.Extensions.OfType<X509BasicConstraintsExtension>().Any(static constraints => constraints.CertificateAuthority))
+            throw file.Wrong("is no authority's certificate. Make a new authority in another directory");
+        return CertificateFacts.OutOfTime(own, now.UtcDateTime) is { } late ? throw file.Wrong($"cannot sign: {late}. Make a new authority in another directory") : new Authority(own);
+    }
+
+    /// <summary>Each file appears whole, and only its owner ever may read the key.</summary>
+    internal void Write(PairPaths paths, CertificatePair pair)
+    {
+        try
+        {
+            Directory.CreateDirectory(path);
+            Write(paths.Key, pair.Key, Secret);
+            Write(paths.Certificate, pair.Certificate, Public);
+        }
+        catch (UnauthorizedAccessException error)
+        {
+            throw new IOException(error.Message, error);
+        }
+    }
+
+    private static void Write(string file, string text, UnixFileMode mode)
+    {
+        string beside = file + ".new";
+        File.Delete(beside);
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = mode;
+        using (var stream = new FileStream(beside, options))
+        {
+            stream.Write(Encoding.ASCII.GetBytes(text));
+            stream.Flush(flushToDisk: true);
+        }
+        File.Move(beside, file, overwrite: true);
+    }
+
+    private PairPaths Paths(string name) => new(Path.Combine(path, name + ".crt"), Path.Combine(path, name + ".key"));
+}

@@ -1,0 +1,35 @@
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Networks;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Tls;
+
+/// <summary>A node beyond loopback, in a network of the test's own.</summary>
+public sealed class ExposedNodeTests
+{
+    [SystemFact(Need.Network)]
+    public void It_says_that_it_is_open_and_protected_mode_keeps_others_out_until_it_has_a_password()
+    {
+        const string warning = "without a password or certificate";
+        using var network = new TestNetwork(1);
+        using var directory = new TemporaryDirectory();
+        string[] options = ["--bind=0.0.0.0", $"--advertise={TestNetwork.AddressOf(0)}", "--storage=memory", "--protected-mode=yes"];
+        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), directory.Path, options) { Host = TestNetwork.AddressOf(0), NetworkNamespace = TestNetwork.NamespaceOf(0) };
+        node.Restart();
+        Wait.UntilHolds(() => node.Process.Errors.ShouldContain(warning));
+        CertificateSet.RunTorc("status", $"--node={node.Host}:{node.HttpPort}").ShouldSucceed().Output.ShouldMatch($"{warning}.*requirepass = ");
+        using (RespClient stranger = node.Connect())
+        {
+            stranger.Text("SET", "key", "value").ShouldStartWith("DENIED Torc is running in protected mode");
+            stranger.IsClosedByNode().ShouldBeTrue();
+        }
+
+        Tool.Run("ip", "netns", "exec", node.NetworkNamespace, "redis-cli", "-p", $"{node.Port}", "config", "set", "requirepass", "word").Output.Trim().ShouldBe("OK");
+
+        using RespClient client = node.Connect();
+        client.Text("AUTH", "word").ShouldBe("OK");
+        client.Text("GET", "key").ShouldBeNull();
+        node.Get("/v1/node").ShouldNotContain(warning);
+    }
+}

@@ -1,0 +1,135 @@
+using System.Net;
+using System.Security.Cryptography.X509Certificates;
+using System.Text.Json;
+using StackExchange.Redis;
+using Torc.Server.CommandLine;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using static Torc.SystemTests.Tls.CertificateSet;
+
+namespace Torc.SystemTests.Tls;
+
+/// <summary>Two nodes on which every port requires TLS, and clients show certificates.</summary>
+public sealed class TlsCluster : IDisposable
+{
+    private readonly Lazy<CertificateSet> _files = new(static () => new CertificateSet());
+    private TorcCluster? _cluster;
+
+    internal CertificateSet Files => _files.Value;
+
+    /// <summary>Starts with the first test that asks for it.</summary>
+    internal TorcCluster Cluster => _cluster ?? Start();
+
+    public void Dispose()
+    {
+        _cluster?.Dispose();
+        if (_files.IsValueCreated)
+            Files.Dispose();
+    }
+
+    private TorcCluster Start()
+    {
+        _cluster = TorcCluster.Prepare(2, ["--tls-mode=required", "--tls-auth-clients=yes", "--replication-factor=2", "--partitions=16", "--durability=os", .. Files.NodeOptions(0)]);
+        foreach (TorcNode node in _cluster.Nodes)
+            node.Start();
+        foreach (TorcNode node in _cluster.Nodes)
+        {
+            Wait.Until($"node {node.Id} to serve", () => Tool.Run("redis-cli", [.. Files.ClientOptions, "-p", $"{node.Port}", "set", "ready", "yes"]).Output.Trim() == "OK",
+                TimeSpan.FromMinutes(2), () => node.Process.Errors);
+        }
+        return _cluster;
+    }
+}
+
+/// <summary>Real clients, and torc's own commands, over TLS.</summary>
+public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster>
+{
+    private CertificateSet Files => shared.Files;
+
+    private TorcNode First => shared.Cluster[0];
+
+    private TorcNode Second => shared.Cluster[1];
+
+    private string[] ScriptArguments => [Files.Authority, Files.ClientCertificate, Files.ClientKey, $"{First.Port}", $"{First.ClusterPort}"];
+
+    [SystemFact]
+    public void Redis_cli_is_served_on_both_ports_and_told_what_it_lacks()
+    {
+        RedisCli([.. Files.ClientOptions, "-p", $"{First.Port}", "set", "cli", "value"]).ShouldBe("OK");
+        foreach (TorcNode node in shared.Cluster.Nodes)
+            RedisCli([.. Files.ClientOptions, "-c", "-p", $"{node.ClusterPort}", "get", "cli"]).ShouldBe("value");
+        RedisCli("-p", $"{First.Port}", "ping").ShouldStartWith("DENIED this port takes TLS only");
+        RedisCli("--tls", "--cacert", Files.Authority, "-p", $"{First.ClusterPort}", "ping").ShouldStartWith("DENIED this port asks for a certificate");
+
+        static string RedisCli(params string[] arguments) => Tool.Run("redis-cli", arguments).Output.Trim();
+    }
+
+    [SystemFact]
+    public void Redis_py_is_served() =>
+        Tool.Run(Tool.Python, ["-B", Path.Combine(Tool.Scripts, "python", "over_tls.py"), .. ScriptArguments, $"{First.HttpPort}"]).ShouldSucceed().Output.Trim().ShouldBe("ok");
+
+    [SystemFact]
+    public void Ioredis_is_served() =>
+        Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "over_tls.js"), .. ScriptArguments]).ShouldSucceed().Output.Trim().ShouldBe("ok");
+
+    [SystemFact]
+    public async Task StackExchange_Redis_is_served()
+    {
+        var options = new ConfigurationOptions { EndPoints = { { "127.0.0.1", Second.Port } }, Ssl = true, ConnectTimeout = 30_000, AsyncTimeout = 30_000 };
+        options.TrustIssuer(X509CertificateLoader.LoadCertificateFromFile(Files.Authority));
+        options.SetUserPemCertificate(Files.ClientCertificate, Files.ClientKey);
+        await using ConnectionMultiplexer connection = await ConnectionMultiplexer.ConnectAsync(options);
+        IDatabase database = connection.GetDatabase();
+
+        await Task.WhenAll(Enumerable.Range(0, 500).Select(i => database.StringSetAsync($"se:{i}", i)));
+        RedisValue[] values = await Task.WhenAll(Enumerable.Range(0, 500).Select(i => database.StringGetAsync($"se:{i}")));
+
+        values.Select(static value => (int)value).ShouldBe(Enumerable.Range(0, 500));
+    }
+
+    [SystemFact]
+    public void The_commands_of_torc_speak_it()
+    {
+        string clients = $"127.0.0.1:{First.Port}";
+        RunTorc(["cli", .. Files.ClientOptions, "-p", $"{First.HttpPort}", "echo", "hello"]).ShouldSucceed().Output.Trim().ShouldBe("hello");
+        Wait.UntilHolds(() => RunTorc(["status", "--node", clients, .. Files.ClientOptions]).ShouldSucceed().Output.ShouldMatch(@"(?s)( required +required +required +0 +0 .*){2}"));
+        RunTorc(["repair", "--node", clients, .. Files.ClientOptions]).ShouldSucceed();
+        RunTorc(["weight", "0", "200", "--plan", "--at", $"127.0.0.1:{Second.HttpPort}", .. Files.ClientOptions]).ShouldSucceed().Output.ShouldContain("Plan:");
+        ToolResult bench = RunTorc(["bench", "--targets", clients, "--connections=4", "--pipeline=16", "--keys=100", "--value-bytes=3000", "--requests=2000", "--json", .. Files.ClientOptions]);
+        JsonElement figures = JsonDocument.Parse(bench.ShouldSucceed().Output).RootElement;
+        figures.GetProperty("operations").GetInt64().ShouldBe(2000);
+        figures.GetProperty("errors").EnumerateObject().ShouldBeEmpty();
+    }
+
+    [SystemFact]
+    public void Torc_dev_makes_its_own_certificates_and_names_commands_that_work()
+    {
+        using var root = new TemporaryDirectory();
+        int port = FreePorts.Take(TorcCluster.PortsPerNode);
+        using TorcProcess dev = TorcProcess.Start("dev", "--tls", "--nodes=1", $"--port={port}", $"--peer-port={port + 1}", $"--http-port={port + 2}", $"--cluster-port={port + 3}", $"--data={root.Path}");
+        Wait.Until("its advice", () => dev.HasExited || dev.Output.Contains("Ctrl-C stops", StringComparison.Ordinal), TimeSpan.FromMinutes(2), () => dev.Output + dev.Errors);
+
+        string line = dev.Output.Split('\n').Where(static line => line.EndsWith(" set hello world", StringComparison.Ordinal)).ShouldHaveSingleItem(dev.Output + dev.Errors);
+        line.ShouldContain("--tls");
+        Tool.Run("sh", "-c", line).ShouldSucceed().Output.Trim().ShouldBe("OK");
+        dev.Stop().ShouldBe(ExitCode.Done);
+    }
+
+    [SystemFact]
+    public void A_command_that_is_not_let_in_names_the_cause_in_one_line()
+    {
+        First.TryGet("/readyz").ShouldNotBeNull().Item1.ShouldBe(HttpStatusCode.Forbidden);
+        Fails(ExitCode.NoConnection, "takes TLS only", "cli", "-p", $"{First.Port}", "ping");
+        Fails(ExitCode.NoConnection, "which is not among those of the system", "cli", "--tls", "-p", $"{First.Port}", "ping");
+        Fails(ExitCode.Failed, "takes TLS only", "status", "--node", $"127.0.0.1:{First.Port}");
+        Fails(ExitCode.Failed, "asks for a certificate", "progress", "--at", $"127.0.0.1:{First.Port}", "--cacert", Files.Authority);
+        Fails(ExitCode.Usage, "is not the key of the certificate", "serve", "--storage=memory", "--tls-clients=required", $"--tls-cert-file={Files.CertificateOf(0)}", $"--tls-key-file={Files.KeyOf(1)}");
+
+        static void Fails(int code, string cause, params string[] arguments)
+        {
+            ToolResult result = RunTorc(arguments);
+            result.Errors.Trim().Split('\n').ShouldHaveSingleItem().ShouldContain(cause);
+            result.ExitCode.ShouldBe(code);
+        }
+    }
+}
