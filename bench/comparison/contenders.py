@@ -29,6 +29,7 @@ class Contender:
     program = None
     wait_replicas = 0
     wait_each = False
+    tls: tuple[int, str] | None = None  # the port to which redis-benchmark speaks TLS, and the file of the authority
 
     def __init__(self, name, base_port):
         self.name = name

@@ -70,8 +70,9 @@ def client_seconds():
 
 
 def redis_benchmark(load, contender, requests, _):
+    reach = ("-p", str(contender.tls[0]), "--tls", "--cacert", contender.tls[1]) if contender.tls else ("-p", str(contender.ports[0]))
     output = checked([
-        "redis-benchmark", "-p", str(contender.ports[0]), "-c", str(CONNECTIONS), "-d", str(VALUE_BYTES), "-r", str(load.keys),
+        "redis-benchmark", *reach, "-c", str(CONNECTIONS), "-d", str(VALUE_BYTES), "-r", str(load.keys),
         "-n", str(requests), "-P", str(load.pipeline), "--csv",
         *((load.command, *load.arguments) if load.arguments else ("-t", load.command))])
     row = next(csv.DictReader(output.splitlines()), None)

@@ -1,4 +1,5 @@
 """Who meets whom, under which loads. A scenario is a name and its contests; the first contender is always Torc."""
+from comparison import secured
 from comparison.contenders import Answering, Etcd, Memcached, Redis, Torc
 from comparison.contests import Contest
 from comparison.loads import Load
@@ -136,6 +137,7 @@ SCENARIOS = {
     "memory": lambda: one_node("memory", "nothing on disk; Redis: appendonly no", "--storage=memory", None),
     "everysec": lambda: one_node("everysec", "on disk within a second; Redis: appendfsync everysec", "--durability=everysec", "everysec"),
     "always": lambda: one_node("always", "on disk before the reply; Redis: appendfsync always", "--durability=always", "always"),
+    "tls": secured.contests,
     "floor": floor,
     "quorum": quorum,
     "types": types,
