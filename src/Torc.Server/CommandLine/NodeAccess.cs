@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Net;
 using Torc.Server.Shell;
 using Torc.Server.Tls;
 
@@ -20,8 +21,14 @@ internal sealed record NodeAccess(TlsDialling? ClientsTls, TlsDialling? HttpTls)
     /// <summary>The command that logs in; null without a password.</summary>
     internal string[]? Login => Password.Length == 0 ? null : User.Length == 0 ? ["AUTH", Password] : ["AUTH", User, Password];
 
-    /// <summary>Its addresses begin with <c>http://</c>, with TLS too.</summary>
-    internal HttpClient MakeHttpClient(TimeSpan patience) => new(TlsDialling.Handler(() => (HttpTls, false))) { Timeout = patience };
+    /// <summary>Its addresses begin with <c>http://</c>, with TLS too. It gives the password when it is asked for one, but never plainly where clients give it over TLS.</summary>
+    internal HttpClient MakeHttpClient(TimeSpan patience)
+    {
+        SocketsHttpHandler handler = TlsDialling.Handler(() => (HttpTls, false));
+        if (Password.Length > 0 && (HttpTls is not null || ClientsTls is null))
+            handler.Credentials = new NetworkCredential(User.Length == 0 ? "default" : User, Password);
+        return new HttpClient(handler) { Timeout = patience };
+    }
 
     /// <summary>Without the password.</summary>
     public override string ToString() => User;

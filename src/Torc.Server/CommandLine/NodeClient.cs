@@ -1,3 +1,4 @@
+using System.Net;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Torc.Server.Settings;
@@ -13,7 +14,7 @@ internal static class NodeClient
 
     /// <summary>The answer's text and value, or null after the failure was printed.</summary>
     /// <param name="node">Either address of a node.</param>
-    /// <param name="access">Its password is for a node that does not tell its HTTP port without.</param>
+    /// <param name="access">What lets this command in.</param>
     internal static async Task<(string Text, T Value)?> Get<T>(string node, NodeAccess access, string path, JsonTypeInfo<T> type, CancellationToken cancelled)
         where T : class
     {
@@ -77,7 +78,7 @@ internal static class NodeClient
         using HttpResponseMessage response = await client.GetAsync(new Uri($"http://{address}{path}"), cancelled);
         string text = await response.Content.ReadAsStringAsync(cancelled);
         if (!response.IsSuccessStatusCode)
-            return Complain<T>($"the node at {address} says: {text.Trim()}");
+            return Complain<T>($"the node at {address} says: {text.Trim()}{(response.StatusCode == HttpStatusCode.Unauthorized ? " (--user, --password)" : "")}");
         T? value = JsonSerializer.Deserialize(text, type);
         return value is null ? Complain<T>($"the node at {address} gave an empty answer") : (text, value);
     }

@@ -28,17 +28,17 @@ internal sealed class DevJoin
     /// <summary>Null after the failure was printed.</summary>
     internal static async Task<DevJoin?> Find(DevWish wish, CancellationToken cancelled)
     {
-        int http = wish.Settings.Get(SettingTable.HttpPort);
-        HostAndPort[] doors = [.. Enumerable.Range(http, DevWish.NodesMax).Select(wish.Address)];
-        HostAndPort door = Array.Find(doors, door => NodeDoors.ForClients(door, wish.Access) is not null);
-        if (door == default)
-            throw new SettingException($"no cluster runs here: no node answers at {doors[0]} or the next ports. Start one with '{OwnProgram.Typed} dev', or give --http-port (and --port, --peer-port, --data, --tls) as that one has them.");
-        if (await NodeClient.Get($"{door}", wish.Access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
-            return null;
-        NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
-        HostAndPort member = NodeDoors.ForClients(door, wish.Access) ?? throw new IOException($"the node at {door} is gone");
         string password = wish.Settings.Get(SettingTable.RequirePass) is { Length: > 0 } given ? given : ShellOptions.PasswordIn(Environment.GetEnvironmentVariable) ?? "";
         NodeAccess access = wish.Access with { Password = password };
+        int http = wish.Settings.Get(SettingTable.HttpPort);
+        HostAndPort[] doors = [.. Enumerable.Range(http, DevWish.NodesMax).Select(wish.Address)];
+        HostAndPort door = Array.Find(doors, door => NodeDoors.ForClients(door, access) is not null);
+        if (door == default)
+            throw new SettingException($"no cluster runs here: no node answers at {doors[0]} or the next ports. Start one with '{OwnProgram.Typed} dev', or give --http-port (and --port, --peer-port, --data, --tls) as that one has them.");
+        if (await NodeClient.Get($"{door}", access, "/v1/status", StatusJson.Default.ClusterStatus, cancelled) is not { } answer)
+            return null;
+        NodeStatus[] up = [.. answer.Value.Nodes.Where(static node => node.State is "up" or "incomplete")];
+        HostAndPort member = NodeDoors.ForClients(door, access) ?? throw new IOException($"the node at {door} is gone");
         // Where the cluster was started from another directory, the new node's data still lies beside the others'.
         if (wish.Settings.IsDefault(SettingTable.Data) && Path.GetDirectoryName(Ask(member, access, SettingTable.Data)) is { Length: > 0 } root && Directory.Exists(root))
             wish = wish with { Root = root };

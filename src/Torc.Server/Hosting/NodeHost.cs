@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node;
 using Torc.Node.Control;
+using Torc.Node.Sessions;
 using Torc.Node.Shards;
 using Torc.Server.Data;
 using Torc.Server.Hosting.Clients;
@@ -177,8 +178,13 @@ internal sealed class NodeHost : IDisposable
             _log.SettingWarning(difference);
     }
 
-    internal ClientConnection OpenClient(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster) =>
-        new(connection, _parts.Node.OpenSession(id, address, localAddress, isOfCluster), _shards, _broker, _live.Now.Get(SettingTable.OutputBufferLimit));
+    internal ClientConnection OpenClient(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster)
+    {
+        Session session = _parts.Node.OpenSession(id, address, localAddress, isOfCluster);
+        if (connection.Features.Get<CertifiedVisitor>() is { User: { } user })
+            session.TryLogInAs(user);
+        return new ClientConnection(connection, session, _shards, _broker, _live.Now.Get(SettingTable.OutputBufferLimit));
+    }
 
     private void OnLinkUp(ushort peer)
     {

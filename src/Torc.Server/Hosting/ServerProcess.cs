@@ -67,7 +67,7 @@ internal static class ServerProcess
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax), Tls = tls };
         using var users = new UsersHost(host.Parts.Node, live, log);
         host.Surroundings.StopRequested = stop.Ask;
-        exposure.IsOpen = () => host.Surroundings.Passwords.Count == 0;
+        exposure.IsOpen = () => host.Parts.Node.Access.IsOpen;
         WebApplication web = MakeWeb(ports, provider, listener, host, new Door(shares.Peers, []), transport, http, report, survey);
 
         await Serve(web, settings, listener, host, report, clients, stop, log);

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Headers;
 using System.Text.Json;
 using Torc.Server.Tls;
 
@@ -21,22 +22,30 @@ public sealed class ClusterSurvey : IDisposable
     internal ClusterSurvey(HttpMessageHandler handler) =>
         _client = new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(AnswerTimeoutMs) };
 
-    public async Task<ClusterStatus> Complete(ClusterStatus cluster, NodeStatus self, CancellationToken cancelled)
+    /// <param name="cluster">As this node sees it.</param>
+    /// <param name="self">This node.</param>
+    /// <param name="authorization">Of the request, or null. It is passed on: users are the same on every node.</param>
+    /// <param name="cancelled">Ends the wait.</param>
+    public async Task<ClusterStatus> Complete(ClusterStatus cluster, NodeStatus self, string? authorization, CancellationToken cancelled)
     {
         NodeStatus[] nodes = await Task.WhenAll(cluster.Nodes.Select(node =>
-            node.Id == self.Id ? Task.FromResult(self) : Ask(node, cancelled)));
+            node.Id == self.Id ? Task.FromResult(self) : Ask(node, authorization, cancelled)));
         return cluster with { Nodes = nodes };
     }
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<NodeStatus> Ask(NodeStatus node, CancellationToken cancelled)
+    private async Task<NodeStatus> Ask(NodeStatus node, string? authorization, CancellationToken cancelled)
     {
         if (node.HttpAddress.Length == 0)
             return node with { Problem = "not heard of yet" };
         try
         {
-            NodeStatus? answer = await _client.GetFromJsonAsync($"http://{node.HttpAddress}/v1/node", StatusJson.Default.NodeStatus, cancelled);
+            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{node.HttpAddress}/v1/node");
+            if (AuthenticationHeaderValue.TryParse(authorization, out AuthenticationHeaderValue? login))
+                request.Headers.Authorization = login;
+            using HttpResponseMessage response = await _client.SendAsync(request, cancelled);
+            NodeStatus? answer = await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(StatusJson.Default.NodeStatus, cancelled);
             return answer is not null && answer.Id == node.Id ? answer : node with { State = "down", Problem = "another node answers at its address" };
         }
         catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException)
@@ -48,7 +57,7 @@ public sealed class ClusterSurvey : IDisposable
     private static string Why(Exception error) => error switch
     {
         HttpRequestException { InnerException: ShutOutException cause } => $"no TLS with its HTTP port: {cause.Message}",
-        HttpRequestException { StatusCode: HttpStatusCode.Forbidden } => "its HTTP port refuses the node that asked; its log says why",
+        HttpRequestException { StatusCode: HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden } => "its HTTP port does not let this node, or this user, in; ask it directly to learn why",
         HttpRequestException => "no connection to its HTTP port",
         _ => "no answer in time",
     };

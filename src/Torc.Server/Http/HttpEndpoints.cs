@@ -34,8 +34,8 @@ public static class HttpEndpoints
         Answer("/startz", () => Verdict(node.NotStartedBecause, "started\n"));
         Answer("/metrics", () => Metrics(node)).WithMetadata(new TellsAs("info"));
         Answer("/v1/node", () => TypedResults.Json(node.Self(), StatusJson.Default.NodeStatus)).WithMetadata(new TellsAs("info"));
-        Answer("/v1/status", async (CancellationToken cancelled) =>
-            TypedResults.Json(await survey.Complete(node.Cluster(), node.Self(), cancelled), StatusJson.Default.ClusterStatus)).WithMetadata(new TellsAs("info"));
+        Answer("/v1/status", async (HttpRequest request, CancellationToken cancelled) =>
+            TypedResults.Json(await survey.Complete(node.Cluster(), node.Self(), request.Headers.Authorization, cancelled), StatusJson.Default.ClusterStatus)).WithMetadata(new TellsAs("info"));
         Answer("/v1/ring", Results<JsonHttpResult<RingStatus>, ContentHttpResult> () => node.Ring() is { } ring
             ? TypedResults.Json(ring, StatusJson.Default.RingStatus)
             : Unavailable("the cluster is not formed yet")).WithMetadata(new TellsAs("cluster|slots"));

@@ -4,13 +4,14 @@ using System.Text;
 using Torc.Node.Access;
 using Torc.Server.Hosting;
 using Torc.Server.Settings;
+using Torc.Server.Tls;
 
 namespace Torc.Server.Http;
 
 /// <summary>Marks a route that tells what a command tells, such as <c>info</c>: it takes the right to that.</summary>
 public sealed record TellsAs(string Command);
 
-/// <summary>Users over HTTP: Basic authentication (RFC 7617) with the names and passwords of Redis clients.</summary>
+/// <summary>Users over HTTP: Basic authentication (RFC 7617) with the names and passwords of Redis clients, else the user whom a certificate names.</summary>
 internal sealed class HttpGate(AccessControl access, LiveSettings live)
 {
     /// <summary>To be used between routing and the routes.</summary>
@@ -18,6 +19,9 @@ internal sealed class HttpGate(AccessControl access, LiveSettings live)
     {
         HttpAuthChoice choice = live.Now.Get(UserSettings.HttpAuth);
         if (choice == HttpAuthChoice.No || context.GetEndpoint()?.Metadata.GetMetadata<TellsAs>() is not { } route)
+            return next(context);
+        // A node that asks for a visitor with a certificate has no password of that one to pass on.
+        if (context.Request.Path == "/v1/node" && context.Features.Get<CertifiedVisitor>() is { IsNode: true })
             return next(context);
         switch (access.Judge(CallerOf(context), route.Command, heedsPassword: choice == HttpAuthChoice.Yes, HostClock.Now))
         {
@@ -36,7 +40,7 @@ internal sealed class HttpGate(AccessControl access, LiveSettings live)
         string address = context.Connection.RemoteIpAddress is { } host ? new IPEndPoint(host, context.Connection.RemotePort).ToString() : "";
         if (!AuthenticationHeaderValue.TryParse(context.Request.Headers.Authorization, out AuthenticationHeaderValue? header)
             || !header.Scheme.Equals("Basic", StringComparison.OrdinalIgnoreCase) || header.Parameter is not { } encoded)
-            return new HttpCaller(address, null, null);
+            return new HttpCaller(address, context.Features.Get<CertifiedVisitor>()?.User, null);
         byte[] login = new byte[encoded.Length];
         int colon = Convert.TryFromBase64String(encoded, login, out int length) ? Array.IndexOf(login, (byte)':', 0, length) : -1;
         return colon < 0 ? new HttpCaller(address, null, null) : new HttpCaller(address, colon == 0 ? "default" : Encoding.UTF8.GetString(login, 0, colon), login[(colon + 1)..length]);

@@ -67,6 +67,8 @@ internal sealed record TlsDialling(X509Certificate2Collection? Authorities, stri
     internal static SocketsHttpHandler Handler(Func<(TlsDialling? Tls, bool MayBePlain)> now) => new()
     {
         UseProxy = false,
+        AllowAutoRedirect = false,
+        PooledConnectionLifetime = TimeSpan.FromSeconds(30), // so that other settings and certificates come to count
         ConnectTimeout = TlsPipe.HandshakePatience,
         ConnectCallback = async (context, cancelled) =>
         {

@@ -141,10 +141,10 @@ internal sealed class TlsDoor(TlsPort port, Func<TlsPolicy> policyNow, ILogger l
             return new Verdict(demand == CertificateDemand.Yes ? "this port asks for a certificate, and none was shown; commands of torc show one with --cert and --key" : null, null);
         if (errors != SslPolicyErrors.None)
             return new Verdict($"the certificate {CertificateFacts.WhyRefused(certificate, chain, TlsPolicy.Trusted)}", null);
-        // Clients have theirs from the same authority.
-        if (port.IsForNodes && !CertificateFacts.Names(certificate, CertificateFacts.ForServers))
+        bool isNode = CertificateFacts.Names(certificate, CertificateFacts.ForServers); // clients have theirs from the same authority
+        if (port.IsForNodes && !isNode)
             return new Verdict($"the certificate {CertificateFacts.Name(certificate)} is no node's: its extended key usage does not name serverAuth", null);
-        return new Verdict(null, new CertifiedVisitor(policy.Settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On ? CertificateFacts.CommonName(certificate) : null));
+        return new Verdict(null, new CertifiedVisitor(policy.Settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On ? CertificateFacts.CommonName(certificate) : null) { IsNode = isNode });
     }
 
     /// <param name="connection">Its transport takes the last words.</param>

@@ -70,7 +70,8 @@ internal sealed class TlsPolicy
     {
         if (Ports.FirstOrDefault(port => TlsSettings.ModeOf(settings, port) != TlsMode.Off) is not { } first)
             return null;
-        if (settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On && settings.Get(TlsSettings.ClientCertificates) == CertificateDemand.No)
+        if (settings.Get(TlsSettings.UserOfCertificate) == SwitchChoice.On
+            && settings.Get(TlsSettings.ClientCertificates) == CertificateDemand.No && settings.Get(TlsSettings.HttpCertificates) == CertificateDemand.No)
             throw Lacks(TlsSettings.UserOfCertificate, $"clients are asked for no certificate. Set {TlsSettings.ClientCertificates.Name} to yes or optional");
         Setting? verifying = TlsSettings.ModeOf(settings, TlsSettings.Peers) != TlsMode.Off ? TlsSettings.Deciding(settings, TlsSettings.Peers)
             : settings.Get(TlsSettings.ClientCertificates) != CertificateDemand.No ? TlsSettings.ClientCertificates

@@ -25,4 +25,8 @@ internal sealed record TlsPort(string Name, Setting<TlsMode> Mode, Setting<Certi
 
 /// <summary>A feature of a connection whose other end has shown a certificate that holds.</summary>
 /// <param name="User">As whom it is to be logged in; null when the settings or the certificate name nobody.</param>
-internal sealed record CertifiedVisitor(string? User);
+internal sealed record CertifiedVisitor(string? User)
+{
+    /// <summary>Its certificate is a node's.</summary>
+    internal bool IsNode { get; init; }
+}

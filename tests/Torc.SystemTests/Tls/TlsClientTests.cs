@@ -29,7 +29,7 @@ public sealed class TlsCluster : IDisposable
 
     private TorcCluster Start()
     {
-        _cluster = TorcCluster.Prepare(2, ["--tls-mode=required", "--tls-auth-clients=yes", "--replication-factor=2", "--partitions=16", "--durability=os", .. Files.NodeOptions(0)]);
+        _cluster = TorcCluster.Prepare(2, ["--tls-mode=required", "--tls-auth-clients=yes", "--tls-auth-http=optional", "--replication-factor=2", "--partitions=16", "--durability=os", .. Files.NodeOptions(0)]);
         foreach (TorcNode node in _cluster.Nodes)
             node.Start();
         foreach (TorcNode node in _cluster.Nodes)
@@ -99,6 +99,39 @@ public sealed class TlsClientTests(TlsCluster shared) : IClassFixture<TlsCluster
         JsonElement figures = JsonDocument.Parse(bench.ShouldSucceed().Output).RootElement;
         figures.GetProperty("operations").GetInt64().ShouldBe(2000);
         figures.GetProperty("errors").EnumerateObject().ShouldBeEmpty();
+    }
+
+    [SystemFact]
+    public void A_certificate_logs_its_user_in_and_status_reaches_all_nodes_by_that_or_by_a_password()
+    {
+        string[] asNode = ["--tls", "--cacert", Files.Authority, "--cert", Files.CertificateOf(1), "--key", Files.KeyOf(1)];
+        Ask(First, asNode, "acl", "setuser", ClientName, "on", ">word", "~invoice:*", "+@read", "+info", "+acl|whoami").ShouldBe("OK");
+        Ask(First, Files.ClientOptions, "acl", "whoami").ShouldBe("default");
+        Configure("CN", "yes", "word");
+        try
+        {
+            Wait.UntilHolds(() => Ask(Second, Files.ClientOptions, "acl", "whoami").ShouldBe(ClientName));
+            Ask(Second, Files.ClientOptions, "get", "other").ShouldStartWith("NOPERM");
+            Ask(Second, asNode, "ping").ShouldStartWith("NOAUTH", Case.Sensitive, "no user has the name of that certificate");
+            AllAreUp(Files.ClientOptions);
+            AllAreUp(["--cacert", Files.Authority, "--user", ClientName, "--password", "word"]);
+        }
+        finally
+        {
+            Configure("off", "no", "");
+        }
+
+        void Configure(string user, string overHttp, string password)
+        {
+            foreach (TorcNode node in shared.Cluster.Nodes)
+                Ask(node, [.. asNode, "-a", "word"], "config", "set", "tls-auth-clients-user", user, "http-auth", overHttp, "requirepass", password).ShouldBe("OK");
+        }
+
+        void AllAreUp(string[] options) => Wait.UntilHolds(() =>
+            JsonElement.Parse(RunTorc(["status", "--json", "--node", $"127.0.0.1:{First.HttpPort}", .. options]).ShouldSucceed().Output).GetProperty("nodes").EnumerateArray()
+                .Select(static node => node.GetProperty("state").GetString()).ShouldBe(["up", "up"]));
+
+        static string Ask(TorcNode node, string[] options, params string[] command) => Tool.Run("redis-cli", [.. options, "-p", $"{node.Port}", .. command]).Output.Trim();
     }
 
     [SystemFact]

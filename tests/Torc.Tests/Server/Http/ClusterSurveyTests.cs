@@ -28,13 +28,13 @@ public sealed class ClusterSurveyTests
             Partitions = 4,
             Nodes = [Node(0, "a:1"), Node(1, "b:1"), Node(2, "c:1"), Node(3, "d:1"), Node(4, "")],
         };
-        IReadOnlyList<NodeStatus> nodes = (await survey.Complete(cluster, self, CancellationToken.None)).Nodes;
+        IReadOnlyList<NodeStatus> nodes = (await survey.Complete(cluster, self, "Basic YTpi", CancellationToken.None)).Nodes;
         nodes.Select(static node => node.State).ShouldBe(["up", "up", "down", "down", "down"]);
         nodes.Select(static node => node.Keys).ShouldBe([7, 12, 0, 0, 0]);
         nodes[2].Problem.ShouldBe("no connection to its HTTP port");
         nodes[3].Problem.ShouldBe("another node answers at its address");
         nodes[4].Problem.ShouldBe("not heard of yet");
-        answers.Asked.ShouldNotContain("a");
+        answers.Asked.ShouldBe(["b Basic YTpi", "c Basic YTpi", "d Basic YTpi"], ignoreOrder: true);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class ClusterSurveyTests
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             lock (Asked)
-                Asked.Add(request.RequestUri!.Host);
+                Asked.Add($"{request.RequestUri!.Host} {request.Headers.Authorization}");
             string json = JsonSerializer.Serialize(answer(request.RequestUri), StatusJson.Default.NodeStatus);
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK) { Content = new StringContent(json, Encoding.UTF8, "application/json") });
         }

@@ -29,15 +29,14 @@ public sealed class TlsDoorTests : IDisposable
         byte[] sent = new byte[8 << 20];
         new SeededRandom(7).Fill(sent);
         sent[^1] = (byte)'\n';
-        Task sending = Task.Run(async () =>
-        {
-            await client.WriteAsync(sent);
-            await client.ShutdownAsync();
-        });
-        using var received = new MemoryStream();
-        await client.CopyToAsync(received).WaitAsync(Patience);
-        await sending;
-        received.ToArray().AsSpan().SequenceEqual(sent).ShouldBeTrue();
+        byte[] received = new byte[sent.Length];
+        await Task.WhenAll(client.WriteAsync(sent).AsTask(), client.ReadExactlyAsync(received).AsTask()).WaitAsync(Patience);
+        received.AsSpan().SequenceEqual(sent).ShouldBeTrue();
+
+        client.Write("last\n"u8);
+        await client.ShutdownAsync(); // not beside a read: SslStream takes no lock for it
+        using var rest = new StreamReader(client);
+        (await rest.ReadToEndAsync().WaitAsync(Patience)).ShouldBe("last\n");
     }
 
     [Fact]
