@@ -89,12 +89,11 @@ internal sealed class TlsChannel : IDisposable
             _wire.SendTo(output);
             try
             {
-                Task sent = send(Ssl, plain);
-                return sent.IsCompletedSuccessfully;
+                return send(Ssl, plain).IsCompletedSuccessfully;
             }
-            catch (Exception error) when (error is IOException or InvalidOperationException)
+            catch (Exception)
             {
-                return false;
+                return false; // What OpenSSL refuses comes as a type that only the runtime knows.
             }
             finally
             {

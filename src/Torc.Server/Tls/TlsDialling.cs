@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Torc.Server.Tls;
@@ -39,9 +38,9 @@ internal sealed record TlsDialling(X509Certificate2Collection? Authorities, stri
         {
             ssl.AuthenticateAsClient(Options(host, found => problem = found));
         }
-        catch (Exception error) when (error is AuthenticationException or IOException or CryptographicException)
+        catch (Exception error)
         {
-            throw Failure(problem, error);
+            throw Failure(problem, error); // What OpenSSL refuses may come as any type.
         }
     }
 
@@ -53,7 +52,7 @@ internal sealed record TlsDialling(X509Certificate2Collection? Authorities, stri
         {
             await ssl.AuthenticateAsClientAsync(Options(host, found => problem = found), cancelled);
         }
-        catch (Exception error) when (error is AuthenticationException or IOException or CryptographicException)
+        catch (Exception error) when (!cancelled.IsCancellationRequested)
         {
             throw Failure(problem, error);
         }

@@ -2,8 +2,6 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
-using System.Security.Authentication;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
@@ -127,7 +125,7 @@ internal sealed class TlsDoor(TlsPort port, Func<TlsPolicy> policyNow, ILogger l
             await pipe.Channel.Ssl.AuthenticateAsServerAsync(options);
             return verdict;
         }
-        catch (Exception error) when (error is AuthenticationException or IOException or OperationCanceledException or InvalidOperationException or CryptographicException)
+        catch (Exception error)
         {
             Note(connection, patience.IsCancellationRequested ? "its TLS handshake did not end in time"
                 : $"its TLS handshake failed; does it believe this node's authority? ({error.GetBaseException().Message.TrimEnd('.')})");
