@@ -37,7 +37,8 @@ context.verify_flags |= ssl.VERIFY_X509_STRICT
 context.options &= ~ssl.OP_IGNORE_UNEXPECTED_EOF
 context.load_cert_chain(certificate, key)
 for at, request, ending in ((port, b"QUIT\r\n", b"+OK\r\n"), (http_port, b"GET /healthz HTTP/1.0\r\n\r\n", b"\r\n\r\nok\n")):
-    with context.wrap_socket(socket.create_connection(("127.0.0.1", int(at)), 30), server_hostname="db0", suppress_ragged_eofs=False) as raw:
+    plain = socket.create_connection(("127.0.0.1", int(at)), 30)
+    with context.wrap_socket(plain, server_hostname="db0", suppress_ragged_eofs=False) as raw:
         raw.sendall(request)
         assert raw.makefile("rb").read().endswith(ending)
 print("ok")
