@@ -6,10 +6,10 @@ namespace Torc.Core.Cells;
 /// The one encoding of a row, for wire, disk and hash (docs/formats/row.md). It travels beside its greatest version
 /// <c>max</c>, and every version equal to max is left out. Integers are little-endian; a varint is LEB128, shortest form.
 /// <code>
-///  flags     base version       expiry version     deadline           changes          cells
-/// +--------+------------------+------------------+------------------+----------------+-------------------------------+
-/// | 1 byte | 16, if explicit  | 16, if explicit  | varint, if any   | if it has any  | short: value | general: below |
-/// +--------+------------------+------------------+------------------+----------------+-------------------------------+
+///  flags     base version       expiry version     deadline           attributes       changes          cells
+/// +--------+------------------+------------------+------------------+----------------+----------------+-------------------------------+
+/// | 1 byte | 16, if explicit  | 16, if explicit  | varint, if any   | if it has any  | if it has any  | short: value | general: below |
+/// +--------+------------------+------------------+------------------+----------------+----------------+-------------------------------+
 ///  flags:  bits 0-2 kind of the base      bits 3-4 base version: 0 none, 1 = max, 2 explicit, 3 = max, and the row names changes
 ///          bits 5-6 expiry version: 0 none, 1 = max, 2 = base version, 3 explicit     bit 7 general form
 ///
@@ -21,6 +21,7 @@ namespace Torc.Core.Cells;
 /// +--------+------------------+----------------+---------+------------------------+--------+
 ///  cell flags: bits 0-2 kind of the cell  bit 3 tombstone  bits 4-5 version: 0 = max, 1 = base version, 2 explicit
 ///  version:    stamp (8), actor (8)
+///  attributes: of a string whose base says kind 6 in the place of 1: CAS (8, not 0), then a varint of flags x 4 + marks
 ///  changes:    varint length, then RowChanges. In the general form they are a cell of kind 0, at the version that they belong to.
 /// </code>
 /// A SET without expiry costs one byte beyond its value. Canonical: a row has one encoding, because the first form and
@@ -46,6 +47,15 @@ internal static class RowCodec
 
     private const int VarintBytesMax = 9;
 
+    /// <summary>In the place of a base's kind: a string with <see cref="ItemAttributes"/>.</summary>
+    private const int ItemKind = (int)RowKind.Counter;
+
+    private const int MarkBits = 2;
+
+    public static bool HasAttributes(byte flags) => (flags & KindMask) == ItemKind;
+
+    public static RowKind KindOf(byte flags) => HasAttributes(flags) ? RowKind.String : (RowKind)(flags & KindMask);
+
     /// <summary>Whether the cells fit the short form: exactly the value at max, and none for a delete.</summary>
     public static bool IsShort(scoped in RowHead head, int cellCount, bool soleIsValueAtMax) =>
         head.Kind == RowKind.None ? cellCount == 0 : cellCount == 1 && soleIsValueAtMax;
@@ -57,13 +67,18 @@ internal static class RowCodec
             : head.Expiry == head.Max ? ExpiryAtMax
             : head.Expiry == head.Base ? ExpiryAtBase
             : ExpiryExplicit;
-        to.WriteByte((byte)((int)head.Kind | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
+        Check.Deep(head.Kind != RowKind.Counter && (head.Item.IsNone || head.Kind == RowKind.String));
+        to.WriteByte((byte)((head.Item.IsNone ? (int)head.Kind : ItemKind) | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
         if (baseTag == BaseExplicit)
             WriteVersion(to, head.Base);
         if (expiryTag == ExpiryExplicit)
             WriteVersion(to, head.Expiry);
         if (expiryTag != ExpiryNone)
             WriteVarint(to, (ulong)head.DeadlineMs);
+        if (head.Item.IsNone)
+            return;
+        to.WriteUInt64(head.Item.Cas);
+        WriteVarint(to, (ulong)head.Item.Flags << MarkBits | (byte)head.Item.Marks);
     }
 
     public static void WriteCell(ByteWriter to, scoped in RowHead head, scoped in RowCell cell)
@@ -85,7 +100,7 @@ internal static class RowCodec
     {
         changes = default;
         byte flags = from.ReadByte();
-        var kind = (RowKind)(flags & KindMask);
+        RowKind kind = KindOf(flags);
         int baseTag = (flags >> BaseTagShift) & 3, expiryTag = (flags >> ExpiryTagShift) & 3;
         isGeneral = (flags & GeneralForm) != 0;
         head = default;
@@ -106,7 +121,9 @@ internal static class RowCodec
             _ => Version.None,
         };
         ulong deadlineMs = expiryTag == ExpiryNone ? 0 : ReadVarint(ref from);
-        head = new RowHead(max, baseVersion, kind, expiry, (long)deadlineMs);
+        ItemAttributes item = default;
+        valid &= !HasAttributes(flags) || TryReadAttributes(ref from, out item);
+        head = new RowHead(max, baseVersion, kind, expiry, (long)deadlineMs, item);
         valid &= expiryTag switch
         {
             ExpiryAtMax => !head.Covers(max),
@@ -197,6 +214,13 @@ internal static class RowCodec
     {
         ulong length = ReadVarint(ref from);
         return from.Take(length > int.MaxValue ? -1 : (int)length);
+    }
+
+    private static bool TryReadAttributes(scoped ref ByteReader from, out ItemAttributes item)
+    {
+        ulong cas = from.ReadUInt64(), rest = ReadVarint(ref from);
+        item = new ItemAttributes(cas, (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1)));
+        return cas != 0 && rest >> MarkBits <= uint.MaxValue;
     }
 
     private static Version ReadVersion(scoped ref ByteReader from)

@@ -10,6 +10,8 @@ public enum RowKind : byte
     Set = 3,
     SortedSet = 4,
     List = 5,
+
+    /// <summary>Of cells only. As a base this number stands for a string with <see cref="ItemAttributes"/>.</summary>
     Counter = 6,
     Stream = 7,
 }

@@ -96,7 +96,7 @@ public static class RowMerge
         RowHead greater = RowHead.CompareBases(left, right) >= 0 ? left : right;
         RowHead expiry = RowHead.CompareExpiries(left, right) >= 0 ? left : right;
         bool isKept = !expiry.Expiry.IsNone && !greater.Covers(expiry.Expiry);
-        return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.DeadlineMs : 0);
+        return new RowHead(max, greater.Base, greater.Kind, isKept ? expiry.Expiry : Version.None, isKept ? expiry.DeadlineMs : 0, greater.Item);
     }
 
     private static void Write(in RowView left, in RowView right, in RowHead head, in Survey survey, ByteWriter into)

@@ -24,19 +24,19 @@ public static class RowWriter
     public static Version String(ByteWriter to, Version version, ReadOnlySpan<byte> value, long deadlineMs) => Value(to, version, RowKind.String, value, deadlineMs);
 
     /// <summary>The same for a value of any kind.</summary>
-    public static Version Value(ByteWriter to, Version version, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs)
+    public static Version Value(ByteWriter to, Version version, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, ItemAttributes item = default)
     {
-        BeginValue(to, version, kind, deadlineMs);
+        BeginValue(to, version, kind, deadlineMs, item);
         to.Write(value);
         return version;
     }
 
     /// <summary>The same, up to the value: its bytes are to follow.</summary>
-    public static Version BeginValue(ByteWriter to, Version version, RowKind kind, long deadlineMs)
+    public static Version BeginValue(ByteWriter to, Version version, RowKind kind, long deadlineMs, ItemAttributes item = default)
     {
         Check.That(version.IsValid && deadlineMs >= 0 && kind != RowKind.None);
         Version expiry = deadlineMs == 0 ? Version.None : version;
-        RowCodec.WriteHead(to, new RowHead(version, version, kind, expiry, deadlineMs), isShort: true);
+        RowCodec.WriteHead(to, new RowHead(version, version, kind, expiry, deadlineMs, item), isShort: true);
         return version;
     }
 
@@ -66,7 +66,7 @@ public static class RowWriter
     {
         Version content = row.ContentVersion.Next;
         Check.That(version.IsValid && content < version && deadlineMs >= 0 && row.HasValue);
-        var head = new RowHead(version, content, row.Kind, version, deadlineMs);
+        var head = new RowHead(version, content, row.Kind, version, deadlineMs, row.Attributes);
         bool namesChanges = row.NamesChanges;
         RowCodec.WriteHead(to, head, isShort: false);
         RowCodec.WriteVarint(to, namesChanges ? 2UL : 1UL);
@@ -124,11 +124,14 @@ public static class RowWriter
         if (row.Large is LargeRow large)
             return large.Renew(version, row.DeadlineMs);
         if (row.HasValue)
-            Value(to, version, row.Kind, row.Value, row.DeadlineMs);
+            WithDeadline(to, version, row, row.DeadlineMs);
         else
             Tombstone(to, version);
         return null;
     }
+
+    /// <summary>All of a row that has a value, with its attributes and this deadline.</summary>
+    public static Version WithDeadline(ByteWriter to, Version version, in RowView row, long deadlineMs) => Value(to, version, row.Kind, row.Value, deadlineMs, row.Attributes);
 
     /// <summary>The row as it is; nothing for the absent row.</summary>
     public static Version Copy(ByteWriter to, in RowView row)

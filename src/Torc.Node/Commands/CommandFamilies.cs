@@ -5,6 +5,7 @@ using Torc.Node.Commands.Dumps;
 using Torc.Node.Commands.Geo;
 using Torc.Node.Commands.Hashes;
 using Torc.Node.Commands.HyperLogLogs;
+using Torc.Node.Commands.Items;
 using Torc.Node.Commands.Keys;
 using Torc.Node.Commands.Lists;
 using Torc.Node.Commands.PubSub;
@@ -39,6 +40,7 @@ public static class CommandFamilies
         .. MultiStringCommands.Specs,
         .. SetTogetherCommands.Specs,
         .. DigestCommands.Specs,
+        .. ItemCommands.Specs,
         .. LongestCommonSubsequence.Specs,
         .. BitCommands.Specs,
         .. BitCombinationCommand.Specs,

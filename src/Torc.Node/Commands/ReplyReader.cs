@@ -10,6 +10,9 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply)
 {
     private ReadOnlySpan<byte> _rest = reply;
 
+    /// <summary>What has not been read.</summary>
+    public readonly ReadOnlySpan<byte> Rest => _rest;
+
     public static bool IsError(ReadOnlySpan<byte> reply) => reply[0] == (byte)'-';
 
     /// <summary>Whether the reply is a null, in either protocol.</summary>

@@ -70,6 +70,9 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     /// <summary>The greatest version in the delta.</summary>
     public Version DeltaVersion { readonly get; private set; }
 
+    /// <summary>The version of the change.</summary>
+    internal readonly Version Stamp => _stamp;
+
     public readonly CommandBuffer Arguments => Request.Arguments;
 
     [UnscopedRef]
@@ -101,6 +104,15 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
         Check.That(!Changed);
         DeltaVersion = RowWriter.BeginValue(_delta, _stamp, kind, deadlineMs);
         Changed = true;
+        return _delta;
+    }
+
+    /// <summary>The same for a string with attributes.</summary>
+    internal ByteWriter SetItem(ItemAttributes attributes, long deadlineMs, bool isRelative)
+    {
+        Check.That(!Changed);
+        DeltaVersion = RowWriter.BeginValue(_delta, _stamp, RowKind.String, deadlineMs, attributes);
+        (Changed, IsRelative) = (true, isRelative);
         return _delta;
     }
 
@@ -291,7 +303,7 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
         }
         if (IsWhole && Row.HasValue)
         {
-            SetValue(Row.Kind, deadlineMs).Write(Row.Value);
+            (DeltaVersion, Changed) = (RowWriter.WithDeadline(_delta, _stamp, Row, deadlineMs), true);
             return;
         }
         DeltaVersion = Row.HasDeadline && Row.HasValue && !Row.HasTotals

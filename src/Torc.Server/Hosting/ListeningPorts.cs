@@ -18,7 +18,7 @@ internal sealed class ListeningPorts : IDisposable
     {
         var ports = new ListeningPorts();
         IPAddress address = IPAddress.Parse(settings.Get(SettingTable.Bind));
-        foreach (Setting<int> setting in new[] { SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort })
+        foreach (Setting<int> setting in new[] { SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, MemcachedSettings.Port }.Where(setting => settings.Get(setting) > 0))
         {
             int port = settings.Get(setting);
             try
@@ -40,6 +40,8 @@ internal sealed class ListeningPorts : IDisposable
 
     /// <summary>Why there is none though one was to be; empty otherwise.</summary>
     internal string ClusterPortProblem { get; private set; } = "";
+
+    internal bool Has(Setting<int> setting) => _sockets.ContainsKey(setting.Name);
 
     /// <summary>The port of this setting as an address that event loops serve.</summary>
     /// <param name="setting">One of the ports.</param>

@@ -144,6 +144,8 @@ internal static class ServerProcess
             kestrel.Listen(ports.ForLoops(SettingTable.Port, listener.Door), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: false))));
             if (ports.ClusterPort > 0)
                 kestrel.Listen(ports.ForLoops(SettingTable.ClusterPort, listener.Door), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: true))));
+            if (ports.Has(MemcachedSettings.Port))
+                kestrel.Listen(ports.ForLoops(MemcachedSettings.Port, listener.Door), options => options.Run(host.Tls.AddDoor(MemcachedPort.Tls).Before(connection => MemcachedPort.Serve(connection, listener))));
             kestrel.Listen(ports.ForLoops(SettingTable.PeerPort, peers), options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);

@@ -173,12 +173,12 @@ public sealed class SettingValues
 
     private void CheckPorts()
     {
-        Setting<int>[] ports = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, SettingTable.ClusterPort];
+        Setting<int>[] ports = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, SettingTable.ClusterPort, MemcachedSettings.Port];
         for (int later = 1; later < ports.Length; later++)
         {
             for (int earlier = 0; earlier < later; earlier++)
             {
-                if (Get(ports[later]) == Get(ports[earlier]))
+                if (Get(ports[later]) > 0 && Get(ports[later]) == Get(ports[earlier]))
                     throw Refused(ports[later], $"{Get(ports[later])} is also the {ports[earlier].Name}. Give each its own");
             }
         }

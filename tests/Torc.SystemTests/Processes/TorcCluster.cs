@@ -40,6 +40,9 @@ internal sealed class TorcCluster : IDisposable
     /// <summary>Starts the nodes with the same options and waits until each takes commands.</summary>
     internal static TorcCluster Start(int count, params string[] options) => Started(Prepare(count, options));
 
+    /// <summary>The same with some options that differ from node to node.</summary>
+    internal static TorcCluster Start(int count, Func<int, string[]> optionsOfNode, params string[] options) => Started(new TorcCluster(count, optionsOfNode, options));
+
     /// <summary>Nodes i of data centre i mod their number, with three copies of each key in each.</summary>
     internal static TorcCluster StartDataCentres(int dataCentres, int count, params string[] options) => StartDataCentres(dataCentres, count, inNetwork: false, options);
 

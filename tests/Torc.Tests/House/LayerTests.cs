@@ -53,6 +53,7 @@ public sealed class LayerTests
         ["Monitoring"] = ["Commands"],
         ["Commands"] = ["Access", "ChangeSets", "Control", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
         ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
+        ["Memcached"] = ["Commands", "Sessions"],
         ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],
         ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Parts", "Peers", "Repair", "Shards"],
         ["Eviction"] = ["Commands", "Copies", "Peers", "Shards"],

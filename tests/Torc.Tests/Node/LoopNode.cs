@@ -150,6 +150,9 @@ internal sealed class LoopNode
         return TakeOutputBytes();
     }
 
+    /// <summary>Of its client.</summary>
+    public Session Session => _session;
+
     /// <summary>Commands that the session took.</summary>
     public long CommandsReceived => _session.CommandsReceived;
 

@@ -138,6 +138,8 @@ internal static class HoldCommands
             context.Patch(value.Kind, value.DeadlineMs, value.Value);
         else if (value.IsStub)
             context.SetStub(value.Kind, value.DeadlineMs, value.Value);
+        else if (!value.Attributes.IsNone)
+            context.SetItem(value.Attributes, value.DeadlineMs, isRelative: false).Write(value.Value);
         else if (value.Kind != RowKind.None)
             context.SetValue(value.Kind, value.DeadlineMs).Write(value.Value);
         else if (context.IsLive)

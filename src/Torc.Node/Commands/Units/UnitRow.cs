@@ -25,6 +25,7 @@ internal sealed class UnitRow : ITurnRow
     private RowKind _kind; // of the row that was read, with what follows
     private byte[] _value = [];
     private long _deadlineMs;
+    private ItemAttributes _attributes;
     private bool _isAgreed, _isChanged;
     private int _readBytes;
     private LargeDraft? _draft;
@@ -92,7 +93,7 @@ internal sealed class UnitRow : ITurnRow
         _key.ClearAndKeep(KeptBytesMax);
         _bytes.ClearAndKeep(KeptBytesMax);
         _delta.ClearAndKeep(KeptBytesMax);
-        _value = [];
+        (_value, _attributes) = ([], default);
         (_version, _change, Version) = (Version.None, Version.None, Version.None);
         (_kind, _deadlineMs, Hold, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Tried, _draft, _fetched) = (null, null, null);
@@ -170,7 +171,7 @@ internal sealed class UnitRow : ITurnRow
         _bytes.Clear();
         _draft?.End();
         _draft = _fetched is null ? null : new LargeDraft(_fetched);
-        _version = Version.IsNone || _draft is not null ? Version : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs);
+        _version = Version.IsNone || _draft is not null ? Version : RowWriter.Value(_bytes, Version, _kind, _value, _deadlineMs, _attributes);
     }
 
     /// <summary>The unit has flushed its keyspace: nothing is there.</summary>
@@ -315,7 +316,7 @@ internal sealed class UnitRow : ITurnRow
 
     private void Take(in UnitValue value)
     {
-        (_kind, _value, _deadlineMs) = (value.Kind, value.Value.ToArray(), value.DeadlineMs);
+        (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
         _fetched = null;
         Tried = value.IsPatch ? new TriedCommands(_readBytes) : null;
     }

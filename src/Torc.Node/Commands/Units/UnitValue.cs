@@ -6,7 +6,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Units;
 
-/// <summary>What a key holds for a unit of commands. In requests and replies it is two strings: <c>kind u8 | deadline i64 | base 16 | is a stub u8</c>, and its bytes.</summary>
+/// <summary>What a key holds for a unit of commands. In requests and replies it is two strings: <c>kind u8 | deadline i64 | base 16 | is a stub u8 | perhaps CAS u64, flags u32, marks u8</c>, and its bytes.</summary>
 /// <param name="kind">None: there is no such key.</param>
 /// <param name="value">All of it, or a <see cref="ValuePatch"/>.</param>
 /// <param name="deadlineMs">Of the key; 0: none.</param>
@@ -26,11 +26,14 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
     /// <summary>Its bytes are the stub of a row in parts.</summary>
     public bool IsStub { get; private init; }
 
+    /// <summary>Of a string that a memcached client wrote.</summary>
+    public ItemAttributes Attributes { get; init; }
+
     public bool IsPatch => !Base.IsNone;
 
     /// <summary>What a row is worth by now.</summary>
     public static UnitValue Of(scoped in RowView row, long wallMs) =>
-        row.IsLive(wallMs) ? new UnitValue(row.Kind, row.IsInParts ? row.Encoded : row.Value, row.DeadlineMs) { IsStub = row.IsInParts } : default;
+        row.IsLive(wallMs) ? new UnitValue(row.Kind, row.IsInParts ? row.Encoded : row.Value, row.DeadlineMs) { IsStub = row.IsInParts, Attributes = row.Attributes } : default;
 
     /// <summary>The same of a row whose value is a patch.</summary>
     public static UnitValue OfPatch(scoped in RowView row, Version patched, long wallMs) => row.IsExpired(wallMs) ? default : new UnitValue(row.Kind, row.Value, row.DeadlineMs, patched);
@@ -41,7 +44,11 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
     public static UnitValue Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(head);
-        return new UnitValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion()) { IsStub = reader.ReadByte() != 0 };
+        return new UnitValue((RowKind)reader.ReadByte(), value, reader.ReadInt64(), reader.ReadVersion())
+        {
+            IsStub = reader.ReadByte() != 0,
+            Attributes = reader.Remaining == 0 ? default : new ItemAttributes(reader.ReadUInt64(), reader.ReadUInt32(), (ItemMarks)reader.ReadByte()),
+        };
     }
 
     /// <summary>Whether a patch is for this row. One that has expired is deleted under the version that it has.</summary>
@@ -49,7 +56,7 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
 
     /// <summary>Writes a row that holds these bytes.</summary>
     public Version WriteRow(ByteWriter to, Version version) =>
-        Kind == RowKind.None ? RowWriter.Tombstone(to, version) : IsStub ? RowParts.Renew(to, Value, version, Kind, DeadlineMs) : RowWriter.Value(to, version, Kind, Value, DeadlineMs);
+        Kind == RowKind.None ? RowWriter.Tombstone(to, version) : IsStub ? RowParts.Renew(to, Value, version, Kind, DeadlineMs) : RowWriter.Value(to, version, Kind, Value, DeadlineMs, Attributes);
 
     public void AddTo(CommandBuffer arguments)
     {
@@ -72,6 +79,11 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
         head.WriteInt64(DeadlineMs);
         head.WriteVersion(Base);
         head.WriteByte(IsStub ? (byte)1 : (byte)0);
+        if (Attributes.IsNone)
+            return head;
+        head.WriteUInt64(Attributes.Cas);
+        head.WriteUInt32(Attributes.Flags);
+        head.WriteByte((byte)Attributes.Marks);
         return head;
     }
 }

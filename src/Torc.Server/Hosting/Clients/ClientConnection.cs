@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Torc.Base;
 using Torc.Node;
 using Torc.Node.Commands;
+using Torc.Node.Memcached;
 using Torc.Node.Sessions;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Settings;
@@ -45,6 +46,7 @@ internal sealed class ClientConnection
 
     private readonly ConnectionContext _connection;
     private readonly Session _session;
+    private readonly MemcachedSession? _memcached; // in front of the session
     private readonly RequestDispatch _dispatch;
     private readonly PipeSender _sender;
     private OutputLimits _limits;
@@ -70,6 +72,7 @@ internal sealed class ClientConnection
     {
         _connection = connection;
         _session = session;
+        _memcached = MemcachedPort.Has(connection) ? new MemcachedSession(session) : null;
         session.Broker.Client = this;
         _dispatch = new RequestDispatch(this, session, shards, broker);
         _limits = limits;
@@ -352,7 +355,10 @@ internal sealed class ClientConnection
             if (!replies.IsEmpty)
                 SendOutput();
         }
+        _memcached?.OnDelivered(now);
     }
+
+    private bool TakesCommands => _memcached?.TakesCommands ?? _session.TakesCommands;
 
     private void Take(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
     {
@@ -367,14 +373,17 @@ internal sealed class ClientConnection
             {
                 if (_sender.IsBehind)
                     break;
-                _session.Receive(ref bytes, now);
+                if (_memcached is null)
+                    _session.Receive(ref bytes, now);
+                else
+                    _memcached.Receive(ref bytes, now);
                 dispatched += _dispatch.Queue();
                 SendOutput();
             }
-            while (!bytes.IsEmpty && _session.TakesCommands);
+            while (!bytes.IsEmpty && TakesCommands);
             if (_session.IsRefusing != (_refusingSinceMicros > 0))
                 Interlocked.Exchange(ref _refusingSinceMicros, _session.IsRefusing ? now.MonotonicMicros : 0);
-            full = !_session.TakesCommands || _sender.IsBehind;
+            full = !TakesCommands || _sender.IsBehind;
             close = _session.CloseAfterOutput;
         }
         Interlocked.Add(ref _inputBytes, length - bytes.Length);
@@ -388,17 +397,18 @@ internal sealed class ClientConnection
     private void SendOutput()
     {
         const int retainedBytesMax = 64 * 1024;
-        int length = _session.Output.Length;
+        ByteWriter output = _memcached?.TakeOutput() ?? _session.Output;
+        int length = output.Length;
         if (length == 0)
             return;
         Interlocked.Add(ref _outputBytes, length);
         _writes++;
         _replyBytesMax = Math.Max(_replyBytesMax, length);
-        _sender.Send(_session.Output.Written);
+        _sender.Send(output.Written);
         if (length > retainedBytesMax)
-            _session.Output.Dispose();
+            output.Dispose();
         else
-            _session.Output.Clear();
+            output.Clear();
     }
 
     private void GiveUpRefused()
@@ -428,7 +438,7 @@ internal sealed class ClientConnection
 
     private bool IsRested => _waitsForAll
         ? (_session.Outstanding == 0 && !_session.IsHeldUp) || _session.IsWaiting // who closed its side does not wait for a key any more, as in Redis
-        : (_session.TakesManyCommands || _session.CloseAfterOutput) && !_sender.IsBehind;
+        : ((_memcached?.TakesManyCommands ?? _session.TakesManyCommands) || _session.CloseAfterOutput) && !_sender.IsBehind;
 
     /// <summary>Under the lock: who waits for rest, if it is there.</summary>
     private TaskCompletionSource? TakeReaderIfRested()
@@ -476,6 +486,7 @@ internal sealed class ClientConnection
             _session.Close();
             dispatched = _dispatch.Queue();
             _session.Dispose();
+            _memcached?.Dispose();
             _dispatch.QueueForBroker();
         }
         if (dispatched > 0)

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Torc.Base;
+using Torc.Protocols.Memcached;
 using Torc.Protocols.Resp;
 
 namespace Torc.Server.Hosting.Clients;
@@ -11,7 +12,8 @@ namespace Torc.Server.Hosting.Clients;
 /// <param name="connection">Its.</param>
 /// <param name="isReady">Whether the node serves clients by now.</param>
 /// <param name="isOfCluster">A cluster client. Told CLUSTERDOWN, it asks another node, and this one again later. Its questions about the cluster itself are answered with LOADING.</param>
-internal sealed class EarlyClient(IDuplexPipe connection, Func<bool> isReady, bool isOfCluster = false)
+/// <param name="isOfMemcached">A memcached client.</param>
+internal sealed class EarlyClient(IDuplexPipe connection, Func<bool> isReady, bool isOfCluster = false, bool isOfMemcached = false)
 {
     private static readonly byte[] Loading = "-LOADING Torc is reading its data; try again soon\r\n"u8.ToArray();
     private static readonly byte[] Down = "-CLUSTERDOWN Torc is reading its data; try again soon\r\n"u8.ToArray();
@@ -23,14 +25,15 @@ internal sealed class EarlyClient(IDuplexPipe connection, Func<bool> isReady, bo
     {
         using var command = new CommandBuffer();
         using var replies = new ByteWriter();
+        using MemcachedReader? memcached = isOfMemcached ? new MemcachedReader() : null;
         try
         {
             while (!_isBroken)
             {
-                if (isReady() && _reader.AtStart)
+                if (isReady() && (memcached?.AtStart ?? _reader.AtStart))
                     return true;
                 ReadResult read = await connection.Input.ReadAsync();
-                Answer(read.Buffer, command, replies);
+                Answer(read.Buffer, command, memcached, replies);
                 connection.Input.AdvanceTo(read.Buffer.End);
                 if (replies.Length > 0)
                     await connection.Output.WriteAsync(replies.WrittenMemory);
@@ -47,12 +50,14 @@ internal sealed class EarlyClient(IDuplexPipe connection, Func<bool> isReady, bo
         return false;
     }
 
-    private void Answer(in ReadOnlySequence<byte> input, CommandBuffer command, ByteWriter replies)
+    private void Answer(in ReadOnlySequence<byte> input, CommandBuffer command, MemcachedReader? memcached, ByteWriter replies)
     {
         foreach (ReadOnlyMemory<byte> piece in input)
         {
             ReadOnlySpan<byte> rest = piece.Span;
-            while (!rest.IsEmpty && !_isBroken)
+            if (memcached is not null)
+                _isBroken |= !MemcachedPort.TryRefuseAll(memcached, rest, Loading, replies);
+            while (memcached is null && !rest.IsEmpty && !_isBroken)
             {
                 switch (_reader.Read(ref rest, command, RespLimits.BeforeAuthentication, out RespError? error))
                 {

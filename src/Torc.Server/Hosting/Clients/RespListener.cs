@@ -50,19 +50,19 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             return;
         if (_isStopping)
         {
-            await Farewell.Say(connection.Transport, Stopping);
+            await Farewell.Say(connection.Transport, MemcachedPort.InItsWords(connection, Stopping));
             return;
         }
         if (exposure.Denies(connection))
         {
             clients.CountRejected();
-            await Farewell.Say(connection.Transport, Denied);
+            await Farewell.Say(connection.Transport, MemcachedPort.InItsWords(connection, Denied));
             return;
         }
         if (clients.Count >= ClientsMax)
         {
             clients.CountRejected();
-            await Farewell.Say(connection.Transport, TooMany);
+            await Farewell.Say(connection.Transport, MemcachedPort.Has(connection) ? MemcachedPort.TooMany : TooMany);
             return;
         }
         ClientConnection client = _open!(connection, id, Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), isOfCluster);
@@ -86,7 +86,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
         _early[id] = connection;
         try
         {
-            return await new EarlyClient(connection.Transport, () => _open is not null, isOfCluster).Run();
+            return await new EarlyClient(connection.Transport, () => _open is not null, isOfCluster, MemcachedPort.Has(connection)).Run();
         }
         finally
         {

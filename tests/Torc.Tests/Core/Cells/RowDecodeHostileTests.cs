@@ -67,6 +67,10 @@ public sealed class RowDecodeHostileTests
     [InlineData("8A0112016100", "base version although it is max")]
     [InlineData("8A0101016100", "a string cell with a sub-key")]
     [InlineData("8A010900", "a string cell that is a tombstone")]
+    [InlineData("0E0100000000000000FFFFFFFF3F76", "valid: a string with attributes", true)]
+    [InlineData("0E0100000000000000808080804076", "flags beyond 32 bits")]
+    [InlineData("0E00000000000000000076", "attributes without a CAS")]
+    [InlineData("0E01000000", "attributes that are cut off")]
     [InlineData("8A010001610000", "changes with a sub-key")]
     public void Shapes_that_are_refused(string hex, string why, bool valid = false) =>
         RowView.TryDecode(new Version(7, 3), Convert.FromHexString(hex), out _).ShouldBe(valid, why);
@@ -108,10 +112,10 @@ public sealed class RowDecodeHostileTests
         foreach (RowCell cell in row.Cells)
             cells.Add(new CellModel(cell.Kind, Text(cell.SubKey), cell.Version, cell.IsTombstone ? null : Text(cell.Value)));
         var model = new RowModel(
-            row.BaseVersion.IsNone ? [] : [(row.BaseVersion, row.Kind)],
+            row.BaseVersion.IsNone ? [] : [(row.BaseVersion, row.Head.Item.IsNone ? row.Kind : RowKind.Counter)],
             row.ExpiryVersion.IsNone ? [] : [(row.ExpiryVersion, row.DeadlineMs)],
             cells);
-        model.Encode().ShouldBe(new EncodedRow(max, bytes));
+        (model with { Item = row.Head.Item }).Encode().ShouldBe(new EncodedRow(max, bytes));
     }
 
     private static byte[] Mutate(byte[] bytes, SeededRandom random)

@@ -5,18 +5,24 @@ namespace Torc.Tests.Core.Cells;
 
 /// <summary>
 /// The dumb twin of a row: plain sets of everything that was ever written, and an encoder made from the format page
-/// without looking at the codec. Covered parts are dropped only when it is encoded.
+/// without looking at the codec. Covered parts are dropped only when it is encoded. A base of kind Counter is a string with <see cref="Item"/> as its attributes.
 /// </summary>
 internal sealed record RowModel(
     IReadOnlyList<(Version Version, RowKind Kind)> Bases,
     IReadOnlyList<(Version Version, long DeadlineMs)> Expiries,
     IReadOnlyList<CellModel> Cells)
 {
+    public ItemAttributes Item { get; init; } = new(Cas: 77, Flags: 1_000, ItemMarks.Stale);
+
     public RowModel Union(RowModel other) =>
         new([.. Bases, .. other.Bases], [.. Expiries, .. other.Expiries], [.. Cells, .. other.Cells]);
 
-    public (Version Version, RowKind Kind) Base => Bases.Count == 0 ? default
-        : Bases.MaxBy(one => (one.Version.ToUInt128(), one.Kind == RowKind.None ? 100 : (int)one.Kind));
+    public (Version Version, RowKind Kind) Base => (Greatest.Version, HasItem ? RowKind.String : Greatest.Kind);
+
+    private bool HasItem => Greatest.Kind == RowKind.Counter;
+
+    private (Version Version, RowKind Kind) Greatest => Bases.Count == 0 ? default
+        : Bases.MaxBy(one => (one.Version.ToUInt128(), one.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)one.Kind }));
 
     public (Version Version, long DeadlineMs) Expiry =>
         Expiries.Where(one => Survives(one.Version)).OrderBy(one => (one.Version.ToUInt128(), one.DeadlineMs)).LastOrDefault();
@@ -49,13 +55,18 @@ internal sealed record RowModel(
             changes = null;
         baseTag = changes is null ? baseTag : 3;
         bool isShort = IsShort(kind, cells, max);
-        bytes.Add((byte)((int)kind + baseTag * 8 + expiryTag * 32 + (isShort ? 0 : 128)));
+        bytes.Add((byte)((int)Greatest.Kind + baseTag * 8 + expiryTag * 32 + (isShort ? 0 : 128)));
         if (baseTag == 2)
             Put(bytes, version);
         if (expiryTag == 3)
             Put(bytes, Expiry.Version);
         if (expiryTag != 0)
             PutNumber(bytes, Expiry.DeadlineMs);
+        if (HasItem)
+        {
+            bytes.AddRange(BitConverter.GetBytes(Item.Cas));
+            PutNumber(bytes, Item.Flags * 4L + (int)Item.Marks);
+        }
         if (changes is not null)
         {
             PutNumber(bytes, changes.Value!.Length);

@@ -42,6 +42,20 @@ public sealed class EarlyClientTests
     }
 
     [Fact]
+    public async Task A_memcached_client_hears_it_once_for_each_request_that_wants_a_reply()
+    {
+        string loading = $"SERVER_ERROR {Loading[1..]}";
+        Task<bool> early = Task.Run(new EarlyClient(_pipes.Right, () => _isReady, isOfMemcached: true).Run);
+        await Say("get a b\r\ndelete a noreply\r\nset a 0 0 4\r\nmn");
+        (await Hear(loading.Length)).ShouldBe(loading);
+        _isReady = true;
+        await Say("\r\n\r\n");
+        (await Hear(loading.Length)).ShouldBe(loading);
+        (await early.WaitAsync(Patience)).ShouldBeTrue();
+        _pipes.Left.Input.TryRead(out _).ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task What_is_no_command_ends_the_connection_with_the_error_of_the_protocol()
     {
         Task<bool> early = Task.Run(new EarlyClient(_pipes.Right, () => _isReady).Run);

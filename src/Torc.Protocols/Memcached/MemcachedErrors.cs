@@ -1,0 +1,33 @@
+namespace Torc.Protocols.Memcached;
+
+/// <summary>Error lines without their ends. Where memcached has one for the case it is that one: clients compare them.</summary>
+public static class MemcachedErrors
+{
+    public const string Unknown = "ERROR";
+    public const string Format = "CLIENT_ERROR bad command line format";
+    public const string DeleteFormat = Format + ".  Usage: delete <key> [noreply]";
+    public const string Chunk = "CLIENT_ERROR bad data chunk";
+    public const string Time = "CLIENT_ERROR invalid exptime argument";
+    public const string Delta = "CLIENT_ERROR invalid numeric delta argument";
+    public const string NotNumber = "CLIENT_ERROR cannot increment or decrement non-numeric value";
+    public const string Token = "CLIENT_ERROR bad token in command line format";
+    public const string UnknownFlag = "CLIENT_ERROR invalid flag";
+    public const string RepeatedFlag = "CLIENT_ERROR duplicate flag";
+    public const string AnyFlag = "CLIENT_ERROR invalid or duplicate flag";
+    public const string EncodedKey = "CLIENT_ERROR error decoding key";
+    public const string Opaque = "CLIENT_ERROR opaque token too long";
+    public const string ModeLength = "CLIENT_ERROR incorrect length for M token";
+    public const string StoreMode = "CLIENT_ERROR invalid mode for ms M token";
+    public const string CountMode = "CLIENT_ERROR invalid mode for ma M token";
+    public const string TooLarge = "SERVER_ERROR object too large for cache";
+    public const string OutOfMemory = "SERVER_ERROR out of memory storing object";
+    public const string Unauthenticated = "CLIENT_ERROR unauthenticated";
+    public const string WrongPassword = "CLIENT_ERROR authentication failure";
+    public const string PasswordFormat = "CLIENT_ERROR bad authentication token format";
+    public const string TooManyClients = "ERROR Too many open connections";
+
+    public const string LineTooLong = "CLIENT_ERROR line too long: only lists of keys may have more than 8192 bytes";
+    public const string Binary = "CLIENT_ERROR the binary protocol is not spoken here: set the client to the text or the meta protocol";
+    public const string Http = "CLIENT_ERROR this port is for memcached clients, not for HTTP";
+    public const string DelayedFlush = "CLIENT_ERROR flush_all takes no delay here: send it without one when it is due";
+}

@@ -1,0 +1,198 @@
+using Torc.Base;
+
+namespace Torc.Protocols.Memcached;
+
+/// <summary>
+/// Reads requests of memcached's text and meta protocols (doc/protocol.txt of memcached 1.6) from bytes that come in any pieces. How they are cut changes nothing.
+/// <code>
+///   word ... CR LF                      CR may be missing
+///   word ... length ... CR LF  value CR LF
+///   get key key ... CR LF               any number of keys
+/// </code>
+/// A list of keys is given key by key, so that it takes no memory. The byte behind a key stays in the input: as long as a list has something left to give, so has the input.
+/// </summary>
+public sealed class MemcachedReader : IDisposable
+{
+    public const int LineBytesMax = 8192;
+
+    /// <summary>What a request of the binary protocol begins with.</summary>
+    private const byte BinaryMagic = 0x80;
+
+    private readonly ByteWriter _line = new();
+    private Place _place;
+    private int _valueLeft;
+    private int _endLeft;
+    private bool _hasKeys;
+
+    private enum Place { Name, Line, Time, Keys, SkippedKeys, Value, Closed }
+
+    /// <summary>What <see cref="TryRead"/> found last.</summary>
+    public MemcachedRequest Request { get; } = new();
+
+    /// <summary>No request has begun.</summary>
+    public bool AtStart => _place == Place.Name && _line.Length == 0;
+
+    /// <summary>
+    /// Takes bytes from the front of the input. True: <see cref="Request"/> is the next one. False: all are taken, and more are needed.
+    /// After <see cref="MemcachedVerb.Close"/> all input is dropped.
+    /// </summary>
+    /// <param name="input">Becomes what is left.</param>
+    /// <param name="valueBytesMax">A longer value is not kept.</param>
+    public bool TryRead(ref ReadOnlySpan<byte> input, int valueBytesMax)
+    {
+        while (!input.IsEmpty)
+        {
+            bool isRead = _place switch
+            {
+                Place.Name => ReadName(ref input),
+                Place.Line => ReadLine(ref input, valueBytesMax),
+                Place.Time => ReadTime(ref input),
+                Place.Keys => ReadKey(ref input),
+                Place.SkippedKeys => SkipKeys(ref input),
+                Place.Value => ReadValue(ref input),
+                _ => Drop(ref input),
+            };
+            if (isRead)
+                return true;
+            if (_line.Length > LineBytesMax)
+                return Close(MemcachedErrors.LineTooLong);
+        }
+        return false;
+    }
+
+    public void Dispose()
+    {
+        _line.Dispose();
+        Request.Value.Dispose();
+        Request.Returned.Dispose();
+    }
+
+    private bool ReadName(ref ReadOnlySpan<byte> input)
+    {
+        if (!TryGatherWord(ref input, out ReadOnlySpan<byte> name))
+            return _line.Written is [BinaryMagic, ..] && Close(MemcachedErrors.Binary);
+        if (name is [BinaryMagic, ..])
+            return Close(MemcachedErrors.Binary);
+        Request.Clear();
+        if (name is not ([(byte)'g', (byte)'e' or (byte)'a', (byte)'t'] or [(byte)'g', (byte)'e' or (byte)'a', (byte)'t', (byte)'s']))
+        {
+            _place = Place.Line;
+            return false;
+        }
+        (Request.WantsValue, Request.WantsCas, _hasKeys) = (true, name[^1] == 's', false);
+        _place = name[1] == 'a' ? Place.Time : Place.Keys;
+        _line.Clear();
+        return false;
+    }
+
+    private bool ReadLine(ref ReadOnlySpan<byte> input, int valueBytesMax)
+    {
+        if (!TryGather(ref input, input.IndexOf((byte)'\n')))
+            return false;
+        input = input[1..];
+        var words = new MemcachedWords(WithoutReturn(_line.Written));
+        ReadOnlySpan<byte> name = words.Next();
+        _valueLeft = MetaLine.IsName(name) ? MetaLine.Read(name, words, Request) : TextLine.Read(name, words, Request);
+        _line.Clear();
+        if (_valueLeft == TextLine.NoValue)
+        {
+            _place = Request.Verb == MemcachedVerb.Close ? Place.Closed : Place.Name;
+            return true;
+        }
+        if (Request.Verb == MemcachedVerb.Store && _valueLeft > valueBytesMax)
+            Request.Verb = MemcachedVerb.StoreTooLarge;
+        (_place, _endLeft) = (Place.Value, 2);
+        return false;
+    }
+
+    private bool ReadValue(ref ReadOnlySpan<byte> input)
+    {
+        int count = Math.Min(_valueLeft, input.Length);
+        if (Request.Verb == MemcachedVerb.Store)
+            Request.Value.Write(input[..count]);
+        _valueLeft -= count;
+        input = input[count..];
+        for (; _endLeft > 0 && !input.IsEmpty; _endLeft--, input = input[1..])
+        {
+            if (Request.Verb == MemcachedVerb.Store && input[0] != "\r\n"u8[^_endLeft])
+                Request.Refuse(MemcachedErrors.Chunk);
+        }
+        if (_endLeft == 0)
+            _place = Place.Name;
+        return _endLeft == 0;
+    }
+
+    private bool ReadTime(ref ReadOnlySpan<byte> input)
+    {
+        if (!TryGatherWord(ref input, out ReadOnlySpan<byte> word))
+            return false;
+        _hasKeys = !word.IsEmpty; // With a time it is a command, also without keys.
+        if (MemcachedWords.TryTime(word, out long ttl))
+            Request.Ttl = ttl;
+        else if (!word.IsEmpty)
+            Request.Error = MemcachedErrors.Time;
+        _place = Request.Ttl is null ? Place.SkippedKeys : Place.Keys;
+        _line.Clear();
+        return false;
+    }
+
+    private bool ReadKey(ref ReadOnlySpan<byte> input)
+    {
+        if (!TryGatherWord(ref input, out ReadOnlySpan<byte> key))
+            return false;
+        bool isKey = !key.IsEmpty && Request.TrySetKey(key);
+        if (!isKey)
+            (_place, Request.Error) = (Place.SkippedKeys, key.IsEmpty ? "" : MemcachedErrors.Format);
+        _hasKeys |= !key.IsEmpty;
+        Request.Verb = MemcachedVerb.Get;
+        _line.Clear();
+        return isKey;
+    }
+
+    private bool SkipKeys(ref ReadOnlySpan<byte> input)
+    {
+        int end = input.IndexOf((byte)'\n');
+        if (end < 0)
+            return Drop(ref input);
+        input = input[(end + 1)..];
+        (_place, Request.Verb) = (Place.Name, MemcachedVerb.EndOfKeys);
+        if (!_hasKeys)
+            Request.Error = MemcachedErrors.Unknown;
+        return true;
+    }
+
+    /// <summary>The next word, which is empty at the end of the line. The space or line feed behind it stays in the input.</summary>
+    private bool TryGatherWord(ref ReadOnlySpan<byte> input, out ReadOnlySpan<byte> word)
+    {
+        if (_line.Length == 0)
+            input = input.TrimStart((byte)' ');
+        bool isWhole = TryGather(ref input, input.IndexOfAny((byte)' ', (byte)'\n'));
+        word = isWhole && input[0] == '\n' ? WithoutReturn(_line.Written) : _line.Written;
+        return isWhole;
+    }
+
+    /// <summary>Takes the input up to an end, or all of it when that is -1. False also when the line is too long then.</summary>
+    private bool TryGather(ref ReadOnlySpan<byte> input, int end)
+    {
+        int count = Math.Min(end < 0 ? input.Length : end, LineBytesMax + 1 - _line.Length);
+        _line.Write(input[..count]);
+        input = input[count..];
+        return end >= 0 && _line.Length <= LineBytesMax;
+    }
+
+    private bool Close(string error)
+    {
+        _line.Clear();
+        Request.Clear();
+        (_place, Request.Verb, Request.Error) = (Place.Closed, MemcachedVerb.Close, error);
+        return true;
+    }
+
+    private static bool Drop(ref ReadOnlySpan<byte> input)
+    {
+        input = default;
+        return false;
+    }
+
+    private static ReadOnlySpan<byte> WithoutReturn(ReadOnlySpan<byte> line) => line is [.., (byte)'\r'] ? line[..^1] : line;
+}

@@ -1,0 +1,133 @@
+namespace Torc.Protocols.Memcached;
+
+/// <summary>Understands the line of a command of memcached's text protocol, other than those that list keys.</summary>
+internal static class TextLine
+{
+    /// <summary>What is given for a line that no value follows.</summary>
+    public const int NoValue = -1;
+
+    /// <summary>Fills the request, as a refused one if need be; gives the bytes of the value that follows.</summary>
+    /// <param name="name">The first word.</param>
+    /// <param name="words">The others.</param>
+    /// <param name="request">Cleared.</param>
+    public static int Read(ReadOnlySpan<byte> name, MemcachedWords words, MemcachedRequest request)
+    {
+        if (StoreModeOf(name) is { } mode)
+            return ReadStore(mode, isCas: name.SequenceEqual("cas"u8), words, request);
+        if (name.SequenceEqual("delete"u8))
+            ReadDelete(words, request);
+        else if (name.SequenceEqual("incr"u8) || name.SequenceEqual("decr"u8))
+            ReadCount(name[0] == 'i' ? MemcachedMode.Increment : MemcachedMode.Decrement, words, request);
+        else if (name.SequenceEqual("touch"u8))
+            ReadTouch(words, request);
+        else if (name.SequenceEqual("flush_all"u8))
+            ReadFlush(words, request);
+        else if (name.SequenceEqual("verbosity"u8))
+            ReadVerbosity(words, request);
+        else if (name.SequenceEqual("stats"u8) && request.TrySetKey(words.Next()))
+            request.Verb = MemcachedVerb.Stats;
+        else if (name.SequenceEqual("version"u8))
+            request.Verb = MemcachedVerb.Version;
+        else if (name.SequenceEqual("quit"u8))
+            request.Verb = MemcachedVerb.Close;
+        else if (words.Last.StartsWith("HTTP/"u8)) // A web page can make a browser send one, with commands in its body.
+            (request.Verb, request.Error) = (MemcachedVerb.Close, MemcachedErrors.Http);
+        else
+            request.Refuse(MemcachedErrors.Unknown);
+        return NoValue;
+    }
+
+    private static MemcachedMode? StoreModeOf(ReadOnlySpan<byte> name) =>
+        name.SequenceEqual("set"u8) || name.SequenceEqual("cas"u8) ? MemcachedMode.Set
+        : name.SequenceEqual("add"u8) ? MemcachedMode.Add
+        : name.SequenceEqual("replace"u8) ? MemcachedMode.Replace
+        : name.SequenceEqual("append"u8) ? MemcachedMode.Append
+        : name.SequenceEqual("prepend"u8) ? MemcachedMode.Prepend
+        : null;
+
+    /// <summary>False, with the request refused: there are not so many words, and perhaps one more for <c>noreply</c>.</summary>
+    private static bool TryBegin(MemcachedVerb verb, in MemcachedWords words, int least, int most, MemcachedRequest request)
+    {
+        int count = words.Count;
+        if (count < least || count > most + 1)
+        {
+            request.Refuse(MemcachedErrors.Unknown);
+            return false;
+        }
+        (request.Verb, request.IsQuiet) = (verb, words.Last.SequenceEqual("noreply"u8));
+        return true;
+    }
+
+    /// <summary>A value is skipped whenever its length can be read, so that no part of it is taken for a command.</summary>
+    private static int ReadStore(MemcachedMode mode, bool isCas, MemcachedWords words, MemcachedRequest request)
+    {
+        int count = isCas ? 5 : 4;
+        if (!TryBegin(MemcachedVerb.Store, words, count, count, request))
+            return NoValue;
+        bool isRight = request.TrySetKey(words.Next()) & MemcachedWords.TryFlags(words.Next(), out uint flags) & MemcachedWords.TryTime(words.Next(), out long ttl);
+        int length = MemcachedWords.LengthOf(words.Next());
+        (request.Mode, request.Flags, request.Ttl) = (mode, flags, ttl);
+        if (isCas)
+        {
+            isRight &= MemcachedWords.TryUnsigned(words.Next(), out ulong cas);
+            request.Cas = cas;
+        }
+        if (!isRight || length == NoValue)
+            request.Refuse(MemcachedErrors.Format);
+        return length;
+    }
+
+    /// <summary>Old clients send a time behind the key, which has to be 0.</summary>
+    private static void ReadDelete(MemcachedWords words, MemcachedRequest request)
+    {
+        if (!TryBegin(MemcachedVerb.Delete, words, 1, 2, request))
+            return;
+        bool isKey = request.TrySetKey(words.Next());
+        request.IsQuiet &= !words.IsEmpty;
+        int others = words.Count - (request.IsQuiet ? 1 : 0);
+        if (others > 1 || (others == 1 && !words.Next().SequenceEqual("0"u8)))
+            request.Refuse(MemcachedErrors.DeleteFormat);
+        else if (!isKey)
+            request.Refuse(MemcachedErrors.Format);
+    }
+
+    private static void ReadCount(MemcachedMode mode, MemcachedWords words, MemcachedRequest request)
+    {
+        if (!TryBegin(MemcachedVerb.Count, words, 2, 2, request))
+            return;
+        if (!request.TrySetKey(words.Next()))
+            request.Refuse(MemcachedErrors.Format);
+        else if (!MemcachedWords.TryUnsigned(words.Next(), out ulong delta))
+            request.Refuse(MemcachedErrors.Delta);
+        else
+            (request.Mode, request.Delta, request.WantsValue) = (mode, delta, true);
+    }
+
+    private static void ReadTouch(MemcachedWords words, MemcachedRequest request)
+    {
+        if (!TryBegin(MemcachedVerb.Touch, words, 2, 2, request))
+            return;
+        if (!request.TrySetKey(words.Next()))
+            request.Refuse(MemcachedErrors.Format);
+        else if (!MemcachedWords.TryTime(words.Next(), out long ttl))
+            request.Refuse(MemcachedErrors.Time);
+        else
+            request.Ttl = ttl;
+    }
+
+    private static void ReadFlush(MemcachedWords words, MemcachedRequest request)
+    {
+        if (!TryBegin(MemcachedVerb.FlushAll, words, 0, 1, request) || words.Count == (request.IsQuiet ? 1 : 0))
+            return;
+        if (!MemcachedWords.TryTime(words.Next(), out long delay))
+            request.Refuse(MemcachedErrors.Time);
+        else if (delay > 0)
+            request.Refuse(MemcachedErrors.DelayedFlush);
+    }
+
+    private static void ReadVerbosity(MemcachedWords words, MemcachedRequest request)
+    {
+        if (TryBegin(MemcachedVerb.Verbosity, words, 1, 1, request) && !MemcachedWords.TryFlags(words.Next(), out _))
+            request.Refuse(MemcachedErrors.Format);
+    }
+}

@@ -1,0 +1,38 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+
+namespace Torc.SystemTests.Memcached;
+
+/// <summary>
+/// One of two servers whose replies are to be the same. Each has CAS numbers of its own, so they are shown as the how-manieth that it told: then they have to change
+/// at the same moments. Times to live are shown in thousands of seconds.
+/// </summary>
+internal sealed class MemcachedTwin(MemcachedClient client) : IDisposable
+{
+    private static readonly Regex Cas = new(@"(?<=VALUE (?<key>\S+) \d+ \d+ )\d+|(?<=(?:^|\|)(?:VA|HD)[^|]* c)\d+", RegexOptions.CultureInvariant);
+    private static readonly Regex Ttl = new(@"(?<= t)\d+", RegexOptions.CultureInvariant);
+
+    private readonly Dictionary<string, int> _told = [];
+    private readonly Dictionary<string, string> _lastOfKey = [];
+
+    internal string Call(string key, string lines)
+    {
+        string reply = client.Call(lines.Replace(RandomMemcachedRequests.CasMark, _lastOfKey.GetValueOrDefault(key, "987654321")));
+        reply = Cas.Replace(reply, cas =>
+        {
+            _lastOfKey[cas.Groups["key"] is { Success: true } named ? named.Value : key] = cas.Value;
+            _told.TryAdd(cas.Value, _told.Count);
+            return $"#{_told[cas.Value]}";
+        });
+        return Ttl.Replace(reply, static ttl => $"{(long.Parse(ttl.Value, CultureInfo.InvariantCulture) + 999) / 1000}k");
+    }
+
+    internal void BeginAnew()
+    {
+        client.Call("flush_all").ShouldBe("OK");
+        _told.Clear();
+        _lastOfKey.Clear();
+    }
+
+    public void Dispose() => client.Dispose();
+}

@@ -1,0 +1,70 @@
+using System.Text;
+
+namespace Torc.SystemTests.Memcached;
+
+/// <summary>
+/// Requests of both protocols on a few keys, some of them malformed. They keep clear of what docs/operations/memcached.md lists as different.
+/// <see cref="CasMark"/> stands for the CAS that the server in question has told of the key last.
+/// </summary>
+internal sealed class RandomMemcachedRequests(int seed)
+{
+    internal const string CasMark = "<cas>";
+
+    private static readonly string[] Malformed =
+    [
+        "", "bogus", "GET K", "get", "gat", "gat 100", "gat soon K", "set K 0 0", "set K 0 0 1 2 3", "set K 0 0 x", "set K 0 0 -1", "set K 0 0 1\r\nxy", "cas K 0 0 1",
+        "delete", "delete K 5", "delete K 0 0", "delete K 5 noreply", "delete K 0 noreply x", "incr K", "incr K x", "incr K -1", "decr K 18446744073709551616", "incr K x noreply",
+        "touch K", "touch K x", "flush_all x", "verbosity", "verbosity 0", "verbosity 0 noreply", "stats bogus",
+        "mg", "mg K v v", "mg K !", "mg K Tx", "mg K T", "mg ! b", "mg K O" + new string('o', 32), "ms K", "ms K x", "ms K 1 MX\r\nx", "ms K 1 MSS\r\nx", "ms K 1 Fx\r\nx", "ms K 1 !\r\nx",
+        "ms K 1\r\nxy", "md", "md K !", "md K Cx", "ma", "ma K MX", "ma K Dx", "ma K q q", "me", "me none", "mx K",
+        "get " + new string('k', 251), "incr " + new string('k', 251) + " 1", "mg " + new string('k', 251), "get " + new string('k', 250),
+    ];
+
+    private readonly Random _random = new(seed);
+
+    internal (string Key, string Lines) Next()
+    {
+        string key = $"key{_random.Next(6)}", value = Pick("", "5", "100", "18446744073709551615", "text", "7 days", "+3", "-3", "ÿ\0", new string('v', 5_000));
+        string quiet = _random.Next(8) == 0 ? " noreply" : "";
+        string storing = $"{key} {Pick("0", "1", "4294967295")} {Time()} {value.Length}";
+        return (key, _random.Next(200) == 0 ? Pick("flush_all", "flush_all 0", "flush_all noreply") : _random.Next(16) switch
+        {
+            0 or 1 => $"{Pick("set", "set", "add", "replace", "append", "prepend")} {storing}{quiet}\r\n{value}",
+            2 => $"cas {storing} {Cas()}{quiet}\r\n{value}",
+            3 => $"{Pick("get", "gets")} {key} none key{_random.Next(6)}",
+            4 => $"{Pick("gat", "gats")} {Time()} none {key}",
+            5 => $"touch {key} {Time()}{quiet}",
+            6 => $"{Pick("incr", "decr")} {key} {Pick("0", "1", "96", "18446744073709551615")}{quiet}{AfterCount(key)}",
+            7 => $"delete {key}{Pick("", " 0")}{quiet}",
+            8 or 9 => $"mg {Named(key)}{Some("R5000")}{Some($"T{LiveTime()}")}{Shuffled("v", "c", "f", "s", "t", "k", "q", "u", "Oab")}",
+            10 or 11 => $"ms {Named(key, $" {value.Length}")}{Shuffled($"T{Time()}", "F77", $"C{Cas()}", $"M{Pick("S", "E", "R", "A", "P")}", "c", "k", "q", "O1")}\r\n{value}",
+            12 => $"md {Named(key)}{Shuffled($"C{Cas()}", Pick("I", $"I T{LiveTime()}"), "k", "q", "O2")}",
+            13 => $"ma {key}{Some("N1000")}{Shuffled("J40", "D12", $"M{Pick("I", "+", "D", "-")}", $"C{Cas()}", "v", "c", "t", "k", "O3")}{AfterCount(key)}",
+            14 => Pick($"gets {key}", $"mg {key} N1000{Shuffled("v", "c", "t", "k", "q")}"),
+            _ => Pick(Malformed).Replace(" K", $" {key}"),
+        });
+    }
+
+    /// <summary>memcached pads a number that became shorter: all but the value is looked at, and then it is replaced.</summary>
+    private string AfterCount(string key) => $"\r\nmg {key} f t c\r\nreplace {key} 3 {LiveTime()} 2\r\n{_random.Next(10, 100)}";
+
+    private string Pick(params string[] choices) => choices[_random.Next(choices.Length)];
+
+    private string Time() => _random.Next(12) == 0 ? Pick("-1", "2592001") : LiveTime();
+
+    /// <summary>Whole thousands of seconds, so that those that pass during a test can be told from them.</summary>
+    private string LiveTime() => Pick("0", "0", "1000", "9000", "2592000");
+
+    private string Cas() => _random.Next(5) == 0 ? "123456789" : CasMark;
+
+    /// <summary>memcached returns a key as it was written when the item was made: those in Base64 are others.</summary>
+    private string Named(string key, string behind = "") => _random.Next(6) == 0 ? $"{Convert.ToBase64String(Encoding.ASCII.GetBytes("\0 " + key))}{behind} b" : key + behind;
+
+    private string Some(string flag) => _random.Next(4) == 0 ? " " + flag : "";
+
+    private string Shuffled(params string[] flags)
+    {
+        _random.Shuffle(flags);
+        return string.Concat(flags.Where(_ => _random.Next(3) == 0).Select(static flag => " " + flag));
+    }
+}
