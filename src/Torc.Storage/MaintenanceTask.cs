@@ -18,4 +18,7 @@ public abstract class MaintenanceTask
 
     /// <summary>The work under the lock afterwards.</summary>
     internal abstract void End(Instant now);
+
+    /// <summary>The segment in whose memory <see cref="Run"/> reads: no page of it may go meanwhile.</summary>
+    internal virtual Segments.Segment? Reads => null;
 }

@@ -50,7 +50,7 @@ public sealed unsafe class ShardStore : IDisposable
         _scan = new HashScan(segments, log.LogId);
         var mover = new RecordMover(segments, partitions, _suspects, log);
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
-        _promotion = new ColdPromotion(options, mover, log);
+        _promotion = new ColdPromotion(options, limit, mover, log);
         var judge = new RecordJudge(hasFiles: budget == null);
         Cache = new StoreCache(budget == null, limit, segments, partitions, _maintainer, judge, new LogHand(budget == null, segments, supply, mover, edited.Large, judge));
     }

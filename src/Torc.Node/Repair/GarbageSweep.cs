@@ -80,7 +80,8 @@ internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
     {
         if (_toSweep.Count == 0)
             return false;
-        (_partition, (_floor, _offset)) = _toSweep.First();
+        // In turn: the floors of a cache rise again before all partitions were swept.
+        (_partition, (_floor, _offset)) = _toSweep.FirstOrDefault(next => next.Key > _partition, _toSweep.First());
         _toSweep.Remove(_partition);
         _isSweeping = true;
         _keyspace = 0;

@@ -45,10 +45,11 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
         return passed;
     }
 
-    /// <summary>Gives the pages behind the hand back to the system. No maintenance task may be reading there.</summary>
-    public void GiveBack()
+    /// <summary>Gives the pages behind the hand back to the system.</summary>
+    /// <param name="beingRead">By a task of maintenance: its pages stay for now.</param>
+    public void GiveBack(Segment? beingRead)
     {
-        if (_segment is not { IsResident: true } segment)
+        if (_segment is not { IsResident: true } segment || segment == beingRead)
             return;
         int from = segment.GivenBack;
         if (segments.GiveBack(segment) > from)

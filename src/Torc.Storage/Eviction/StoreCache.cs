@@ -148,8 +148,7 @@ public sealed class StoreCache : IDisposable
         int cost = 1;
         while (cost > 0 && bytesMax > 0 && _limit.ExcessBytes > 0)
             bytesMax -= cost = _hand.Step(owner);
-        if (!_maintainer.IsReadingMemory)
-            _hand.GiveBack();
+        _hand.GiveBack(_maintainer.BeingRead);
         if (_history != null && _hand.PassedTotal > _formerUntil)
             _history.ForgetFormer();
         if (_judge.BytesInVain > RoundsInVain * UsedBytes)

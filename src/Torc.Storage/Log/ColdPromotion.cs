@@ -1,4 +1,5 @@
 using System.Numerics;
+using Torc.Storage.Segments;
 
 namespace Torc.Storage.Log;
 
@@ -8,7 +9,7 @@ namespace Torc.Storage.Log;
 /// soon, and each copy pushes something else out, and is written. Why not a cache beside the log: it would need its own memory,
 /// its own eviction, and a second place to look a key up in.
 /// </summary>
-internal sealed class ColdPromotion(StorageOptions options, RecordMover mover, LogTail log)
+internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, RecordMover mover, LogTail log)
 {
     /// <summary>One read is remembered for so many bytes of the budget, in four bytes: as long as an ordinary record would stay in memory.</summary>
     private const int BudgetBytesPerRead = 256;
@@ -37,7 +38,7 @@ internal sealed class ColdPromotion(StorageOptions options, RecordMover mover, L
 
     private bool IsSecond(ulong hash)
     {
-        _seen ??= new uint[BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(options.ResidentBytesMax / BudgetBytesPerRead, RememberedMin, RememberedMax))];
+        _seen ??= new uint[BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(limit.BytesMax / BudgetBytesPerRead, RememberedMin, RememberedMax))];
         ref uint seen = ref _seen[hash & ((uint)_seen.Length - 1)];
         uint mark = (uint)(hash >> 32) | 1; // never that of an empty place
         if (seen == mark)

@@ -61,6 +61,9 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
 
     public long BytesTotal { get; private set; }
 
+    /// <summary>Segments in memory are left to the hand, which is about to pass them: to copy one would take its memory twice.</summary>
+    public bool LeavesResident { get; set; }
+
     /// <summary>A sync now would allow the removal of a replaced segment.</summary>
     public bool WaitsForSync
     {
@@ -148,9 +151,6 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         source.RemovalBarrier = log.AppendedOffset;
         _replaced.Add(source);
     }
-
-    /// <summary>The task only removes a file.</summary>
-    public static bool IsRemoval(MaintenanceTask task) => task is RemoveTask;
 
     public static bool IsDeadForSure(Segment segment) => segment.LiveRecords == 0 && segment.ControlRecords == 0 && !segment.IsLiveEstimated;
 
@@ -245,7 +245,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         {
             double ratio = (segment.LiveBytes + (isOldest ? 0 : segment.ControlBytes)) / (double)HeldBy(segment);
             isOldest = false;
-            if (!IsCandidate(segment) || !(segment.IsDamaged ? IsDeadForSure(segment) : ratio <= liveRatioMax) || ratio >= bestRatio)
+            if (!IsCandidate(segment) || !(segment.IsDamaged ? IsDeadForSure(segment) : ratio <= liveRatioMax) || ratio >= bestRatio || (LeavesResident && segment.IsResident))
                 continue;
             best = segment;
             bestRatio = ratio;
@@ -380,6 +380,8 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
         private readonly int _giveBackFrom = source.GivenBack;
         private readonly int _giveBackTo = compactor.GiveBack(source);
         private int _length;
+
+        internal override Segment? Reads => _isResident ? source : null;
 
         private ReadOnlySpan<byte> Chunk => _isResident ? compactor.ResidentChunk(source) : compactor._chunk.AsSpan(0, _length);
 

@@ -12,7 +12,16 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
 {
+    /// <summary>Memory that it takes for each record, about.</summary>
+    private const int BytesPerRecord = 128;
+
     private bool _isWritten, _foundDamage;
+
+    internal override Segment Reads => segment;
+
+    /// <summary>About how much memory it takes while it runs.</summary>
+    public static long BytesFor(Segment segment) =>
+        (segment.IsWholeInMemory ? 0 : segment.End) + (BytesPerRecord * segment.LiveRecords * segment.End / Math.Max(1, segment.LiveBytes));
 
     public override void Run(IDisk disk)
     {

@@ -33,8 +33,8 @@ internal sealed class Maintainer : IDisposable
     /// <summary>Under a limit of bytes a segment is read into memory when this part of the limit, one in so many, stays free.</summary>
     private const int FreeOneIn = 16;
 
-    /// <summary>Under a limit of fewer segments none is read from disk for its hint: that would take a whole one.</summary>
-    private const int HintedSegmentsMin = 32;
+    /// <summary>Under such a limit a segment gets no hint if to make that takes more than this part of it. The next start reads the segment instead.</summary>
+    private const int HintOneIn = 32;
 
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
@@ -81,8 +81,8 @@ internal sealed class Maintainer : IDisposable
     /// <summary>Whether memory is short enough that it pays to remember which records are read: those stay in memory when others have to be read from disk.</summary>
     public bool TracksReads => _budget == null && _segments.MemorySlotsInUse > _memorySlots / 2 && !_limit.IsGiven;
 
-    /// <summary>The task under way may be reading the memory of segments, outside the lock.</summary>
-    public bool IsReadingMemory => _underWay is not (null or PopulateTask or PrepareTask or SpareTask or DiscardTask or LoadTask or RosterTask) && !Compactor.IsRemoval(_underWay);
+    /// <summary>The segment whose memory the task under way reads, outside the lock.</summary>
+    public Segment? BeingRead => _underWay?.Reads;
 
     /// <summary>The task under way gives pages back in the middle of a segment: nobody else may walk through one.</summary>
     public bool IsDiscarding => _underWay is UnreadMemory.VoidTask;
@@ -125,6 +125,7 @@ internal sealed class Maintainer : IDisposable
             return null;
         NoteIdleness(now);
         _idleMemory.Observe(now);
+        _compactor.LeavesResident = !IsMemoryOnly && _limit.IsGiven && !_supply.IsDiskFull && _limit.UsedBytes + (_options.SegmentBytes / 2) > _limit.BytesMax - (_limit.BytesMax / FreeOneIn);
         return _underWay = Choose(now);
     }
 
@@ -259,7 +260,7 @@ internal sealed class Maintainer : IDisposable
         {
             if (!segment.IsSealed || segment.IsHintTried || segment.IsDamaged || segment.IsReplaced || segment.WrittenEnd != segment.End)
                 continue;
-            if (_limit.IsGiven && (_limit.Evicts || !segment.IsWholeInMemory) && _limit.BytesMax < (long)HintedSegmentsMin * _options.SegmentBytes)
+            if (_limit.IsGiven && HintTask.BytesFor(segment) > _limit.BytesMax / HintOneIn)
                 continue;
             segment.SealedSince ??= now;
             long restMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? RestMs : HalfDeadRestMs;

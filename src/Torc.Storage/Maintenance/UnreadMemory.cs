@@ -73,6 +73,8 @@ internal sealed class UnreadMemory(SegmentTable segments, SegmentSupply supply, 
         private readonly int _end = segment.WrittenEnd;
         private readonly long _bytesSeen = unread.NewBytes;
 
+        internal override Segment Reads => segment;
+
         public override void Run(IDisk disk)
         {
             int from = SegmentHeader.Bytes, at = from;
