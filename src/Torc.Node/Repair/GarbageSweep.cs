@@ -64,6 +64,8 @@ internal sealed class GarbageSweep(Shard shard) : IScanVisitor, IResumable
     {
         _isParked = false;
         _finished = finished;
+        if (finished is not null && shard.Store.Cache.Evicts && shard.View.Refusal is null)
+            Run(); // by the next tick other records of the range would have left memory
     }
 
     public void Visit(in RecordView record)
