@@ -77,8 +77,9 @@ internal sealed class PartSweep(Shard shard, bool surveys) : Errand(shard), ISca
         var row = view.Large as LargeRow;
         HashSet<PartId> used = [.. row?.Journal?.All ?? []];
         bool isShort = Shard.Parted.Shortage is not null; // perhaps of a value that was refused half-way
+        int formerMs = row is null && !view.IsInParts && Shard.Parted.AreInTheWay ? -1 : FormerMs(Shard);
         foreach ((PartId part, long until) in owner.Parts)
-            owner.Parts[part] = used.Contains(part) ? PartOwner.InUse : until == PartOwner.InUse || isShort ? Math.Min(until, Shard.Deadline(FormerMs(Shard))) : until;
+            owner.Parts[part] = used.Contains(part) ? PartOwner.InUse : until == PartOwner.InUse || isShort ? Math.Min(until, Shard.Deadline(formerMs)) : until;
         bool isWhole = used.All(owner.Parts.ContainsKey), rests = view.MaxVersion == owner.SeenVersion;
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FloorOf(owner.Key.Keyspace, owner.Key.Partition);
         owner.IsDamaged &= row is not null;

@@ -141,9 +141,15 @@ internal sealed class PartedRows(Shard shard)
     /// <summary>The key has another record.</summary>
     public void OnReplaced(in RecordKey key)
     {
-        if (Find(key) is { } owner)
-            (owner.DueMicros, owner.IsDamaged) = (0, false);
+        if (Find(key) is not { } owner)
+            return;
+        (owner.DueMicros, owner.IsDamaged) = (0, false);
+        if (AreInTheWay)
+            _sweepMicros = 0;
     }
+
+    /// <summary>Parts of a value that is gone go at once: as long as they take memory, other keys are evicted for them.</summary>
+    public bool AreInTheWay => !shard.KeepsFiles && shard.Store.Cache.Evicts;
 
     /// <summary>Rows of a partition are flushed, or dropped.</summary>
     public void OnEmptied(ushort partition)

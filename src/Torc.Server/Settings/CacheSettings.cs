@@ -9,7 +9,7 @@ public static class CacheSettings
 {
     private const string Group = "Cache";
 
-    public static readonly Setting<long> MaxMemory = Size(Group, "maxmemory", "0", "0", "64tb", "Memory that the whole process may take: records, keys, clients' buffers and the runtime, which needs about 80 MB. Beyond it keys are evicted as maxmemory-policy says. Keys that may not go stay on disk; with storage = memory what does not fit is refused with OOM. 0: only resident-bytes-max counts.") with { IsLive = true };
+    public static readonly Setting<long> MaxMemory = Size(Group, "maxmemory", "0", "0", "64tb", "Memory that the whole process may take: records, keys, clients' buffers and the runtime, which needs about 100 MB. Beyond it keys are evicted as maxmemory-policy says. Keys that may not go stay on disk; with storage = memory what does not fit is refused with OOM. 0: only resident-bytes-max counts.") with { IsLive = true };
 
     public static readonly Setting<EvictionPolicy> Policy = new(
         "maxmemory-policy", EvictionPolicy.None.Name,
