@@ -1,0 +1,74 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Caches;
+
+/// <summary>A real process keeps to <c>maxmemory</c>, as the system counts its memory.</summary>
+public sealed class MaxMemoryTests
+{
+    private const int Pipeline = 100;
+    private const long Limit = 200 << 20;
+    private static readonly string Value = new('v', 10_000);
+
+    [SystemFact]
+    public void Without_files_writes_are_refused_until_a_policy_evicts()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory", "--shards=2", $"--maxmemory={Limit}");
+        using RespClient client = cluster[0].Connect();
+        Write(client, "refused", Limit).ShouldContain("OOM command not allowed when used memory > 'maxmemory'.");
+        Figure(client, "evicted_keys").ShouldBe(0);
+
+        client.Text("CONFIG", "SET", "maxmemory-policy", "ALLKEYS-LFU").ShouldBe("OK");
+        Wait.Until("the policy to count", () => client.Call("SET", "first", Value).Text == "OK");
+        Write(client, "taken", 2 * Limit).ShouldBe(["OK"]);
+        ShouldComeTo(cluster[0], Limit);
+        Figure(client, "evicted_keys").ShouldBeGreaterThan(Limit / Value.Length);
+        Figure(client, "maxmemory").ShouldBe(Limit);
+        cluster[0].Get("/metrics").ShouldMatch(@"\ntorc_evicted_keys_total [1-9]");
+
+        client.Text("CONFIG", "SET", "maxmemory", "160mb").ShouldBe("OK");
+        ShouldComeTo(cluster[0], 160 << 20);
+        client.Call("CONFIG", "SET", "maxmemory-policy", "lru").Text.ShouldContain("allkeys-lru | allkeys-lfu");
+    }
+
+    [SystemFact]
+    public void With_a_log_what_does_not_fit_is_read_from_disk()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1, "--durability=os", "--shards=1", $"--maxmemory={Limit}");
+        using RespClient client = cluster[0].Connect();
+        Write(client, "key", Limit).ShouldBe(["OK"]);
+        ShouldComeTo(cluster[0], Limit);
+        client.Text("GET", "key0").ShouldBe(Value);
+        Figure(client, "evicted_keys").ShouldBe(0);
+    }
+
+    /// <summary>The replies that came.</summary>
+    private static HashSet<string> Write(RespClient client, string prefix, long bytes)
+    {
+        var replies = new HashSet<string>();
+        for (int first = 0; first < bytes / Value.Length; first += Pipeline)
+        {
+            for (int key = first; key < first + Pipeline; key++)
+                client.Append("SET", prefix + key, Value);
+            client.Flush();
+            for (int key = 0; key < Pipeline; key++)
+                replies.Add(client.ReadReply().Text);
+        }
+        return replies;
+    }
+
+    private static void ShouldComeTo(TorcNode node, long bytes)
+    {
+        Wait.Until("resident memory to be at its limit", () => Resident(node) <= bytes * 1.05);
+        Resident(node).ShouldBeGreaterThan(bytes * 3 / 4);
+    }
+
+    private static long Resident(TorcNode node) => 1024 * Number(File.ReadAllText($"/proc/{node.Process.Id}/status"), "VmRSS");
+
+    private static long Figure(RespClient client, string name) => Number(client.Text("INFO")!, name);
+
+    private static long Number(string text, string name) => long.Parse(Regex.Match(text, $@"\n{name}:\s*(\d+)").Groups[1].Value, CultureInfo.InvariantCulture);
+}
