@@ -52,7 +52,7 @@ P99_GROWTH_MAX = 1.2
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--cache", nargs="+", choices=PARTS, default=PARTS, metavar="PART", help=f"cache: {', '.join(PARTS)} (default all)")
     parser.add_argument("--cache-mb", type=int, default=1024, help="cache: maxmemory for hits and memory (default 1024)")
-    parser.add_argument("--cache-value-bytes", type=int, default=4000, help="cache: length of values for hits (default 4000)")
+    parser.add_argument("--cache-value-bytes", type=int, default=16000, help="cache: length of values for hits (default 16000)")
     parser.add_argument("--cache-minutes", type=float, default=2, help="cache: how long memory is watched under load (default 2)")
     parser.add_argument("--cache-storage", choices=("memory", "log"), default="memory", help="cache: Torc's storage (default memory)")
     parser.add_argument("--cache-nodes", type=int, default=1, help="cache: Torc's nodes for memory (default 1)")

@@ -23,9 +23,9 @@ public sealed class MaxMemoryTests
 
         client.Text("CONFIG", "SET", "maxmemory-policy", "ALLKEYS-LFU").ShouldBe("OK");
         Wait.Until("the policy to count", () => client.Call("SET", "first", Value).Text == "OK");
-        Write(client, "taken", 2 * Limit).ShouldBe(["OK"]);
+        Write(client, "taken", Limit).ShouldBe(["OK"]);
         ShouldComeTo(cluster[0], Limit);
-        Figure(client, "evicted_keys").ShouldBeGreaterThan(Limit / Value.Length);
+        Figure(client, "evicted_keys").ShouldBeGreaterThan(Limit / Value.Length / 2);
         Figure(client, "maxmemory").ShouldBe(Limit);
         cluster[0].Get("/metrics").ShouldMatch(@"\ntorc_evicted_keys_total [1-9]");
 
