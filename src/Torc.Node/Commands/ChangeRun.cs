@@ -12,6 +12,9 @@ internal sealed class ChangeRun
     /// <summary>Of a plain write that goes on as a change: the version under which it was outranked.</summary>
     public Version Outranked { get; set; }
 
+    /// <summary>What outranked it was stamped by the same node, and so came after it.</summary>
+    public bool IsOutrankedByOwn { get; set; }
+
     /// <summary>What its client is told when it was made.</summary>
     public byte[] OutrankedAnswer { get; set; } = [];
 
@@ -34,7 +37,7 @@ internal sealed class ChangeRun
         Name = ChangeName.None;
         Outranked = Version.None;
         OutrankedAnswer = [];
-        MayBeMade = IsPassedOn = false;
+        MayBeMade = IsPassedOn = IsOutrankedByOwn = false;
         Turn = null;
         FirstUnsettled = 0;
         Repeated.Clear();

@@ -65,6 +65,7 @@ internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
         if (WasSent)
         {
             request.Run.Outranked = Stamp;
+            request.Run.IsOutrankedByOwn = Above.Actor == Shard.Clock.Actor;
             request.Run.OutrankedAnswer = Reply.Written.ToArray();
             request.Change = ChangeName.OfWrite(Stamp);
             request.MayBeMade = true;

@@ -26,6 +26,8 @@ internal sealed class OutrankedWriteOperation(Shard shard) : ExactOperation(shar
         Shard.Unsettled.Outranked.Made(Request, Shard.Now);
     }
 
-    protected override bool IsReplacedBy(in RowView row) =>
-        Request.Run.Outranked is { IsNone: false } outranked && !row.NamesChanges && row.BaseVersion > outranked && row.BaseVersion.Actor == Shard.Clock.Actor;
+    /// <summary>A later write of this node is in the row, or was at a replica before another node's took its place.</summary>
+    protected override bool IsReplacedBy(in RowView row) => Request.Run.IsOutrankedByOwn
+        ? !RowChanges.TryFind(row.Changes, Request.Change, out _)
+        : Request.Run.Outranked is { IsNone: false } outranked && !row.NamesChanges && row.BaseVersion > outranked && row.BaseVersion.Actor == Shard.Clock.Actor;
 }

@@ -191,6 +191,28 @@ public class PipelineOrderTests
             cluster[node].CallPatiently("GET", "a").ShouldBe("$1 2", $"node {node}");
     }
 
+    /// <summary>One replica misses the first write. Another hears of it when it has the second, which has ended by then; a third node's write hides that one.</summary>
+    [Fact]
+    public void A_write_that_the_one_behind_it_outranked_is_not_made_above_that()
+    {
+        var cluster = new LoopCluster(3);
+        cluster.Cut(0, 2);
+        cluster.Cut(2, 0);
+        cluster[0].Send("SET", "a", "1").ShouldBeEmpty();
+        cluster.Lose(0, 1);
+        cluster[0].Call("SET", "a", "2").ShouldBeEmpty();
+        cluster[2].CallPatiently("GET", "a").ShouldBe("$1 2");
+        cluster.Heal(0, 2);
+        cluster.Run();
+        cluster[1].Call("SET", "a", "other").ShouldBe("+OK");
+        cluster.Heal(2, 0);
+        cluster.Elapse(100);
+
+        cluster[0].TakeOutput().ShouldEndWith("+OK");
+        foreach (int node in (int[])[0, 1, 2])
+            cluster[node].CallPatiently("GET", "a").ShouldBe("$5 other", $"node {node}");
+    }
+
     [Fact]
     public void Nothing_is_taken_while_a_command_that_stands_alone_waits_or_runs()
     {
