@@ -235,9 +235,6 @@ public sealed class Session
         FlushReady();
     }
 
-    /// <summary>See <see cref="Login.TryLogInAs"/>.</summary>
-    public bool TryLogInAs(string user) => Login.TryLogInAs(user);
-
     /// <summary>Moves the requests for a shard into <paramref name="into"/>, in order.</summary>
     public void TakeDispatched(int shard, List<Request> into) => _dispatched.Take(shard, into);
 

@@ -182,7 +182,7 @@ internal sealed class NodeHost : IDisposable
     {
         Session session = _parts.Node.OpenSession(id, address, localAddress, isOfCluster);
         if (connection.Features.Get<CertifiedVisitor>() is { User: { } user })
-            session.TryLogInAs(user);
+            session.Login.TryLogInAs(user);
         return new ClientConnection(connection, session, _shards, _broker, _live.Now.Get(SettingTable.OutputBufferLimit));
     }
 
