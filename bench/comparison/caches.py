@@ -200,18 +200,32 @@ def measure_latency(options: argparse.Namespace, settings: Settings) -> list[Fig
         for name, workload in LATENCY_LOADS.items():
             for server in (evicting, roomy):
                 bench(server, settings, "--workload", workload, "--pipeline", "16", "--requests", str(2 * LATENCY_KEYS))
-            before = evicted(evicting)
-            rounds = [[paced_p99(server, settings, workload, seed) for server in (evicting, roomy)] for seed in range(settings.rounds)]
+            rounds, gone = [], 0
+            for seed in range(settings.rounds):
+                machine.wait_until_quiet(settings.wait_s)
+                before = fill_up(evicting)
+                rounds.append([paced_p99(server, settings, workload, seed) for server in (evicting, roomy)])
+                gone += evicted(evicting) - before
             rows.append({
-                "load": name, "evicted": evicted(evicting) - before, "p99MsWith": statistics.median(pair[0] for pair in rounds),
+                "load": name, "evicted": gone, "p99MsWith": statistics.median(pair[0] for pair in rounds),
                 "p99MsWithout": statistics.median(pair[1] for pair in rounds),
                 "growth": statistics.median(pair[0] / pair[1] for pair in rounds)})
             tell(f"cache: {rows[-1]}")
     return rows
 
 
+def fill_up(server: Contender) -> int:
+    """A node at rest gives its keys the memory that a load took. Writes until it evicts again; how many keys it has evicted then."""
+    before = evicted(server)
+    with socket.create_connection(("127.0.0.1", server.ports[0]), timeout=TIMEOUT_S) as connection:
+        for _ in range(LATENCY_KEYS // BATCH):
+            call(connection, [b"SET filler:%012x %b\r\n" % (random.getrandbits(48), b"v" * 100) for _ in range(BATCH)])
+            if (now := evicted(server)) > before:
+                return now
+    raise Trouble("the node does not evict")
+
+
 def paced_p99(server: Contender, settings: Settings, workload: str, seed: int) -> float:
-    machine.wait_until_quiet(settings.wait_s)
     result = bench(
         server, settings, "--workload", workload, "--rate", str(LATENCY_RATE), "--seconds", str(2 * settings.seconds), "--warm-up", "1",
         "--seed", str(seed + 2))
@@ -242,7 +256,7 @@ def print_figures(figures: Figures) -> None:
     for row in figures.get("latency", []):
         print(
             f"  {row['load']:<18}{row['p99MsWith']:7.3f} ms{row['p99MsWithout']:7.3f} ms{row['growth']:6.2f}x"
-            f"{row['evicted']:>10,} evicted  {verdict(row['growth'] <= P99_GROWTH_MAX)}")
+            f"{row['evicted']:>10,} evicted  {verdict(row['growth'] <= P99_GROWTH_MAX) if row['evicted'] else 'SAYS NOTHING'}")
 
 
 def print_hits(rows: list[Figures], megabytes: int) -> None:
