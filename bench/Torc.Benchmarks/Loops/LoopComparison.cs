@@ -6,6 +6,7 @@ using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Tls;
 
 namespace Torc.Benchmarks.Loops;
 
@@ -83,7 +84,9 @@ internal static class LoopComparison
             NodeHome home = NodeHome.Open(settings);
             home.BeginStart();
             var transport = new LoopTransport(loops, static () => HostClock.Now, 0, fate.Fail);
-            var host = new NodeHost(new LiveSettings(settings, () => settings), 0, home, clients, transport, fate, NullLoggerFactory.Instance) { StrangersMax = 1 };
+            var live = new LiveSettings(settings, () => settings);
+            var tls = new NodeTls(live, TlsPolicy.Load(settings), NullLogger.Instance, fate.Fail);
+            var host = new NodeHost(live, 0, home, clients, transport, fate, NullLoggerFactory.Instance) { StrangersMax = 1, Tls = tls };
             host.Recover();
             host.Start();
             SpinWait.SpinUntil(() => host.View.Refusal is null, Patience);
