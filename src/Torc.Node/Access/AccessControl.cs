@@ -50,10 +50,12 @@ public sealed class AccessControl(TorcNode node)
     public DenialLog Denials { get; } = new();
 
     /// <summary>The cluster has users, and they are not those of this node's file.</summary>
-    public bool IsFileOverruled => File is not null && !RuleText.Write(Users.ByRules).AsSpan().SequenceEqual(RuleText.Write(_ofFile));
+    public bool IsFileOverruled => File is not null && !_isRescued && !RuleText.Write(Users.ByRules).AsSpan().SequenceEqual(RuleText.Write(_ofFile));
 
     /// <summary>The rules give <c>default</c> passwords of its own, or none at all: <c>requirepass</c> does not count.</summary>
     public bool IsPasswordOverruled => !Users.ByRules.Default.NeedsNoPassword;
+
+    private UserTable OnlyDefault => new([User.Default(node.Commands)]);
 
     internal IUserFile? File { get; private set; }
 
@@ -68,7 +70,7 @@ public sealed class AccessControl(TorcNode node)
             if (known is not null && known.Map == map && known.Passwords == passwords)
                 return known.Users;
             ReadOnlyMemory<byte>? stored = _isRescued ? ReadOnlyMemory<byte>.Empty : map?.Users;
-            UsersInForce users = known is not null && known.Users.FollowFrom(stored, passwords) ? known.Users : new UsersInForce(stored, _ofFile, passwords, node.Commands);
+            UsersInForce users = known is not null && known.Users.FollowFrom(stored, passwords) ? known.Users : new UsersInForce(stored, _isRescued ? OnlyDefault : _ofFile, passwords, node.Commands);
             Volatile.Write(ref _known, new Known(map, passwords, users));
             return users;
         }
@@ -85,7 +87,7 @@ public sealed class AccessControl(TorcNode node)
         return null;
     }
 
-    /// <summary>Before the first session: the node goes by its own settings, whatever users the cluster has. Changes of users still change the cluster's.</summary>
+    /// <summary>Before the first session: the node knows only <c>default</c>, with all rights and its <c>requirepass</c>. Changes of users still change the cluster's, and leave that password out.</summary>
     public void Rescue()
     {
         _isRescued = true;
@@ -114,7 +116,7 @@ public sealed class AccessControl(TorcNode node)
         if (denial.IsNone)
             return HttpVerdict.Allowed;
         Denials.Add(denial, CommandOrigin.Http, isKnown ? spec.NameBytes : "AUTH"u8, name, $"addr={caller.Address}", now);
-        Audit?.Invoke(new AuditRecord(now.WallMs, caller.User, caller.Address, 0, DenialLog.WordOf(CommandOrigin.Http), spec.Name, AuditRecord.Denied) { Reason = denial.Word });
+        Audit?.Invoke(new AuditRecord(now.WallMs, user is null ? AuditRecord.UnknownUser : caller.User, caller.Address, 0, DenialLog.WordOf(CommandOrigin.Http), spec.Name, AuditRecord.Denied) { Reason = denial.Word });
         return isKnown ? HttpVerdict.Forbidden : HttpVerdict.Unknown;
     }
 
@@ -122,7 +124,7 @@ public sealed class AccessControl(TorcNode node)
     internal bool Accepts(User? user, ReadOnlySpan<byte> password) => (user ?? Users.Table.Default).Accepts(password) && user is not null;
 
     /// <summary>Who would count here under a map.</summary>
-    internal UsersInForce By(ClusterMap map) => new(map.Users, _ofFile, node.Surroundings.Passwords, node.Commands);
+    internal UsersInForce By(ClusterMap map) => new(map.Users, _ofFile, _isRescued ? [] : node.Surroundings.Passwords, node.Commands);
 
     internal UserTable? ReadFile(out string problem) =>
         File!.Read(out problem) is { } bytes && RuleText.TryRead(bytes, File.Name, node.Commands, NewHaveAllChannels, out UserTable? users, out problem) ? users : null;

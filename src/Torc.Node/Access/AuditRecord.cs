@@ -2,7 +2,7 @@ namespace Torc.Node.Access;
 
 /// <summary>An administrative command that was let in or has failed, or any command that was denied. It holds no password and no value.</summary>
 /// <param name="WallMs">Unix time.</param>
-/// <param name="User">Of a failed login: the name that was given.</param>
+/// <param name="User">Of a failed login: the name that was given, if a user has it.</param>
 /// <param name="Address">Of the client.</param>
 /// <param name="Client">The id of its connection; 0 over HTTP.</param>
 /// <param name="Origin">toplevel, multi, lua or http.</param>
@@ -17,6 +17,9 @@ public sealed record AuditRecord(long WallMs, string User, string Address, long 
     public const string Failed = "failed";
 
     public const string Denied = "denied";
+
+    /// <summary>In the place of a name that no user has: it may be a password that was given first.</summary>
+    public const string UnknownUser = "(unknown)";
 
     /// <summary>Of an administrative command, with its name.</summary>
     public IReadOnlyList<string> Arguments { get; init; } = [];

@@ -90,7 +90,7 @@ public sealed class Login
         }
         var denial = new Denial(DenialReason.Auth);
         _access.Denials.Add(denial, Origin, request.Arguments[0], Names.Of(name), ClientLine.Of(_session), _session.Now);
-        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with { User = Cut(name), Reason = denial.Word });
+        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with { User = user is null ? AuditRecord.UnknownUser : Cut(name), Reason = denial.Word });
         return false;
     }
 

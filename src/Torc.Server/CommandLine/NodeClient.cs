@@ -60,7 +60,7 @@ internal static class NodeClient
         }
         catch (RefusedException error)
         {
-            return Complain<T>($"the node at {address} does not tell its HTTP port: {error.Words.TrimEnd('.')}. Give --password, or --node with its HTTP address.");
+            return Complain<T>($"the node at {address} does not tell its HTTP port: {error.Words.TrimEnd('.')}. Give {(error.Words.StartsWith("NOPERM", StringComparison.Ordinal) ? "a user who may" : "--password")}, or --node with its HTTP address.");
         }
         catch (Exception error) when (error is HttpRequestException or JsonException)
         {

@@ -21,6 +21,8 @@ internal sealed class UsersHost : IDisposable
             throw new SettingException($"{UserSettings.File.Name} ({settings.PlaceOf(UserSettings.File)}): {problem}");
         if (settings.Get(UserSettings.Rescue) == SwitchChoice.On)
         {
+            if (settings.Passwords.Count == 0)
+                throw new SettingException($"{UserSettings.Rescue.Name} would let everybody in. Give {SettingTable.RequirePass.Name} with it.");
             access.Rescue();
             log.Rescued();
         }

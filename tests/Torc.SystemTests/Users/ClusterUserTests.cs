@@ -78,6 +78,7 @@ public sealed class ClusterUserTests
         Get(cluster[0], "/metrics", null).ShouldBe(HttpStatusCode.OK);
 
         client.Text("AUTH", Password).ShouldBe("OK");
+        client.Call("CONFIG", "GET", "*").Items.ShouldAllBe(static item => item.Text != Password);
         client.Text("CONFIG", "SET", "http-auth", "yes").ShouldBe("OK");
         Get(cluster[0], "/metrics", null).ShouldBe(HttpStatusCode.Unauthorized);
         Get(cluster[0], "/metrics", $"default:{Password}").ShouldBe(HttpStatusCode.OK);

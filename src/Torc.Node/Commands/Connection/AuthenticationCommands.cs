@@ -29,9 +29,14 @@ internal static class AuthenticationCommands
         },
     ];
 
-    /// <summary>The two arguments after HELLO's option AUTH.</summary>
-    private static bool IsLogin(CommandBuffer arguments, int place) =>
-        place > 2 && (arguments[place - 1].Is("AUTH"u8) || (place > 3 && arguments[place - 2].Is("AUTH"u8)));
+    /// <summary>The two arguments after HELLO's option AUTH, and whatever is out of place.</summary>
+    private static bool IsLogin(CommandBuffer arguments, int place)
+    {
+        if (place == 0 || (place == 1 && arguments[1].Length == 1))
+            return false;
+        bool isBehindAuth = arguments[place - 1].Is("AUTH"u8) || (place > 2 && arguments[place - 2].Is("AUTH"u8));
+        return isBehindAuth || !(arguments[place].Is("AUTH"u8) || arguments[place].Is("SETNAME"u8) || arguments[place - 1].Is("SETNAME"u8));
+    }
 
     private static void OnAuth(in SessionContext context)
     {

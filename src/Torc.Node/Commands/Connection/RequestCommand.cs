@@ -1,5 +1,8 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Access;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Connection;
@@ -22,7 +25,7 @@ internal static class RequestCommand
             OnSession = static (in context) => throw new InvariantException($"{context.Request.Spec.Name} was not unwrapped"),
             Syntax = "id command [argument ...]",
             Summary = "Runs a command that changes one key, once for each id: sent again within a minute, through any node, it gives the answer of the first time. "
-                + "For clients that lost their connection, or were told TIMEOUT. The id is any string that no other change of the key has.",
+                + "For clients that lost their connection, or were told TIMEOUT. The id is any string that no other change of the key by the same user has.",
         },
     ];
 
@@ -36,10 +39,14 @@ internal static class RequestCommand
             reply.Error(NoChangeError);
             return false;
         }
-        request.Change = new ChangeName(ChangeName.ByClient, StableHash.Hash64(request.Arguments[1]) | 1);
+        request.Change = new ChangeName(ChangeName.ByClient, NumberOf(request) | 1);
         request.Arguments.RemoveFirst(Words);
         return true;
     }
+
+    /// <summary>Each user has ids of its own, and can make up none that stands for another's: it would be told that one's answer.</summary>
+    private static ulong NumberOf(Request request) =>
+        BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData([.. Names.Bytes(request.Session!.Login.UserName), 0, .. request.Arguments[1]]));
 
     /// <summary>Whether the command can be named: what changes one key is made as exactly as what depends on the old value.</summary>
     public static bool Check(Request request, ClusterMap map, ByteWriter reply)

@@ -17,6 +17,8 @@ internal static class ConfigCommand
         "REWRITE", "    Rewrite the configuration file.",
     ];
 
+    private static readonly string[] SecretMarks = ["pas", "secret", "auth", "encryption"];
+
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
@@ -50,15 +52,11 @@ internal static class ConfigCommand
         Summary = summary,
     };
 
-    /// <summary>The value of a setting that is a password by its name.</summary>
-    private static bool IsSecret(CommandBuffer arguments, int place)
-    {
-        if (place < 3 || place % 2 == 0)
-            return false;
-        string name = arguments[place - 1].Text();
-        return name.Contains("pass", StringComparison.OrdinalIgnoreCase) || name.Contains("secret", StringComparison.OrdinalIgnoreCase)
-            || name.Contains("auth", StringComparison.OrdinalIgnoreCase);
-    }
+    /// <summary>What follows the name of a secret, also where that is mistyped or out of place; and such a name with its value in one argument.</summary>
+    private static bool IsSecret(CommandBuffer arguments, int place) =>
+        (place > 2 && NamesSecret(arguments[place - 1])) || (arguments[place].ContainsAny((byte)'=', (byte)' ') && NamesSecret(arguments[place]));
+
+    private static bool NamesSecret(ReadOnlySpan<byte> argument) => argument.Text() is var name && Array.Exists(SecretMarks, mark => name.Contains(mark, StringComparison.OrdinalIgnoreCase));
 
     private static void OnGet(in SessionContext context)
     {

@@ -23,7 +23,7 @@ internal static class DigestCommands
         {
             Name = "delex", Arity = -2, Kind = CommandKind.ReadModifyWrite, Check = CheckDelete, OnWrite = OnDelete, Level = ClusterLevel.Collections,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, Categories = CategoryNames.StringWrite,
-            KeyUses = ["RW delete"],
+            KeyUses = ["RW delete"], KeyUseOfCall = static (arguments, from) => arguments.Count > from + 2 ? "RW access delete" : "RW delete",
             Group = "string", Since = "8.4.0", Syntax = "key [IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
             Complexity = "O(N) where N is the length of the value",
             Summary = "Deletes a key if its string value, or the digest of it, equals what is given, or does not.",

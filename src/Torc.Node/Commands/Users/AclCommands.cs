@@ -48,7 +48,7 @@ internal static class AclCommands
                 Admin("save", 2, OnSave, "", "Writes all users into this node's aclfile."),
                 Change("setuser", -3, static () => new SetUser(), "username [rule [rule ...]]", "Makes or changes a user.") with
                 {
-                    IsSecret = static (arguments, place) => place > 2 && !RuleText.IsNoSecret(Names.Of(arguments[place])),
+                    IsSecret = static (arguments, place) => place == 2 ? arguments[2].ContainsAny(" ><"u8) : place > 2 && !RuleText.IsNoSecret(Names.Of(arguments[place])),
                 },
                 Admin("users", 2, static (in context) => WriteAll(context.Reply, [.. UsersOf(context).All.Select(static user => user.Name)]), "", "Lists the names of all users."),
                 Open("whoami", 2, static (in context) => Write(context.Reply, context.Session.Login.UserName), "", "Returns the user of the connection."),
@@ -187,7 +187,7 @@ internal static class AclCommands
         bool isReadBack = RuleText.TryRead(text, "", context.Table, access.NewHaveAllChannels, out UserTable? read, out _)
             && read.All.SelectMany(static user => user.StoredRules).SequenceEqual(users.All.SelectMany(static user => user.StoredRules));
         string? problem = access.File is null ? NoFile
-            : !isReadBack ? "a file cannot say some rule of these users: a pattern in a selector has quotes or ends with a parenthesis, or a first argument has a space. ACL LIST shows them"
+            : !isReadBack ? "a file cannot say all of these users: a name is empty, a pattern in a selector has quotes or ends with a parenthesis, or a first argument has a space. ACL LIST shows them"
             : access.File.Write(text);
         if (problem is null)
             context.Reply.Ok();

@@ -148,12 +148,22 @@ public sealed class UserTests
     [InlineData("SET inbox v", "+OK")]
     [InlineData("SET inbox v GET", NoKey)]
     [InlineData("SET inbox v IFEQ guess", NoKey)]
+    [InlineData("DELEX inbox IFNE guess", NoKey)]
+    [InlineData("DELEX inbox", ":0")]
     [InlineData("BITFIELD report GET u8 0", "*1 :0")]
     [InlineData("BITFIELD report GET u8 0 SET u8 0 1", NoKey)]
     public void Options_hide_no_key_and_no_use_of_it(string command, string reply)
     {
         LogIn(1, "~STREAMS ~COUNT %W~inbox %R~report +@all");
         _cluster[1].CallTogether(command).ShouldBe(reply);
+    }
+
+    [Fact]
+    public void Nobody_is_told_the_answer_to_the_named_request_of_another_user()
+    {
+        LogIn(1, "%W~jobs +@all");
+        _cluster[0].CallTogether("RPUSH jobs secret other", "TORC.REQUEST 1 LPOP jobs").ShouldBe(":2 $6 secret");
+        _cluster[1].CallTogether("TORC.REQUEST 1 RPUSH jobs mine", "TORC.REQUEST 1 RPUSH jobs mine").ShouldBe(":2 :2");
     }
 
     [Fact]
@@ -194,10 +204,12 @@ public sealed class UserTests
     {
         Change(0, "ACL SETUSER default -@all").ShouldBe("+OK");
         _cluster[1].Call("PING").ShouldStartWith("-NOPERM");
+        _cluster[2].Node.Access.UseFile(new MemoryUserFile("user default off")).ShouldBeNull();
         _cluster[2].Node.Access.Rescue();
+        _cluster[2].Call("CONFIG", "SET", "requirepass", "rescue").ShouldBe("+OK");
 
-        Change(2, "ACL SETUSER default +@all").ShouldBe("+OK");
-        _cluster[1].Call("PING").ShouldBe("+PONG");
+        Change(2, "ACL SETUSER default +@all >new").ShouldBe("+OK");
+        _cluster[1].CallTogether("PING", "AUTH rescue", "AUTH new").ShouldBe($"+PONG {WrongPassword} +OK");
     }
 
     [Fact]
@@ -207,7 +219,7 @@ public sealed class UserTests
         _cluster[0].Node.Access.Audit = records.Add;
         _cluster[0].Reconnect();
         Change(0, "ACL SETUSER ada on >hunter2 ~mine +@all -flushall").ShouldBe("+OK");
-        _cluster[0].CallTogether("ACL SETUSER ada hunter2", "AUTH ada hunter3", "AUTH ada hunter2", "SET mine hunter2", "SET other hunter2", "FLUSHALL", "MULTI", "FLUSHDB", "DISCARD");
+        _cluster[0].CallTogether("ACL SETUSER ada hunter2", "AUTH ada hunter3", "AUTH hunter2 ada", "AUTH ada hunter2", "SET mine hunter2", "SET other hunter2", "FLUSHALL", "MULTI", "FLUSHDB", "DISCARD");
 
         records.Select(static record => $"{record.User} {record.Outcome} {record.Origin} {record.Command} {record.Reason} {record.Subject} {string.Join(' ', record.Arguments)}").ShouldBe(
         [
@@ -215,6 +227,7 @@ public sealed class UserTests
             "default allowed toplevel acl|setuser   ACL SETUSER ada (redacted)",
             "default failed toplevel acl|setuser ERR  ACL SETUSER ada (redacted)",
             "ada denied toplevel auth auth  ",
+            "(unknown) denied toplevel auth auth  ",
             "ada denied toplevel set key other ",
             "ada denied toplevel flushall command  FLUSHALL",
             "ada allowed multi flushdb   FLUSHDB",

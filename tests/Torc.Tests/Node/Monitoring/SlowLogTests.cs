@@ -42,6 +42,12 @@ public sealed class SlowLogTests
     [InlineData("HELLO 2 SETNAME me AUTH default secret-1")]
     [InlineData("CONFIG SET requirepass secret-1")]
     [InlineData("CONFIG SET maxclients 5 cluster-secret secret-1")]
+    [InlineData("CONFIG SET requirepas secret-1")]
+    [InlineData("CONFIG SET maxclients requirepass secret-1 x")]
+    [InlineData("CONFIG SET encryption-key-command secret-1")]
+    [InlineData("HELLO AUTH root secret-1")]
+    [InlineData("HELLO 2 root secret-1")]
+    [InlineData("ACL SETUSER >secret-1 nothing")]
     public void Secrets_are_not_kept(string command)
     {
         LoopNode node = NodeThatKeeps(All);
