@@ -81,12 +81,12 @@ public sealed class KeyEventTests
         Heard(_cluster[0].TakeOutput()).ShouldBe("set k");
     }
 
-    /// <summary>One that changes a key and is missing in the table of events would change it in silence. Redis tells nothing of what consumers have.</summary>
+    /// <summary>One that changes a key and is missing in the table of events would change it in silence. Those of memcached name theirs as they run, and Redis tells nothing of what consumers have.</summary>
     [Fact]
     public void Every_command_that_changes_a_key_has_an_event() =>
         TorcNode.MakeCommandTable().All
             .Where(static spec => spec is { IsWrite: true, Kind: CommandKind.Write or CommandKind.ReadModifyWrite, Event: 0 } && !spec.Has(CommandFlags.Internal))
-            .Select(static spec => spec.Name).ShouldBe(["xack", "xautoclaim", "xclaim"]);
+            .Select(static spec => spec.Name).ShouldBe(["torc.mcdel", "torc.mcincr", "torc.mcset", "torc.mctouch", "xack", "xautoclaim", "xclaim"]);
 
     [Theory]
     [InlineData("", "")]
