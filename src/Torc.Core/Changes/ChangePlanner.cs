@@ -38,11 +38,11 @@ public static class ChangePlanner
         List<int>[] present = PresentSets(draft);
         return request switch
         {
-            ChangeRequest.Keyspaces => Plan(draft, present, present),
-            ChangeRequest.Replace replace => Plan(draft, present, Substituted(draft, present, replace.Old)),
-            ChangeRequest.Join => Plan(draft, present, Balanced(draft, present, MoveScope.ToJoining)),
-            ChangeRequest.Leave or ChangeRequest.Remove => Plan(draft, present, Balanced(draft, present, MoveScope.Displaced)),
-            _ => Plan(draft, present, Balanced(draft, present, MoveScope.Any)),
+            ChangeRequest.Keyspaces => Plan(map, draft, present, present),
+            ChangeRequest.Replace replace => Plan(map, draft, present, Substituted(draft, present, replace.Old)),
+            ChangeRequest.Join => Plan(map, draft, present, Balanced(draft, present, MoveScope.ToJoining)),
+            ChangeRequest.Leave or ChangeRequest.Remove => Plan(map, draft, present, Balanced(draft, present, MoveScope.Displaced)),
+            _ => Plan(map, draft, present, Balanced(draft, present, MoveScope.Any)),
         };
     }
 
@@ -156,7 +156,7 @@ public static class ChangePlanner
         return warnings;
     }
 
-    private static PlacementPlan Plan(ClusterMapDraft draft, List<int>[] present, List<int>[] sets)
+    private static PlacementPlan Plan(ClusterMap map, ClusterMapDraft draft, List<int>[] present, List<int>[] sets)
     {
         var changes = new List<PartitionChange>();
         ushort[][] ordered = ChangeOrder.Arrange(draft, sets);
@@ -171,7 +171,9 @@ public static class ChangePlanner
             changes.Add(new PartitionChange(partition, [.. then.Except(now)], [.. now.Except(then)]));
         }
         List<string> warnings = Warnings(draft, present, sets);
-        ClusterMap first = changes.Count == 0 ? ChangeSteps.Finished(draft) : draft.ToMap();
+        // Voters that leave and are a majority must not decide their removal at once: they alone might know of it, and would tell nobody any more.
+        bool leaversDecide = map.Voters.Count(voter => draft.Nodes.Any(node => node.Id == voter && node.IsGoing)) > map.Voters.Count / 2;
+        ClusterMap first = changes.Count == 0 && !leaversDecide ? ChangeSteps.Finished(draft) : draft.ToMap();
         return new PlacementPlan(null, first, changes, ordered.Sum(set => set.Length), warnings);
     }
 }

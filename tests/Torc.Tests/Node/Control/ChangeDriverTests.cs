@@ -48,6 +48,19 @@ public class ChangeDriverTests
     }
 
     [Fact]
+    public void Nor_do_they_when_they_hold_nothing()
+    {
+        ClusterMap map = Planner.Create(Four.Nodes, 1, 1, Four.Keyspaces, out _);
+        ushort idle = map.Nodes.First(node => !map.IsReplica(0, node.Id)).Id;
+        ClusterMap first = ChangePlanner.Plan(ChangeSteps.Vote(map, [idle]), new ChangeRequest.Leave([idle])).First!;
+
+        first.NodeOf(idle).ShouldNotBeNull();
+        first.Voters.ShouldNotContain(idle);
+        _world.Epoch = first.Epoch;
+        Next(first).ShouldNotBeNull().NodeOf(idle).ShouldBeNull();
+    }
+
+    [Fact]
     public void A_change_is_carried_out_some_copies_at_a_time()
     {
         ClusterMap map = LeavingThree;
