@@ -1,0 +1,56 @@
+using System.Diagnostics.CodeAnalysis;
+using Torc.Search.Aggregates.Expressions;
+using Torc.Search.Definitions;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>
+/// The <c>FILTER</c> of an index: which documents belong to it. A comparison with a field that is missing is false, and a
+/// document for which the expression fails is left out. It never changes, so threads may share it.
+/// </summary>
+public sealed class DocumentFilter
+{
+    private static readonly AggregateLimits Limits = new(0, 0);
+
+    private readonly Expression _expression;
+
+    private DocumentFilter(Expression expression, List<string> names)
+    {
+        _expression = expression;
+        Names = names;
+    }
+
+    /// <summary>The fields that it reads, without <c>@</c>; <c>__key</c> stands for the key.</summary>
+    public IReadOnlyList<string> Names { get; }
+
+    /// <summary><paramref name="error"/> is the reply for the client, its code included.</summary>
+    public static bool TryParse(ReadOnlySpan<byte> text, [NotNullWhen(true)] out DocumentFilter? filter, [NotNullWhen(false)] out string? error)
+    {
+        var scope = new Scope();
+        byte[] bytes = text.ToArray();
+        return SearchException.Try(() => new DocumentFilter(ExpressionParser.Parse(bytes, scope, out _), scope.Names), out filter, out error);
+    }
+
+    /// <summary><paramref name="values"/> has one for each of <see cref="Names"/>.</summary>
+    public bool Accepts(ReadOnlySpan<Value> values)
+    {
+        var allowance = new Allowance(Limits);
+        return _expression.Evaluate(values, allowance).IsTrue && allowance.Error is null;
+    }
+
+    private sealed class Scope : IExpressionScope
+    {
+        public List<string> Names { get; } = [];
+
+        public bool AllowsMissing => true;
+
+        public int SlotOf(string name)
+        {
+            if (!Names.Contains(name))
+                Names.Add(name);
+            return Names.IndexOf(name);
+        }
+
+        public byte[]? Parameter(string name) => null;
+    }
+}

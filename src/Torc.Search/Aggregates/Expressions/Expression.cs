@@ -1,0 +1,156 @@
+using System.Runtime.CompilerServices;
+
+namespace Torc.Search.Aggregates.Expressions;
+
+/// <summary>A node of a parsed expression. It never changes. What has a missing operand is missing too, but for comparisons and logic.</summary>
+internal abstract class Expression
+{
+    public abstract Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance);
+}
+
+internal enum Operator : byte
+{
+    Or,
+    And,
+    Equal,
+    Unequal,
+    Less,
+    AtMost,
+    Greater,
+    AtLeast,
+    Plus,
+    Minus,
+    Times,
+    Divide,
+    Remainder,
+    Power,
+}
+
+internal sealed class Literal(Value value) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) => value;
+}
+
+internal sealed class Property(string name, int slot, bool allowsMissing) : Expression
+{
+    public int Slot => slot;
+
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) => row[slot].IsMissing && !allowsMissing
+        ? allowance.Fail($"Could not find the value for a parameter name, consider using EXISTS if applicable for {name}")
+        : row[slot];
+}
+
+internal sealed class Exists(Expression operand) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) =>
+        Value.Of(!(operand is Property property ? row[property.Slot] : operand.Evaluate(row, allowance)).IsNothing);
+}
+
+internal sealed class Case(Expression condition, Expression whenTrue, Expression whenFalse) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) =>
+        (condition.Evaluate(row, allowance).IsTrue ? whenTrue : whenFalse).Evaluate(row, allowance);
+}
+
+internal sealed class Not(Expression operand) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) =>
+        operand.Evaluate(row, allowance) is { IsMissing: false } value ? Value.Of(!value.IsTrue) : Value.Missing;
+}
+
+internal sealed class Logic(Operator kind, Expression left, Expression right) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    {
+        bool first = left.Evaluate(row, allowance).IsTrue;
+        return Value.Of(first == (kind == Operator.Or) ? first : right.Evaluate(row, allowance).IsTrue);
+    }
+}
+
+internal sealed class Arithmetic(Operator kind, Expression left, Expression right) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    {
+        if (!TryNumber(left.Evaluate(row, allowance), allowance, out double one) || !TryNumber(right.Evaluate(row, allowance), allowance, out double other))
+            return Value.Missing;
+        return Value.Of(kind switch
+        {
+            Operator.Plus => one + other,
+            Operator.Minus => one - other,
+            Operator.Times => one * other,
+            Operator.Divide => one / other,
+            Operator.Remainder => one % other,
+            _ => Math.Pow(one, other),
+        });
+    }
+
+    /// <summary>Fails the row unless the value is a number, spells one, or is missing.</summary>
+    public static bool TryNumber(in Value value, Allowance allowance, out double number)
+    {
+        number = value.Number;
+        if (value.IsNumber || (allowance.SpendBytes(value.Text.Length) && value.TryNumber(out number)))
+            return true;
+        if (!value.IsMissing)
+            allowance.Fail($"Could not convert value to a number: '{value}'");
+        return false;
+    }
+}
+
+/// <summary>A text is compared with a number as the number that it spells. Null is less than all else.</summary>
+internal sealed class Comparison(Operator kind, Expression left, Expression right) : Expression
+{
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    {
+        Value one = left.Evaluate(row, allowance), other = right.Evaluate(row, allowance);
+        if (one.IsNumber && other.IsNumber)
+            return Holds(one.Number, other.Number);
+        if (one.IsMissing || other.IsMissing || !allowance.SpendBytes(one.Bytes + other.Bytes))
+            return Value.Of(false);
+        if (one.IsNothing || other.IsNothing)
+            return Holds(one.IsNothing ? 0 : 1, other.IsNothing ? 0 : 1);
+        if (!one.IsNumber && !other.IsNumber)
+            return Holds(Values.Compare(one, other), 0);
+        if (one.TryNumber(out double first) && other.TryNumber(out double second))
+            return Holds(first, second);
+        return kind is Operator.Equal or Operator.Unequal
+            ? Value.Of(kind == Operator.Unequal)
+            : allowance.Fail($"Error converting string '{(one.IsNumber ? other : one)}' to number");
+    }
+
+    private Value Holds(double one, double other) => Value.Of(kind switch
+    {
+        Operator.Equal => one == other,
+        Operator.Unequal => one != other,
+        Operator.Less => one < other,
+        Operator.AtMost => one <= other,
+        Operator.Greater => one > other,
+        _ => one >= other,
+    });
+}
+
+/// <summary>Pays for reading the arguments, so that a function pays only for what it does beyond that.</summary>
+internal sealed class Call(Function function, Expression[] arguments) : Expression
+{
+    private const int FewMax = 4;
+
+    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    {
+        Few few = default;
+        Span<Value> values = arguments.Length <= FewMax ? few[..arguments.Length] : new Value[arguments.Length];
+        for (int at = 0; at < values.Length; at++)
+        {
+            values[at] = arguments[at].Evaluate(row, allowance);
+            if (values[at].IsMissing || !allowance.SpendBytes(values[at].Text.Length))
+                return Value.Missing;
+            if (at < function.TextsFirst && !values[at].IsText)
+                return allowance.Fail($"Invalid type for argument {at + 1} of {function.Name}(): expected a string, got '{values[at]}'");
+        }
+        return function.Body(values, allowance);
+    }
+
+    [InlineArray(FewMax)]
+    private struct Few
+    {
+        private Value _first;
+    }
+}

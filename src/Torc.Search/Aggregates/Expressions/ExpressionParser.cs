@@ -1,0 +1,225 @@
+using System.Text;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+
+namespace Torc.Search.Aggregates.Expressions;
+
+/// <summary>
+/// Reads an expression by precedence climbing. From weak to strong: <c>||</c>, <c>&amp;&amp;</c>, <c>!</c>, comparisons,
+/// <c>+ -</c>, <c>* / %</c>, <c>^</c>. A <c>$parameter</c> becomes a literal: its text is never parsed.
+/// </summary>
+internal sealed class ExpressionParser
+{
+    /// <summary>Bounds the work for a row, and the depth of evaluating it.</summary>
+    private const int NodesMax = 1000;
+
+    private const int DepthMax = 100;
+    private const int TextBytesMax = 1 << 20, NameBytesMax = 4096;
+    private const int ShownBytesMax = 20;
+    private const int ComparisonStrength = 3, PowerStrength = 6;
+
+    /// <summary>Longer spellings stand before their beginnings.</summary>
+    private static readonly (string Text, Operator Kind, int Strength)[] Operators =
+    [
+        ("||", Operator.Or, 1), ("&&", Operator.And, 2),
+        ("==", Operator.Equal, 3), ("!=", Operator.Unequal, 3), ("<=", Operator.AtMost, 3), (">=", Operator.AtLeast, 3), ("<", Operator.Less, 3), (">", Operator.Greater, 3),
+        ("+", Operator.Plus, 4), ("-", Operator.Minus, 4),
+        ("*", Operator.Times, 5), ("/", Operator.Divide, 5), ("%", Operator.Remainder, 5),
+        ("^", Operator.Power, 6),
+    ];
+
+    private readonly byte[] _text;
+    private readonly IExpressionScope _scope;
+    private int _at, _nodes, _depth;
+
+    private ExpressionParser(byte[] text, IExpressionScope scope)
+    {
+        _text = text;
+        _scope = scope;
+    }
+
+    private int Next => Peek(0);
+
+    /// <summary><paramref name="nodes"/> tells the work of evaluating it.</summary>
+    /// <exception cref="SearchException">It is no expression, or names what there is not.</exception>
+    public static Expression Parse(byte[] text, IExpressionScope scope, out int nodes)
+    {
+        var parser = new ExpressionParser(text, scope);
+        if (text.Length > TextBytesMax)
+            throw parser.Mistake(TextBytesMax, $"expected the end: an expression has at most {TextBytesMax} bytes");
+        Expression expression = parser.ReadOperations(0);
+        nodes = parser._nodes;
+        return parser.Next < 0 ? expression : throw parser.Mistake(parser._at, "expected an operator or the end");
+    }
+
+    private Expression ReadOperations(int strengthMin)
+    {
+        if (++_depth > DepthMax)
+            throw Mistake(_at, $"expected less nesting: the limit is {DepthMax}");
+        Expression left = ReadOperand();
+        while (FindOperator() is { } found && found.Strength >= strengthMin)
+        {
+            _at += found.Text.Length;
+            Expression right = ReadOperations(found.Kind == Operator.Power ? found.Strength : found.Strength + 1);
+            left = found.Strength switch
+            {
+                < ComparisonStrength => new Logic(found.Kind, left, right),
+                ComparisonStrength => new Comparison(found.Kind, left, right),
+                _ => new Arithmetic(found.Kind, left, right),
+            };
+        }
+        _depth--;
+        return left;
+    }
+
+    private (string Text, Operator Kind, int Strength)? FindOperator()
+    {
+        SkipSpaces();
+        foreach ((string Text, Operator Kind, int Strength) candidate in Operators)
+        {
+            if (Next == candidate.Text[0] && (candidate.Text.Length == 1 || Peek(1) == candidate.Text[1]))
+                return candidate;
+        }
+        return null;
+    }
+
+    private Expression ReadOperand()
+    {
+        SkipSpaces();
+        int start = _at;
+        if (++_nodes > NodesMax)
+            throw Mistake(start, $"expected the end: an expression has at most {NodesMax} operands");
+        if (IsDigit(Next) || (Next is '-' or '+' or '.' && IsDigit(Peek(1))))
+            return ReadNumber();
+        if (char.IsAsciiLetter((char)Next))
+            return ReadSymbol();
+        int first = Next;
+        _at++;
+        switch (first)
+        {
+            case '(':
+                Expression inner = ReadOperations(0);
+                return Take(')') ? inner : throw Mistake(_at, "expected an operator or ')'");
+            case '!':
+                return new Not(ReadOperations(ComparisonStrength));
+            case '-' or '+':
+                return new Arithmetic(Operator.Times, new Literal(Value.Of(first == '-' ? -1.0 : 1.0)), ReadOperations(PowerStrength));
+            case '"' or '\'':
+                return ReadText(first);
+            case '@':
+                string name = ReadName("expected the name of a property");
+                int slot = _scope.SlotOf(name);
+                return slot >= 0
+                    ? new Property(name, slot, _scope.AllowsMissing)
+                    : throw new SearchException($"ERR Property `{name}` not loaded nor in pipeline, at offset {start}: LOAD it, or name it in GROUPBY");
+            case '$':
+                string parameter = ReadName("expected the name of a parameter");
+                return new Literal(Value.Of(_scope.Parameter(parameter) ?? throw Mistake(start, $"No such parameter `{parameter}`: expected one of PARAMS")));
+            default:
+                throw Mistake(start, "expected a number, a string, a @property, a $parameter, a function or '('");
+        }
+    }
+
+    private Literal ReadNumber()
+    {
+        int start = _at++;
+        while (IsDigit(Next) || Next is '.' or 'e' or 'E' || (Next is '-' or '+' && Peek(-1) is 'e' or 'E'))
+            _at++;
+        return RespDouble.TryParse(_text.AsSpan(start.._at), out double number) ? new Literal(Value.Of(number)) : throw Mistake(start, "expected a number");
+    }
+
+    private Literal ReadText(int quote)
+    {
+        var text = new List<byte>();
+        while (Next != quote)
+        {
+            if (Next < 0)
+                throw Mistake(_at, $"expected the closing {(char)quote}");
+            if (IsEscape())
+                _at++;
+            text.Add(_text[_at++]);
+        }
+        _at++;
+        return new Literal(Value.Of(text.ToArray()));
+    }
+
+    private string ReadName(string expected)
+    {
+        var name = new List<byte>();
+        while (IsInName(Next) || IsEscape())
+        {
+            if (IsEscape())
+                _at++;
+            name.Add(_text[_at++]);
+        }
+        if (name.Count > NameBytesMax)
+            throw Mistake(_at - name.Count, $"expected a name of at most {NameBytesMax} bytes");
+        return name.Count > 0 ? Encoding.UTF8.GetString([.. name]) : throw Mistake(_at, expected);
+    }
+
+    private Expression ReadSymbol()
+    {
+        int start = _at;
+        string name = ReadName("expected a function");
+        if (!Take('('))
+        {
+            return name switch
+            {
+                "NULL" => new Literal(Value.Null),
+                "inf" => new Literal(Value.Of(double.PositiveInfinity)),
+                _ => throw Mistake(start, $"Unknown symbol '{name}': expected '@' before a property, or quotes around a string"),
+            };
+        }
+        Function function = Functions.Find(name) ?? throw Mistake(start, $"Unknown function name '{name}': expected one of {Functions.Names}");
+        var arguments = new List<Expression>();
+        if (!Take(')'))
+        {
+            do
+                arguments.Add(ReadOperations(0));
+            while (Take(','));
+            if (!Take(')'))
+                throw Mistake(_at, "expected an operator, ',' or ')'");
+        }
+        if (arguments.Count < function.ArgumentsMin || arguments.Count > function.ArgumentsMax)
+        {
+            string count = function.ArgumentsMin == function.ArgumentsMax ? $"{function.ArgumentsMin}" : $"between {function.ArgumentsMin} and {function.ArgumentsMax}";
+            throw Mistake(start, $"Function '{function.Name}' expects {count} arguments, but got {arguments.Count}");
+        }
+        return function.Name switch
+        {
+            "exists" => new Exists(arguments[0]),
+            "case" => new Case(arguments[0], arguments[1], arguments[2]),
+            _ => new Call(function, [.. arguments]),
+        };
+    }
+
+    private bool Take(char wanted)
+    {
+        SkipSpaces();
+        if (Next != wanted)
+            return false;
+        _at++;
+        return true;
+    }
+
+    private void SkipSpaces()
+    {
+        while (Next is >= 0 and <= ' ')
+            _at++;
+    }
+
+    private int Peek(int ahead) => _at + ahead < _text.Length ? _text[_at + ahead] : -1;
+
+    /// <summary>A backslash escapes punctuation and spaces. Before a letter it is itself.</summary>
+    private bool IsEscape() => Next == '\\' && Peek(1) >= 0 && (Peek(1) == '_' || !IsInName(Peek(1)));
+
+    private static bool IsDigit(int letter) => letter is >= '0' and <= '9';
+
+    private static bool IsInName(int letter) => letter is '_' or >= 0x80 || (letter > 0 && char.IsAsciiLetterOrDigit((char)letter));
+
+    private SearchException Mistake(int offset, string message)
+    {
+        string near = Encoding.UTF8.GetString(_text.AsSpan(offset, Math.Min(_text.Length - offset, ShownBytesMax)));
+        return new SearchException($"ERR Syntax error at offset {offset} {(near.Length > 0 ? $"near '{near}'" : "at the end")}: {message}");
+    }
+}

@@ -1,0 +1,88 @@
+using Torc.Protocols.Resp;
+
+namespace Torc.Search.Aggregates.Expressions;
+
+/// <summary>No argument is missing.</summary>
+internal delegate Value FunctionBody(ReadOnlySpan<Value> arguments, Allowance allowance);
+
+/// <param name="TextsFirst">So many arguments at the front have to be texts.</param>
+internal sealed record Function(string Name, int ArgumentsMin, int ArgumentsMax, FunctionBody Body, int TextsFirst = 0);
+
+/// <summary>The functions of expressions, with RediSearch's names and results. Times are seconds since 1970, in UTC.</summary>
+internal static class Functions
+{
+    private const double EarthRadiusMetres = 6372797.560856;
+
+    private static readonly Function[] All =
+    [
+        OfNumber("abs", Math.Abs), OfNumber("ceil", Math.Ceiling), OfNumber("exp", Math.Exp), OfNumber("floor", Math.Floor),
+        OfNumber("log", Math.Log), OfNumber("log2", Math.Log2), OfNumber("sqrt", Math.Sqrt),
+
+        // These two decide which arguments are evaluated, so the parser makes nodes of their own.
+        new("case", 3, 3, (_, _) => Value.Missing),
+        new("exists", 1, 1, (_, _) => Value.Missing),
+
+        new("contains", 2, 2, TextFunctions.Contains, TextsFirst: 2),
+        new("format", 1, 256, TextFunctions.Format, TextsFirst: 1),
+        new("lower", 1, 1, (arguments, _) => TextFunctions.ChangeCase(arguments[0], toUpper: false)),
+        new("split", 1, 3, TextFunctions.Split, TextsFirst: 3),
+        new("startswith", 2, 2, (arguments, _) => Value.Of(arguments[0].Text.StartsWith(arguments[1].Text)), TextsFirst: 2),
+        new("strlen", 1, 1, (arguments, _) => Value.Of(arguments[0].Text.Length), TextsFirst: 1),
+        new("substr", 3, 3, TextFunctions.Substring, TextsFirst: 1),
+        new("to_number", 1, 1, (arguments, allowance) =>
+            arguments[0].TryNumber(out double number) ? Value.Of(number) : allowance.Fail($"to_number: cannot convert string '{arguments[0]}'")),
+        new("to_str", 1, 1, (arguments, _) => arguments[0].IsText ? arguments[0] : Value.Of(arguments[0].AsText().ToArray())),
+        new("upper", 1, 1, (arguments, _) => TextFunctions.ChangeCase(arguments[0], toUpper: true)),
+
+        OfTime("day", time => TimeText.SecondsOf(time.Date)),
+        OfTime("dayofmonth", time => time.Day),
+        OfTime("dayofweek", time => (int)time.DayOfWeek),
+        OfTime("dayofyear", time => time.DayOfYear - 1),
+        OfTime("hour", time => TimeText.SecondsOf(time) / 3600 * 3600),
+        OfTime("minute", time => TimeText.SecondsOf(time) / 60 * 60),
+        OfTime("month", time => TimeText.SecondsOf(time.Date.AddDays(1 - time.Day))),
+        OfTime("monthofyear", time => time.Month - 1),
+        new("parsetime", 2, 2, (arguments, allowance) => TimeReader.Parse(arguments[0].Text, arguments[1].Text, allowance), TextsFirst: 2),
+        new("timefmt", 1, 2, TimeText.Format),
+        OfTime("year", time => time.Year),
+
+        new("geodistance", 2, 4, GeoDistance),
+    ];
+
+    public static string Names => string.Join(' ', All.Select(function => function.Name));
+
+    public static Function? Find(string name) => Array.Find(All, function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+
+    private static Function OfNumber(string name, Func<double, double> body) =>
+        new(name, 1, 1, (arguments, _) => Value.Of(arguments[0].TryNumber(out double number) ? body(number) : double.NaN));
+
+    private static Function OfTime(string name, Func<DateTime, long> body) =>
+        new(name, 1, 1, (arguments, _) => TimeText.TryTime(arguments[0], out DateTime time) && time >= DateTime.UnixEpoch ? Value.Of(body(time)) : Value.Null);
+
+    /// <summary>Metres, to the centimetre, by the haversine formula. Each place is <c>"lon,lat"</c> or two numbers.</summary>
+    private static Value GeoDistance(ReadOnlySpan<Value> arguments, Allowance allowance)
+    {
+        if (!TryTakePlace(ref arguments, out double longitude, out double latitude) || !TryTakePlace(ref arguments, out double toLongitude, out double toLatitude) || !arguments.IsEmpty)
+            return Value.Of(double.NaN);
+        double across = Math.Sin(double.DegreesToRadians(toLongitude - longitude) / 2), along = Math.Sin(double.DegreesToRadians(toLatitude - latitude) / 2);
+        double share = along * along + Math.Cos(double.DegreesToRadians(latitude)) * Math.Cos(double.DegreesToRadians(toLatitude)) * across * across;
+        return Value.Of(Math.Round(2 * EarthRadiusMetres * Math.Asin(Math.Sqrt(Math.Min(share, 1))) * 100, MidpointRounding.AwayFromZero) / 100);
+    }
+
+    private static bool TryTakePlace(ref ReadOnlySpan<Value> arguments, out double longitude, out double latitude)
+    {
+        longitude = latitude = 0;
+        if (arguments.IsEmpty)
+            return false;
+        if (arguments[0].TryNumber(out longitude))
+        {
+            bool isPair = arguments.Length > 1 && arguments[1].TryNumber(out latitude);
+            arguments = arguments[(isPair ? 2 : 1)..];
+            return isPair;
+        }
+        ReadOnlySpan<byte> text = arguments[0].Text.Trim((byte)' ');
+        arguments = arguments[1..];
+        int gap = text.IndexOfAny(", "u8);
+        return gap > 0 && RespDouble.TryParse(text[..gap], out longitude) && RespDouble.TryParse(text[gap..].TrimStart(", "u8), out latitude);
+    }
+}

@@ -1,0 +1,100 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Expressions;
+
+/// <summary>Texts are bytes here, as in RediSearch: offsets count bytes, and only letters of ASCII change their case.</summary>
+internal static class TextFunctions
+{
+    private const int PiecesMax = 1024;
+    private const int StackItemsMax = 128;
+
+    public static Value ChangeCase(in Value value, bool toUpper)
+    {
+        if (!value.IsText)
+            return Value.Null;
+        byte[] text = value.Text.ToArray();
+        foreach (ref byte letter in text.AsSpan())
+        {
+            if (toUpper ? char.IsAsciiLetterLower((char)letter) : char.IsAsciiLetterUpper((char)letter))
+                letter ^= 0x20;
+        }
+        return Value.Of(text);
+    }
+
+    /// <summary>A negative offset counts from the end. A count of -1 takes the rest, and one below leaves more and more off the end.</summary>
+    public static Value Substring(ReadOnlySpan<Value> arguments, Allowance allowance)
+    {
+        if (!Arithmetic.TryNumber(arguments[1], allowance, out double from) || !Arithmetic.TryNumber(arguments[2], allowance, out double wanted))
+            return Value.Missing;
+        ReadOnlySpan<byte> text = arguments[0].Text;
+        long offset = (int)from, count = (int)wanted;
+        text = text[(int)Math.Clamp(offset < 0 ? text.Length + offset : offset, 0, text.Length)..];
+        return Value.Of(text[..(int)Math.Clamp(count < 0 ? text.Length + count + 1 : count, 0, text.Length)].ToArray());
+    }
+
+    /// <summary>How often one text is in another, overlaps too. By Knuth, Morris and Pratt, so that no pair of texts takes long.</summary>
+    public static Value Contains(ReadOnlySpan<Value> arguments, Allowance allowance)
+    {
+        ReadOnlySpan<byte> text = arguments[0].Text, sought = arguments[1].Text;
+        if (sought.IsEmpty || sought.Length > text.Length)
+            return Value.Of(sought.IsEmpty ? text.Length + 1 : 0);
+        Span<int> borders = sought.Length <= StackItemsMax ? stackalloc int[StackItemsMax] : new int[sought.Length];
+        for (int at = 1; at < sought.Length; at++)
+            borders[at] = Extend(sought, borders, borders[at - 1], sought[at]);
+        int count = 0, matched = 0;
+        foreach (byte letter in text)
+        {
+            matched = Extend(sought, borders, matched, letter);
+            if (matched < sought.Length)
+                continue;
+            count++;
+            matched = borders[matched - 1];
+        }
+        return Value.Of(count);
+    }
+
+    public static Value Format(ReadOnlySpan<Value> arguments, Allowance allowance)
+    {
+        ReadOnlySpan<byte> format = arguments[0].Text;
+        using var text = new ByteWriter();
+        int next = 1;
+        for (int mark; (mark = format.IndexOf((byte)'%')) >= 0; format = format[(mark + 2)..])
+        {
+            text.Write(format[..mark]);
+            if (format[mark..].StartsWith("%%"u8))
+                text.WriteByte((byte)'%');
+            else if (!format[mark..].StartsWith("%s"u8))
+                return allowance.Fail("Unknown format specifier passed: expected %s or %%");
+            else if (next == arguments.Length)
+                return allowance.Fail("Not enough arguments for format");
+            else
+                text.Write(arguments[next++] is { IsNothing: false } argument ? argument.AsText() : "(null)"u8);
+        }
+        text.Write(format);
+        return Value.Of(text.Written.ToArray());
+    }
+
+    /// <summary>Cuts at any of the separators, strips the pieces, and drops the empty ones.</summary>
+    public static Value Split(ReadOnlySpan<Value> arguments, Allowance allowance)
+    {
+        ReadOnlySpan<byte> text = arguments[0].Text, separators = arguments.Length > 1 ? arguments[1].Text : ","u8, stripped = arguments.Length > 2 ? arguments[2].Text : " "u8;
+        if (!allowance.SpendBytes(text.Length * (1L + separators.Length + stripped.Length)))
+            return Value.Missing;
+        var pieces = new List<Value>();
+        while (!text.IsEmpty && pieces.Count < PiecesMax)
+        {
+            int end = text.IndexOfAny(separators);
+            if ((end < 0 ? text : text[..end]).Trim(stripped) is { IsEmpty: false } piece)
+                pieces.Add(Value.Of(piece.ToArray()));
+            text = end < 0 ? default : text[(end + 1)..];
+        }
+        return Value.Of([.. pieces]);
+    }
+
+    private static int Extend(ReadOnlySpan<byte> sought, ReadOnlySpan<int> borders, int matched, byte letter)
+    {
+        while (matched > 0 && sought[matched] != letter)
+            matched = borders[matched - 1];
+        return sought[matched] == letter ? matched + 1 : 0;
+    }
+}

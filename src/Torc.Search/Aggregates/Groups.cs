@@ -1,0 +1,151 @@
+using Torc.Base;
+using Torc.Search.Aggregates.Reducers;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>
+/// <c>GROUPBY</c>. A row whose property is a list counts in the group of each item. Groups are numbered as they come, and each
+/// reducer keeps its states in that order. What can be long in one group has a record for each item:
+/// <code>
+/// group:  0 u8, the values of its properties, the state of each reducer
+/// item:   1 u8, reducer u16, group u32 (as numbered in this partial), value
+/// </code>
+/// </summary>
+internal sealed class Groups : RowStore
+{
+    private const byte GroupRecord = 0, ItemRecord = 1;
+
+    private readonly int[] _inputs;
+    private readonly int _firstOutput;
+    private readonly Reducer[] _reducers;
+    private readonly Allowance _allowance;
+    private readonly ValueTable _table;
+    private readonly Value[] _key;
+
+    /// <summary>This store's numbers for the groups of the partial that is being merged.</summary>
+    private readonly List<int> _merged = [];
+
+    private int _encoded, _encodedReducers, _encodedItems, _given;
+
+    /// <param name="firstOutput">The slot of the first property of a group. The others follow, and then the results of the reducers.</param>
+    public Groups(int[] inputs, int firstOutput, Reducer[] reducers, Allowance allowance)
+    {
+        _inputs = inputs;
+        _firstOutput = firstOutput;
+        _reducers = reducers;
+        _allowance = allowance;
+        _table = new ValueTable(inputs.Length, allowance);
+        _key = new Value[inputs.Length];
+    }
+
+    public ReadOnlySpan<int> Inputs => _inputs;
+
+    public ReadOnlySpan<Reducer> Reducers => _reducers;
+
+    public override void Add(ReadOnlySpan<Value> row) => Spread(row, 0);
+
+    /// <summary>The number of the group of a row whose properties are no lists.</summary>
+    public int GroupOf(ReadOnlySpan<Value> row)
+    {
+        for (int at = 0; at < _inputs.Length; at++)
+            _key[at] = row[_inputs[at]];
+        return Find();
+    }
+
+    public override bool EncodeNext(ByteWriter to)
+    {
+        if (_encoded < _table.Count)
+        {
+            to.WriteByte(GroupRecord);
+            foreach (Value value in _table[_encoded])
+                to.WriteValue(value);
+            foreach (Reducer reducer in _reducers)
+                reducer.Encode(_encoded, to);
+            _encoded++;
+            return true;
+        }
+        for (; _encodedReducers < _reducers.Length; _encodedReducers++, _encodedItems = 0)
+        {
+            if (_reducers[_encodedReducers] is not DistinctReducer distinct || _encodedItems == distinct.ItemCount)
+                continue;
+            (int group, Value item) = distinct.ItemAt(_encodedItems++);
+            to.WriteByte(ItemRecord);
+            to.WriteUInt16((ushort)_encodedReducers);
+            to.WriteUInt32((uint)group);
+            to.WriteValue(item);
+            return true;
+        }
+        return false;
+    }
+
+    public override void MergeNext(ref ByteReader from, bool isFirst)
+    {
+        if (isFirst)
+            _merged.Clear();
+        byte kind = from.ReadByte();
+        if (kind == GroupRecord)
+        {
+            for (int at = 0; at < _key.Length; at++)
+                _key[at] = from.ReadValue();
+            _merged.Add(Find());
+            foreach (Reducer reducer in _reducers)
+                reducer.Merge(_merged[^1], ref from);
+            return;
+        }
+        int number = from.ReadUInt16();
+        uint group = from.ReadUInt32();
+        if (kind == ItemRecord && number < _reducers.Length && _reducers[number] is DistinctReducer distinct && group < _merged.Count)
+            distinct.AddItem(_merged[(int)group], from.ReadValue());
+        else
+            from.Fail();
+    }
+
+    public override bool TryGive(Span<Value> row)
+    {
+        if (_given == _table.Count)
+            return false;
+        Span<Value> outputs = row[_firstOutput..];
+        for (int at = 0; at < _inputs.Length; at++)
+            outputs[at] = _table[_given][at] is { IsMissing: false } value ? value : Value.Null;
+        for (int at = 0; at < _reducers.Length; at++)
+            outputs[_inputs.Length + at] = _reducers[at].Result(_given);
+        _allowance.Count(outputs.Length);
+        _given++;
+        return true;
+    }
+
+    private void Spread(ReadOnlySpan<Value> row, int from)
+    {
+        for (int at = from; at < _inputs.Length; at++)
+        {
+            ReadOnlySpan<Value> items = row[_inputs[at]].Items;
+            _key[at] = items.IsEmpty && row[_inputs[at]].IsList ? Value.Null : row[_inputs[at]];
+            if (items.IsEmpty)
+                continue;
+            for (int item = 0; item < items.Length && _allowance.Error is null; item++)
+            {
+                _key[at] = items[item];
+                Spread(row, at + 1);
+            }
+            return;
+        }
+        if (!_allowance.Spend(2 + _reducers.Length + Values.BytesOf(_key) / 16))
+            return;
+        int group = Find();
+        foreach (Reducer reducer in _reducers)
+            reducer.Add(group, row);
+    }
+
+    private int Find()
+    {
+        if (_key.Length == 0 && _table.Count > 0)
+            return 0;
+        int group = _table.NumberOf(_key, out bool isNew);
+        if (!isNew)
+            return group;
+        foreach (Reducer reducer in _reducers)
+            reducer.Open();
+        _allowance.CheckRows(_table.Count, "groups");
+        return group;
+    }
+}

@@ -1,0 +1,31 @@
+using System.Globalization;
+using Torc.Base;
+using Torc.Protocols.Resp;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>Numbers as aggregates show them: whole ones in full, others with twelve digits, as C's <c>%.12g</c>.</summary>
+internal static class NumberText
+{
+    public const int BytesMax = RespDouble.TextBytesMax;
+
+    private const double WholeLimit = 9223372036854775808.0;
+
+    public static int Format(double number, Span<byte> to)
+    {
+        if (!double.IsFinite(number))
+            return RespDouble.Format(number, to);
+        int length;
+        if (Math.Abs(number) < WholeLimit && Math.Truncate(number) == number)
+            Check.That(((long)number).TryFormat(to, out length, default, CultureInfo.InvariantCulture));
+        else
+            Check.That(number.TryFormat(to, out length, "g12", CultureInfo.InvariantCulture));
+        return length;
+    }
+
+    public static byte[] Of(double number)
+    {
+        Span<byte> text = stackalloc byte[BytesMax];
+        return text[..Format(number, text)].ToArray();
+    }
+}

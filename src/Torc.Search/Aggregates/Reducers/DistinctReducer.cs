@@ -1,0 +1,64 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Reducers;
+
+/// <summary>
+/// <c>TOLIST</c> and <c>COUNT_DISTINCT</c>, both exact. The items of all groups lie in one table, and travel one by one: a group
+/// may have a million of them.
+/// </summary>
+internal sealed class DistinctReducer(int slot, bool isList, Allowance allowance) : Reducer
+{
+    private readonly ValueTable _items = new(2, allowance);
+
+    /// <summary>For each item, the one before it in its group.</summary>
+    private readonly List<int> _earlier = [];
+
+    private readonly List<(int Count, int Last)> _groups = [];
+
+    public int ItemCount => _items.Count;
+
+    public (int Group, Value Item) ItemAt(int number) => ((int)_items[number][0].Number, _items[number][1]);
+
+    public override void Open()
+    {
+        _groups.Add(default);
+        allowance.Keep(2 * sizeof(int));
+    }
+
+    public override void Add(int group, ReadOnlySpan<Value> row)
+    {
+        if (!allowance.SpendBytes(row[slot].Bytes))
+            return;
+        foreach (ref readonly Value item in ItemsOf(in row[slot]))
+            AddItem(group, item);
+    }
+
+    public void AddItem(int group, in Value item)
+    {
+        int number = _items.NumberOf([Value.Of(group), item], out bool isNew);
+        if (!isNew)
+            return;
+        _earlier.Add(_groups[group].Last);
+        _groups[group] = (_groups[group].Count + 1, number);
+    }
+
+    public override void Encode(int group, ByteWriter to)
+    {
+    }
+
+    public override void Merge(int group, ref ByteReader from)
+    {
+    }
+
+    public override Value Result(int group)
+    {
+        (int count, int number) = _groups[group];
+        if (!isList)
+            return Value.Of(count);
+        var items = new Value[count];
+        for (; count > 0; number = _earlier[number])
+            items[--count] = _items[number][1];
+        allowance.Count(items.Length);
+        return Value.Of(items);
+    }
+}

@@ -1,0 +1,50 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Reducers;
+
+/// <summary><c>FIRST_VALUE</c>. A group keeps the keys of its first row and then the value, so that parts agree on which row is first.</summary>
+internal sealed class FirstReducer(int slot, RowOrder order, Allowance allowance) : Reducer
+{
+    private const int GroupBytes = 32;
+
+    private readonly List<Value[]?> _firsts = [];
+    private readonly Value[] _offered = new Value[order.Keys.Length + 1];
+
+    public override void Open()
+    {
+        _firsts.Add(null);
+        allowance.Keep(GroupBytes);
+    }
+
+    public override void Add(int group, ReadOnlySpan<Value> row)
+    {
+        if (_firsts[group] is { } first && order.ComparePassing(row, first, order.Keys.Length) >= 0)
+            return;
+        for (int at = 0; at < order.Slots.Length; at++)
+            _offered[at] = row[order.Slots[at]];
+        _offered[^1] = row[slot];
+        Replace(group);
+    }
+
+    public override void Encode(int group, ByteWriter to)
+    {
+        foreach (Value value in _firsts[group]!)
+            to.WriteValue(value);
+    }
+
+    public override void Merge(int group, ref ByteReader from)
+    {
+        for (int at = 0; at < _offered.Length; at++)
+            _offered[at] = from.ReadValue();
+        if (_firsts[group] is not { } first || order.CompareKept(_offered, first) < 0)
+            Replace(group);
+    }
+
+    public override Value Result(int group) => _firsts[group]![^1] is { IsMissing: false } value ? value : Value.Null;
+
+    private void Replace(int group)
+    {
+        allowance.Keep(Values.BytesOf(_offered) - Values.BytesOf(_firsts[group]));
+        _offered.CopyTo(_firsts[group] ??= new Value[_offered.Length], 0);
+    }
+}

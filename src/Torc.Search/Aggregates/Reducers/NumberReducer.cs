@@ -1,0 +1,134 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Reducers;
+
+/// <summary>What a reducer of numbers knows of one group. States are structs, so that the loop over a column is compiled for each.</summary>
+internal interface INumberState
+{
+    void Add(double number, Allowance allowance);
+
+    void Encode(ByteWriter to);
+
+    void Merge(ref ByteReader from, Allowance allowance);
+
+    double Result(Allowance allowance);
+}
+
+/// <summary>Takes numbers and the texts that spell them, and passes over all else.</summary>
+internal sealed class NumberReducer<TState>(int slot, TState empty, Allowance allowance) : ColumnReducer
+    where TState : struct, INumberState
+{
+    private readonly List<TState> _states = [];
+
+    public override int Slot => slot;
+
+    private Span<TState> States => CollectionsMarshal.AsSpan(_states);
+
+    public override void Open()
+    {
+        _states.Add(empty);
+        allowance.Keep(Unsafe.SizeOf<TState>());
+    }
+
+    public override void Add(int group, ReadOnlySpan<Value> row)
+    {
+        if (!row[slot].IsNumber && !allowance.SpendBytes(row[slot].Bytes))
+            return;
+        foreach (ref readonly Value item in ItemsOf(in row[slot]))
+        {
+            if (item.TryNumber(out double number))
+                States[group].Add(number, allowance);
+        }
+    }
+
+    public override void AddColumn(ReadOnlySpan<int> groups, ReadOnlySpan<double> numbers)
+    {
+        Span<TState> states = States;
+        for (int at = 0; at < groups.Length; at++)
+        {
+            if (!double.IsNaN(numbers[at]))
+                states[groups[at]].Add(numbers[at], allowance);
+        }
+    }
+
+    public override void Encode(int group, ByteWriter to) => States[group].Encode(to);
+
+    public override void Merge(int group, ref ByteReader from) => States[group].Merge(ref from, allowance);
+
+    public override Value Result(int group) => Value.Of(States[group].Result(allowance));
+}
+
+/// <summary>The sum of no numbers is NaN, as in RediSearch.</summary>
+internal struct SumState(bool isAverage) : INumberState
+{
+    private double _sum;
+    private long _count;
+
+    public void Add(double number, Allowance allowance)
+    {
+        _sum += number;
+        _count++;
+    }
+
+    public readonly void Encode(ByteWriter to)
+    {
+        to.WriteNumber(_sum);
+        to.WriteInt64(_count);
+    }
+
+    public void Merge(ref ByteReader from, Allowance allowance)
+    {
+        _sum += from.ReadNumber();
+        _count += from.ReadInt64();
+    }
+
+    public readonly double Result(Allowance allowance) => _count == 0 ? double.NaN : isAverage ? _sum / _count : _sum;
+}
+
+internal struct ExtremeState(bool isLeast) : INumberState
+{
+    private double _best = isLeast ? double.PositiveInfinity : double.NegativeInfinity;
+
+    public void Add(double number, Allowance allowance)
+    {
+        if (isLeast ? number < _best : number > _best)
+            _best = number;
+    }
+
+    public readonly void Encode(ByteWriter to) => to.WriteNumber(_best);
+
+    public void Merge(ref ByteReader from, Allowance allowance) => Add(from.ReadNumber(), allowance);
+
+    public readonly double Result(Allowance allowance) => _best;
+}
+
+/// <summary>The deviation of a sample: by Welford, and merged as Chan, Golub and LeVeque do.</summary>
+internal struct DeviationState : INumberState
+{
+    private double _count, _mean, _squares;
+
+    public void Add(double number, Allowance allowance) => Join(1, number, 0);
+
+    public readonly void Encode(ByteWriter to)
+    {
+        to.WriteNumber(_count);
+        to.WriteNumber(_mean);
+        to.WriteNumber(_squares);
+    }
+
+    public void Merge(ref ByteReader from, Allowance allowance) => Join(from.ReadNumber(), from.ReadNumber(), from.ReadNumber());
+
+    public readonly double Result(Allowance allowance) => _count > 1 ? Math.Sqrt(_squares / (_count - 1)) : 0;
+
+    private void Join(double count, double mean, double squares)
+    {
+        if (count == 0)
+            return;
+        double distance = mean - _mean, share = count / (_count + count);
+        _squares += squares + distance * _count * distance * share;
+        _mean += distance * share;
+        _count += count;
+    }
+}

@@ -1,0 +1,78 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Reducers;
+
+/// <summary>
+/// The number at a rank, from a stack of buffers (Manku, Rajagopalan and Lindsay). A number at level n stands for 2^n. A full
+/// level is sorted, and every other number moves up. So it is exact below <see cref="LevelMax"/> numbers, and the rank is off by
+/// less than 0.5% of a million.
+/// </summary>
+internal struct QuantileState(double quantile) : INumberState
+{
+    private const int LevelMax = 2048, LevelsMax = 48, LevelBytes = 96;
+
+    private List<List<double>>? _levels;
+
+    /// <summary>A bit for each level: which half moves up next. Taking turns lets the errors cancel.</summary>
+    private ulong _turns;
+
+    public void Add(double number, Allowance allowance) => Add(0, number, allowance);
+
+    public readonly void Encode(ByteWriter to)
+    {
+        to.WriteByte((byte)(_levels?.Count ?? 0));
+        foreach (List<double> level in _levels ?? [])
+        {
+            to.WriteUInt32((uint)level.Count);
+            foreach (double number in level)
+                to.WriteNumber(number);
+        }
+    }
+
+    public void Merge(ref ByteReader from, Allowance allowance)
+    {
+        int levels = from.ReadByte();
+        if (levels > LevelsMax)
+            from.Fail();
+        for (int level = 0; level < levels; level++)
+        {
+            for (int left = from.ReadCount(); left > 0 && !from.Failed; left--)
+                Add(level, from.ReadNumber(), allowance);
+        }
+    }
+
+    public readonly double Result(Allowance allowance)
+    {
+        if (_levels is null)
+            return double.NaN;
+        double[] numbers = [.. _levels.SelectMany(level => level)];
+        double[] weights = [.. _levels.SelectMany((level, height) => Enumerable.Repeat(Math.ScaleB(1, height), level.Count))];
+        Array.Sort(numbers, weights);
+        allowance.Count(20 + numbers.Length * 8L);
+        double rank = Math.Ceiling(quantile * weights.Sum());
+        int at = 0;
+        while (at < numbers.Length - 1 && (rank -= weights[at]) > 0)
+            at++;
+        return numbers[at];
+    }
+
+    private void Add(int height, double number, Allowance allowance)
+    {
+        _levels ??= [];
+        for (; _levels.Count <= height; allowance.Keep(LevelBytes))
+            _levels.Add([]);
+        List<double> level = _levels[height];
+        int capacity = level.Capacity;
+        level.Add(number);
+        if (level.Capacity != capacity)
+            allowance.Keep((level.Capacity - capacity) * sizeof(double));
+        if (level.Count < LevelMax)
+            return;
+        level.Sort();
+        allowance.Count(LevelMax * 6);
+        _turns ^= 1UL << height;
+        for (int at = (int)(_turns >> height) & 1; at < LevelMax; at += 2)
+            Add(height + 1, level[at], allowance);
+        level.Clear();
+    }
+}

@@ -1,0 +1,60 @@
+using System.Runtime.InteropServices;
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Reducers;
+
+/// <summary>One <c>REDUCE</c> of one run, with a state for each group. States merge in any order.</summary>
+internal abstract class Reducer
+{
+    /// <summary>Adds the state of the next group.</summary>
+    public abstract void Open();
+
+    public abstract void Add(int group, ReadOnlySpan<Value> row);
+
+    public abstract void Encode(int group, ByteWriter to);
+
+    public abstract void Merge(int group, ref ByteReader from);
+
+    public abstract Value Result(int group);
+
+    /// <summary>The items of a list, or the value alone; none of nothing.</summary>
+    protected static ReadOnlySpan<Value> ItemsOf(ref readonly Value value) => value.IsList ? value.Items : value.IsNothing ? default : new ReadOnlySpan<Value>(in value);
+}
+
+/// <summary>A reducer that can also take a column of numbers at once.</summary>
+internal abstract class ColumnReducer : Reducer
+{
+    /// <summary>What it reads; negative when nothing.</summary>
+    public abstract int Slot { get; }
+
+    /// <summary>NaN stands for a number that is missing.</summary>
+    public abstract void AddColumn(ReadOnlySpan<int> groups, ReadOnlySpan<double> numbers);
+}
+
+internal sealed class CountReducer(Allowance allowance) : ColumnReducer
+{
+    private readonly List<long> _counts = [];
+
+    public override int Slot => -1;
+
+    public override void Open()
+    {
+        _counts.Add(0);
+        allowance.Keep(sizeof(long));
+    }
+
+    public override void Add(int group, ReadOnlySpan<Value> row) => _counts[group]++;
+
+    public override void AddColumn(ReadOnlySpan<int> groups, ReadOnlySpan<double> numbers)
+    {
+        Span<long> counts = CollectionsMarshal.AsSpan(_counts);
+        foreach (int group in groups)
+            counts[group]++;
+    }
+
+    public override void Encode(int group, ByteWriter to) => to.WriteInt64(_counts[group]);
+
+    public override void Merge(int group, ref ByteReader from) => _counts[group] += from.ReadInt64();
+
+    public override Value Result(int group) => Value.Of(_counts[group]);
+}

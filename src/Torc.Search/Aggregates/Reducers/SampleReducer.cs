@@ -1,0 +1,60 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates.Reducers;
+
+/// <summary><c>RANDOM_SAMPLE</c>. Each value draws a lot, and a group keeps the highest: such samples merge into a fair one.</summary>
+internal sealed class SampleReducer(int slot, int size, SeededRandom random, Allowance allowance) : Reducer
+{
+    public const int SizeMax = 1000;
+
+    private const int GroupBytes = 80;
+
+    private readonly List<PriorityQueue<Value, ulong>> _samples = [];
+
+    public override void Open()
+    {
+        _samples.Add(new PriorityQueue<Value, ulong>());
+        allowance.Keep(GroupBytes);
+    }
+
+    public override void Add(int group, ReadOnlySpan<Value> row)
+    {
+        if (!row[slot].IsMissing)
+            Offer(_samples[group], row[slot], random.Next());
+    }
+
+    public override void Encode(int group, ByteWriter to)
+    {
+        to.WriteUInt32((uint)_samples[group].Count);
+        foreach ((Value value, ulong lot) in _samples[group].UnorderedItems)
+        {
+            to.WriteValue(value);
+            to.WriteUInt64(lot);
+        }
+    }
+
+    public override void Merge(int group, ref ByteReader from)
+    {
+        for (int left = from.ReadCount(); left > 0 && !from.Failed; left--)
+            Offer(_samples[group], from.ReadValue(), from.ReadUInt64());
+    }
+
+    public override Value Result(int group)
+    {
+        allowance.Count(_samples[group].Count);
+        return Value.Of([.. _samples[group].UnorderedItems.Select(item => item.Element)]);
+    }
+
+    private void Offer(PriorityQueue<Value, ulong> sample, in Value value, ulong lot)
+    {
+        if (sample.Count < size)
+        {
+            sample.Enqueue(value, lot);
+            allowance.Keep(value.Bytes + sizeof(ulong));
+        }
+        else
+        {
+            allowance.Keep(value.Bytes - sample.EnqueueDequeue(value, lot).Bytes);
+        }
+    }
+}

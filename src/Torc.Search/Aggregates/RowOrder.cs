@@ -1,0 +1,40 @@
+namespace Torc.Search.Aggregates;
+
+internal readonly record struct SortKey(int Slot, bool IsDescending = false)
+{
+    /// <summary>What is missing or null comes last in both directions.</summary>
+    public int Compare(in Value left, in Value right)
+    {
+        int order = left.IsNumber && right.IsNumber ? left.Number.CompareTo(right.Number) : Values.Compare(left, right);
+        return IsDescending && !left.IsNothing && !right.IsNothing ? -order : order;
+    }
+}
+
+/// <summary>An order of rows. Who keeps a row for comparing keeps the values of the keys first, in their order.</summary>
+internal sealed class RowOrder(SortKey[] keys)
+{
+    public ReadOnlySpan<SortKey> Keys => keys;
+
+    public int[] Slots { get; } = [.. keys.Select(key => key.Slot)];
+
+    /// <summary>Compares a row that is passing by with one that was kept, by the first <paramref name="count"/> keys.</summary>
+    public int ComparePassing(ReadOnlySpan<Value> row, ReadOnlySpan<Value> kept, int count)
+    {
+        for (int at = 0; at < count; at++)
+        {
+            if (keys[at].Compare(row[keys[at].Slot], kept[at]) is not 0 and var order)
+                return order;
+        }
+        return 0;
+    }
+
+    public int CompareKept(ReadOnlySpan<Value> left, ReadOnlySpan<Value> right)
+    {
+        for (int at = 0; at < keys.Length; at++)
+        {
+            if (keys[at].Compare(left[at], right[at]) is not 0 and var order)
+                return order;
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,141 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>
+/// <c>SORTBY</c> and <c>LIMIT</c>: the first rows of an order, in a heap with the last of them on top. A heap can be sorted a row
+/// at a time. Its partial is the number of rows that were seen (u64), then the values of each row that is kept.
+/// </summary>
+/// <param name="slots">What is kept of a row: the keys of the order, then what later steps read.</param>
+internal sealed class TopRows(RowOrder order, int[] slots, long offset, long count, Allowance allowance) : RowStore
+{
+    private const int RowBytes = 32;
+
+    private readonly long _capacity = count > long.MaxValue - offset ? long.MaxValue : offset + count;
+    private readonly List<Value[]> _rows = [];
+    private int _sorted, _encoded = -1;
+    private long _given = offset;
+
+    /// <summary>Rows that came, kept or not.</summary>
+    public long Seen { get; private set; }
+
+    /// <summary>Counts the row and returns true if its first <paramref name="keys"/> keys show that it is not among the first.</summary>
+    public bool TryPassOver(ReadOnlySpan<Value> row, int keys)
+    {
+        if (_rows.Count < _capacity || (_capacity > 0 && order.ComparePassing(row, _rows[0], keys) <= 0))
+            return false;
+        Seen++;
+        return true;
+    }
+
+    public override void Add(ReadOnlySpan<Value> row)
+    {
+        if (TryPassOver(row, order.Keys.Length))
+            return;
+        Seen++;
+        var kept = new Value[slots.Length];
+        for (int at = 0; at < slots.Length; at++)
+            kept[at] = row[slots[at]];
+        Offer(kept);
+    }
+
+    public override bool EncodeNext(ByteWriter to)
+    {
+        if (_encoded == _rows.Count)
+            return false;
+        if (_encoded++ < 0)
+        {
+            to.WriteInt64(Seen);
+            return true;
+        }
+        foreach (Value value in _rows[_encoded - 1])
+            to.WriteValue(value);
+        return true;
+    }
+
+    public override void MergeNext(ref ByteReader from, bool isFirst)
+    {
+        if (isFirst)
+        {
+            Seen += from.ReadInt64();
+            return;
+        }
+        var kept = new Value[slots.Length];
+        for (int at = 0; at < kept.Length; at++)
+            kept[at] = from.ReadValue();
+        Offer(kept);
+    }
+
+    public override bool Settle()
+    {
+        int last = _rows.Count - 1 - _sorted;
+        if (last <= 0)
+            return true;
+        Value[] moved = _rows[last];
+        _rows[last] = _rows[0];
+        _sorted++;
+        Sink(moved, last);
+        return false;
+    }
+
+    public override bool TryGive(Span<Value> row)
+    {
+        if (_given >= _rows.Count)
+            return false;
+        Value[] kept = _rows[(int)_given];
+        _rows[(int)_given++] = [];
+        for (int at = 0; at < slots.Length; at++)
+            row[slots[at]] = kept[at];
+        allowance.Keep(-RowBytes - Values.BytesOf(kept));
+        return true;
+    }
+
+    private void Offer(Value[] kept)
+    {
+        if (_rows.Count < _capacity)
+        {
+            Rise(kept);
+            allowance.CheckRows(_rows.Count, "rows");
+        }
+        else if (_capacity > 0 && IsBefore(kept, _rows[0]))
+        {
+            allowance.Keep(-RowBytes - Values.BytesOf(_rows[0]));
+            Sink(kept, _rows.Count);
+        }
+        else
+        {
+            return;
+        }
+        allowance.Keep(RowBytes + Values.BytesOf(kept));
+    }
+
+    private void Rise(Value[] kept)
+    {
+        int at = _rows.Count;
+        _rows.Add(kept);
+        for (; at > 0 && IsBefore(_rows[(at - 1) / 2], kept); at = (at - 1) / 2)
+            _rows[at] = _rows[(at - 1) / 2];
+        _rows[at] = kept;
+    }
+
+    /// <summary>Puts a row in the place of the top of a heap of so many rows.</summary>
+    private void Sink(Value[] kept, int size)
+    {
+        int at = 0;
+        for (int child; (child = at * 2 + 1) < size; at = child)
+        {
+            if (child + 1 < size && IsBefore(_rows[child], _rows[child + 1]))
+                child++;
+            if (!IsBefore(kept, _rows[child]))
+                break;
+            _rows[at] = _rows[child];
+        }
+        _rows[at] = kept;
+    }
+
+    private bool IsBefore(Value[] left, Value[] right)
+    {
+        allowance.Count(4 + (left.Length > 0 ? left[0].Text.Length / 256 : 0));
+        return order.CompareKept(left, right) < 0;
+    }
+}

@@ -1,0 +1,110 @@
+using Torc.Base;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>
+/// How values are sorted, told apart and sent. Unlike the comparisons of expressions, nothing here takes a text for a number:
+/// parts must agree on one total order.
+/// <code>
+/// kind u8 | number: f64 | text: length u32, bytes | list: count u32, values
+/// </code>
+/// </summary>
+internal static class Values
+{
+    /// <summary>Each step of a pipeline can put lists into a list once.</summary>
+    private const int DepthMax = AggregateLimits.StepsMax + 2;
+
+    /// <summary>Numbers, then texts by their bytes, then lists, then nothing.</summary>
+    public static int Compare(in Value left, in Value right)
+    {
+        if (left.IsNumber && right.IsNumber)
+            return left.Number.CompareTo(right.Number);
+        if (left.IsText && right.IsText)
+            return left.Text.SequenceCompareTo(right.Text);
+        if (!left.IsList || !right.IsList)
+            return RankOf(left) - RankOf(right);
+        ReadOnlySpan<Value> one = left.Items, other = right.Items;
+        for (int at = 0; at < Math.Min(one.Length, other.Length); at++)
+        {
+            if (Compare(one[at], other[at]) is not 0 and var order)
+                return order;
+        }
+        return one.Length - other.Length;
+    }
+
+    public static bool AreSame(in Value left, in Value right) => left.IsText && right.IsText ? left.Text.SequenceEqual(right.Text) : Compare(left, right) == 0;
+
+    /// <summary>Equal for values that <see cref="AreSame"/>.</summary>
+    public static ulong Hash(in Value value, ulong seed)
+    {
+        if (value.IsText)
+            return StableHash.Hash64(value.Text, seed);
+        if (value.IsNumber)
+            return StableHash.Combine(seed, double.IsNaN(value.Number) ? 1 : BitConverter.DoubleToUInt64Bits(value.Number + 0.0));
+        foreach (Value item in value.Items)
+            seed = Hash(item, seed);
+        return StableHash.Combine(seed, 2);
+    }
+
+    public static long BytesOf(ReadOnlySpan<Value> values)
+    {
+        long bytes = 0;
+        foreach (ref readonly Value value in values)
+            bytes += value.Bytes;
+        return bytes;
+    }
+
+    public static void WriteNumber(this ByteWriter to, double number) => to.WriteUInt64(BitConverter.DoubleToUInt64Bits(number));
+
+    public static double ReadNumber(this ref ByteReader from) => BitConverter.UInt64BitsToDouble(from.ReadUInt64());
+
+    /// <summary>The number of things that follow, each of at least a byte. One that cannot be true fails the reader.</summary>
+    public static int ReadCount(this ref ByteReader from)
+    {
+        uint count = from.ReadUInt32();
+        if (count <= from.Remaining)
+            return (int)count;
+        from.Fail();
+        return 0;
+    }
+
+    public static void Fail(this ref ByteReader from) => from.Take(-1);
+
+    public static void WriteValue(this ByteWriter to, in Value value)
+    {
+        to.WriteByte((byte)value.Kind);
+        if (value.IsNumber)
+            to.WriteNumber(value.Number);
+        else if (value.IsText)
+            to.WriteBlob(value.Text);
+        else if (value.IsList)
+            to.WriteUInt32((uint)value.Items.Length);
+        foreach (Value item in value.Items)
+            to.WriteValue(item);
+    }
+
+    public static Value ReadValue(this ref ByteReader from, int depth = 0)
+    {
+        switch ((ValueKind)from.ReadByte())
+        {
+            case ValueKind.Missing:
+                return Value.Missing;
+            case ValueKind.Null:
+                return Value.Null;
+            case ValueKind.Number:
+                return Value.Of(from.ReadNumber());
+            case ValueKind.Text:
+                return Value.Of(from.ReadBlob().ToArray());
+            case ValueKind.List when depth < DepthMax:
+                var items = new List<Value>();
+                for (int left = from.ReadCount(); left > 0 && !from.Failed; left--)
+                    items.Add(from.ReadValue(depth + 1));
+                return Value.Of([.. items]);
+            default:
+                from.Fail();
+                return Value.Missing;
+        }
+    }
+
+    private static int RankOf(in Value value) => value.IsNumber ? 0 : value.IsText ? 1 : value.IsList ? 2 : 3;
+}
