@@ -18,6 +18,7 @@ using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Control;
+using Torc.Node.Jobs;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Links;
 using Torc.Node.Sessions;
@@ -100,6 +101,9 @@ public sealed class TorcNode
 
     /// <summary>The cluster as cluster clients are shown it.</summary>
     internal TopologyWatch Topology { get; }
+
+    /// <summary>Whom this node asks for jobs.</summary>
+    internal JobLayouts JobLayouts { get; } = new();
 
     /// <summary>Of the other nodes.</summary>
     public ClusterPorts ClusterPorts { get; } = new();

@@ -144,6 +144,14 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
+    /// <summary>The cluster has other indexes, at any time as well.</summary>
+    public static ClusterMap SetIndexes(ClusterMap map, ReadOnlyMemory<byte> indexes)
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        draft.Indexes = indexes;
+        return draft.ToMap();
+    }
+
     /// <summary>Others vote from this map on.</summary>
     public static ClusterMap Vote(ClusterMap map, ushort[] voters)
     {

@@ -16,6 +16,8 @@ public sealed class ClusterMap
     public const int VotersMax = 5;
     public const int UsersBytesMax = 1 << 20;
 
+    public const int IndexesBytesMax = 1 << 20;
+
     private readonly ushort[] _replicas;
     private readonly byte[] _counts;
     private readonly ReplicaMove?[]? _moves;
@@ -38,6 +40,7 @@ public sealed class ClusterMap
         Keyspaces = draft.Keyspaces;
         Places = draft.Places;
         Users = draft.Users;
+        Indexes = draft.Indexes;
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
         _places = new ushort[draft.Nodes[^1].Id + 1];
@@ -91,6 +94,9 @@ public sealed class ClusterMap
 
     /// <summary>Who may do what, in an encoding that nothing here looks into. Empty while the cluster has no users of its own.</summary>
     public ReadOnlyMemory<byte> Users { get; }
+
+    /// <summary>The definitions of indexes and their aliases, in an encoding that nothing here looks into. Empty while there are none.</summary>
+    public ReadOnlyMemory<byte> Indexes { get; }
 
     /// <summary>Copies wanted of each key, in all or in each data centre.</summary>
     public CopiesWanted Copies { get; }

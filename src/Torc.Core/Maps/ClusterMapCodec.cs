@@ -19,8 +19,9 @@ namespace Torc.Core.Maps;
 /// +-----------------+                 +----------+        +-------------+
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
-///  then, if keyspaces have changed places or there are users: the place of each keyspace 1     from level 5 on
-///  then, if there are users: their length 4, and their bytes
+///  then, if keyspaces have changed places or more follows: the place of each keyspace 1     from level 5 on
+///  then, if there are users or indexes: the length 4 of the users, and their bytes
+///  then, if there are indexes: their length 4, and their bytes
 /// </code>
 /// </summary>
 internal static class ClusterMapCodec
@@ -61,10 +62,13 @@ internal static class ClusterMapCodec
             if (move is not null)
                 WriteSet(to, move.Replicas);
         }
-        if (!map.Places.AreOwn || !map.Users.IsEmpty)
+        bool hasBlobs = !map.Users.IsEmpty || !map.Indexes.IsEmpty;
+        if (!map.Places.AreOwn || hasBlobs)
             to.Write(map.Places.All);
-        if (!map.Users.IsEmpty)
+        if (hasBlobs)
             to.WriteBlob(map.Users.Span);
+        if (!map.Indexes.IsEmpty)
+            to.WriteBlob(map.Indexes.Span);
     }
 
     public static void WriteNode(ByteWriter to, NodeInfo node)
@@ -139,10 +143,10 @@ internal static class ClusterMapCodec
             byte stage = from.ReadByte();
             draft.Moves[partition] = stage == 0 ? null : new ReplicaMove((MoveStage)stage, ReadSet(ref from));
         }
-        return TryReadPlacesAndUsers(ref from, draft) && from.Complete && draft.TryToMap(out map);
+        return TryReadEnd(ref from, draft) && from.Complete && draft.TryToMap(out map);
     }
 
-    private static bool TryReadPlacesAndUsers(ref ByteReader from, ClusterMapDraft draft)
+    private static bool TryReadEnd(ref ByteReader from, ClusterMapDraft draft)
     {
         if (from.Failed || from.Complete)
             return true;
@@ -152,7 +156,10 @@ internal static class ClusterMapCodec
         if (from.Complete)
             return !places.AreOwn;
         draft.Users = from.ReadBlob().ToArray();
-        return !draft.Users.IsEmpty;
+        if (from.Complete)
+            return !draft.Users.IsEmpty;
+        draft.Indexes = from.ReadBlob().ToArray();
+        return !draft.Indexes.IsEmpty;
     }
 
     private static void WriteByDataCentre(ByteWriter to, CopiesWanted copies)

@@ -25,6 +25,8 @@ internal sealed class ClusterMapDraft
 
     public ReadOnlyMemory<byte> Users { get; set; }
 
+    public ReadOnlyMemory<byte> Indexes { get; set; }
+
     /// <summary>Per partition its node ids.</summary>
     public required ushort[][] Replicas { get; init; }
 
@@ -48,6 +50,7 @@ internal sealed class ClusterMapDraft
             Keyspaces = [.. map.Keyspaces],
             Places = map.Places,
             Users = map.Users,
+            Indexes = map.Indexes,
             Replicas = new ushort[map.PartitionCount][],
             Moves = new ReplicaMove?[map.PartitionCount],
             PartitionEpochs = new ulong[map.PartitionCount],

@@ -18,6 +18,8 @@ internal static class ClusterMapRules
             return "places of keyspaces at a level without them";
         if (map.Users.Length > (map.Level < ClusterLevel.Users ? 0 : ClusterMap.UsersBytesMax))
             return "more users than the level has room for";
+        if (map.Indexes.Length > (map.Level < ClusterLevel.Indexes ? 0 : ClusterMap.IndexesBytesMax))
+            return "more indexes than the level has room for";
         if (map.Epoch == 0)
             return "epoch 0";
         if (map.Replicas.Length is < 1 or > ClusterMap.PartitionsMax || !int.IsPow2(map.Replicas.Length))

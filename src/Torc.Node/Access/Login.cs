@@ -121,6 +121,19 @@ public sealed class Login
         return denial.IsNone ? null : isOfExec ? denial.ErrorAtExec : denial.Error(request.Spec, CommandOrigin.TopLevel);
     }
 
+    /// <summary>Judges an admitted command that uses all keys of a prefix. False: the error is written.</summary>
+    internal bool TryAdmitPrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)
+    {
+        if (IsFree || User.MayUsePrefixWith(request.Spec, request.Arguments, prefix, needed))
+            return true;
+        var denial = new Denial(DenialReason.Key);
+        byte[] subject = [.. prefix, (byte)'*'];
+        _access.Denials.Add(denial, Origin, subject, UserName, ClientLine.Of(_session), _session.Now);
+        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with { Reason = denial.Word, Subject = Cut(subject) });
+        reply.Error($"NOPERM this user has no permissions to {(needed == KeyRights.Read ? "read" : "change")} all keys of a prefix that the '{request.Spec.Name}' command uses");
+        return false;
+    }
+
     /// <summary>A command is answered with an error. Of one with secrets only the first word is told: the rest may repeat an argument.</summary>
     internal void OnFailed(Request request, ReadOnlySpan<byte> reply)
     {

@@ -100,6 +100,22 @@ internal sealed class Selector
         return _hasAllChannels;
     }
 
+    /// <summary>Whether it allows every key that begins so: by a pattern that ends with a star, and has the prefix among its matches. What stands in front of the star matches a beginning of the prefix then.</summary>
+    public bool AllowsPrefix(ReadOnlySpan<byte> prefix, KeyRights needed)
+    {
+        foreach ((byte[] pattern, KeyRights rights) in _keys)
+        {
+            // A star that is escaped, or within brackets, takes no more than one byte.
+            if ((rights & needed) == needed && pattern is [.., (byte)'*'] and not [.., (byte)'\\', _] && !HasOpenBracket(pattern) && GlobPattern.Matches(pattern, prefix.IsEmpty ? "\0"u8 : prefix)
+                && (!prefix.IsEmpty || !pattern.AsSpan().ContainsAnyExcept((byte)'*')))
+                return true;
+        }
+        return _hasAllKeys;
+    }
+
+    private static bool HasOpenBracket(ReadOnlySpan<byte> pattern) =>
+        pattern.LastIndexOf((byte)'[') is >= 0 and int last && (!pattern[last..].Contains((byte)']') || pattern.Contains((byte)'\\'));
+
     private bool AllowsKey(ReadOnlySpan<byte> key, KeyRights needed)
     {
         foreach ((byte[] pattern, KeyRights rights) in _keys)

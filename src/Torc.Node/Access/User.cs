@@ -122,6 +122,17 @@ internal sealed class User
     /// <summary>Whether a command may read keys whose names it makes as it goes: <c>SORT … BY</c>.</summary>
     public bool MayReadAllKeysWith(CommandSpec spec, CommandBuffer arguments) => _selectors.Exists(selector => selector.ReadsAllKeys && selector.Judge(spec, arguments, 0).IsNone);
 
+    /// <summary>Whether a command may use all keys that begin so.</summary>
+    public bool MayUsePrefixWith(CommandSpec spec, CommandBuffer arguments, ReadOnlySpan<byte> prefix, KeyRights needed)
+    {
+        foreach (Selector selector in _selectors)
+        {
+            if (selector.AllowsPrefix(prefix, needed) && selector.Judge(spec, arguments, 0).IsNone)
+                return true;
+        }
+        return false;
+    }
+
     public bool MayListen(TopicKind kind, ReadOnlySpan<byte> name)
     {
         foreach (Selector selector in _selectors)

@@ -19,6 +19,7 @@ using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Bits;
 using Torc.Node.Commands.Units;
 using Torc.Node.Commands.Users;
+using Torc.Node.Jobs;
 
 namespace Torc.Node.Commands;
 
@@ -30,6 +31,7 @@ public static class CommandFamilies
         .. InternalCommands.Specs,
         .. HoldCommands.Specs,
         KeepSetCommand.Spec,
+        JobCommand.Spec,
         .. TransactionCommands.Specs,
         .. ScriptCommands.Specs,
         .. FunctionCommands.Specs,

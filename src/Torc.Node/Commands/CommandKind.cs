@@ -38,4 +38,7 @@ public enum CommandKind
 
     /// <summary>Internal: stores or answers a part of a long value, whatever row its key has.</summary>
     Part = 11,
+
+    /// <summary>Internal: work on several partitions of one shard, at the node that it names (<see cref="Jobs.JobOrder"/>).</summary>
+    Job = 12,
 }

@@ -153,6 +153,9 @@ public sealed record CommandSpec
     /// <summary>Its steps. As a unit they run on rows that are held for it.</summary>
     public Func<CommandPlan>? MakePlan { get; init; }
 
+    /// <summary>What replicas do for it, when its plan gathers from all partitions (<see cref="Jobs.Gather"/>).</summary>
+    internal Func<Jobs.ShardJob>? MakeJob { get; init; }
+
     /// <summary>Whether a call changes several keys as one, or none of them. Null: none does.</summary>
     public Func<CommandBuffer, bool>? IsUnit { get; init; }
 

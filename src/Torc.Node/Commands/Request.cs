@@ -127,7 +127,7 @@ public sealed class Request
     /// <summary>Its level counts only replicas in the data centre of the node that its client is connected to.</summary>
     public bool IsLocal => Levels.IsLocal(Spec.IsWrite ? WriteLevel : ReadLevel);
 
-    public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan or CommandKind.PartitionFlush;
+    public bool IsPartitionRequest => Kind is CommandKind.PartitionCount or CommandKind.PartitionScan or CommandKind.PartitionFlush or CommandKind.Job;
 
     /// <summary>Whether it keeps its place among the connection's requests for its key. A hold may last; what ends it must not wait behind it.</summary>
     internal bool IsOrdered => !IsPartitionRequest && Kind is not (CommandKind.Hold or CommandKind.Tick or CommandKind.Part);

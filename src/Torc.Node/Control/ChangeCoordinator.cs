@@ -148,6 +148,12 @@ public sealed class ChangeCoordinator
             case ClusterWish.ChangeUsers:
                 Report(request, ClusterRequestState.Refused, "The rules do not fit the users.");
                 break;
+            case ClusterWish.ChangeIndexes change when change.After(map) is { } indexes:
+                Submit(request, ChangeSteps.SetIndexes(map, indexes), now);
+                break;
+            case ClusterWish.ChangeIndexes:
+                Report(request, ClusterRequestState.Refused, "The command does not fit the indexes.");
+                break;
             case ClusterWish.Cancel when map.IsChanging:
                 Submit(request, ChangeSteps.Cancel(map), now);
                 break;

@@ -23,6 +23,10 @@ public abstract record ClusterWish
     /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
     public sealed record ChangeUsers(Func<ClusterMap, byte[]?> After) : ClusterWish;
 
+    /// <summary>Other indexes, also while a change is under way.</summary>
+    /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
+    public sealed record ChangeIndexes(Func<ClusterMap, byte[]?> After) : ClusterWish;
+
     /// <summary>Go on without these voters, which are gone for ever, although they are the majority.</summary>
     public sealed record RecoverVoters(IReadOnlyList<ushort> Lost) : ClusterWish;
 }

@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Units;
+using Torc.Node.Jobs;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
 
@@ -17,6 +18,7 @@ internal sealed class RequestRouting(Shard shard)
 
     private const string BusyError = "BUSY this node has too many commands under way; try again later";
 
+    private readonly JobDesk _jobs = new(shard);
     private long _freshFromMicros;
 
     /// <summary>Requests of other nodes that are not answered yet.</summary>
@@ -50,6 +52,11 @@ internal sealed class RequestRouting(Shard shard)
         if ((shard.View.Refusal ?? (shard.Operations.IsFull ? BusyError : null)) is { } refusal)
         {
             shard.Replies.Error(request, refusal, refused: true);
+            return;
+        }
+        if (request.Kind == CommandKind.Job)
+        {
+            _jobs.Take(request);
             return;
         }
         bool forwarded = request.Session is null && request.Owner is null;

@@ -51,15 +51,16 @@ public sealed class LayerTests
         ["Peers"] = ["ChangeSets", "Commands", "Control"],
         ["Control"] = ["Peers"],
         ["Monitoring"] = ["Commands"],
-        ["Commands"] = ["Access", "ChangeSets", "Control", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
+        ["Commands"] = ["Access", "ChangeSets", "Control", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
         ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
         ["Memcached"] = ["Commands", "Sessions"],
         ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],
         ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Parts", "Peers", "Repair", "Shards"],
         ["Eviction"] = ["Commands", "Copies", "Peers", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
+        ["Jobs"] = ["Commands", "Control", "Parts", "Peers", "Shards"],
         ["Repair"] = ["Control", "Copies", "Peers", "Shards"],
-        ["Requests"] = ["ChangeSets", "Commands", "Copies", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
+        ["Requests"] = ["ChangeSets", "Commands", "Copies", "Jobs", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
         ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
     };
 

@@ -1,0 +1,213 @@
+// A job over many partitions, at the node that was asked: each partition goes to one whole replica, and its partial results come back.
+//
+// Invariant: each partition is in exactly one of a share under way, a piece that waits for its shard, those left for the next tick, or a partial that was taken.
+// A share that anybody fails is given up whole and laid out anew, and late answers for it find nobody. So no row counts twice, and none is left out.
+
+using Torc.Core.Replication;
+using Torc.Node.Commands;
+using Torc.Node.Sessions;
+
+namespace Torc.Node.Jobs;
+
+/// <summary>Takes the result of some partitions. It may keep the bytes.</summary>
+internal delegate void PartialTaker(ReadOnlySpan<ushort> partitions, ReadOnlyMemory<byte> partial);
+
+/// <summary>Part of a plan, which passes replies on to it until it <see cref="IsOver"/>.</summary>
+internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker take)
+{
+    private readonly record struct Asked(JobShare Share, JobPlace Place, ulong Id, int Part);
+
+    private readonly List<Asked> _asked = [];
+    private readonly List<JobShare> _shares = [];
+    private readonly List<JobPiece> _waiting = [];
+    private readonly List<ushort> _left = [];
+    private readonly ConsistencyLevel _level = terms.Level ?? context.Call.ReadLevel;
+    private readonly long _deadlineMicros = context.Session.Now.MonotonicMicros + (terms.TimeoutMs * Instant.MicrosPerMs);
+    private readonly long _wallMs = context.Session.View.Clock.Correct(context.Session.Now).WallMs;
+    private JobRefusals? _refusals;
+    private string? _why; // of the last refusal
+    private int _tickPart = -1;
+
+    /// <summary>All partials were taken, or it has an <see cref="Error"/>, or was ended.</summary>
+    public bool IsOver { get; private set; }
+
+    /// <summary>The whole text of a reply.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>See <see cref="JobTerms.IsOutdated"/>.</summary>
+    public bool IsOutdated { get; private set; }
+
+    public int PartitionsDone { get; private set; }
+
+    private Session Session => context.Session;
+
+    private long MsLeft => (_deadlineMicros - Session.Now.MonotonicMicros + Instant.MicrosPerMs - 1) / Instant.MicrosPerMs;
+
+    public static string TimeoutError(long timeoutMs, string limit) => $"TIMEOUT the query did not end within {timeoutMs} ms ({limit})";
+
+    public void Start()
+    {
+        Take(Session.Node.JobLayouts.First(Session.Node, _level, terms));
+        GoOn();
+    }
+
+    /// <summary>Replies to other requests of the plan do no harm.</summary>
+    public void OnReply(int part, ReadOnlySpan<byte> reply)
+    {
+        if (IsOver)
+            return;
+        int at = _asked.Count - 1;
+        while (at >= 0 && _asked[at].Part != part)
+            at--;
+        if (at >= 0)
+        {
+            Asked asked = _asked[at];
+            _asked.RemoveAt(at);
+            OnAnswer(asked, JobAnswer.Read(reply));
+        }
+        else if (part == _tickPart)
+        {
+            OnTick(reply);
+        }
+        GoOn();
+    }
+
+    /// <summary>Ends it, and what replicas do for it.</summary>
+    public void Cancel()
+    {
+        IsOver = true;
+        while (_shares.Count > 0)
+            GiveUp(_shares[^1]);
+    }
+
+    public void Fail(string error)
+    {
+        Error ??= error;
+        Cancel();
+    }
+
+    internal void Ask(JobShare share, JobPlace place, JobPurpose purpose, ReadOnlyMemory<byte> keys)
+    {
+        var order = new JobOrder(purpose, place.Node, place.Partitions)
+        {
+            Id = Session.NextHold(), NeededEpoch = share.Piece.NeededEpoch, KnownEpoch = share.Piece.KnownEpoch, Subject = terms.Subject, WallMs = _wallMs, MsLeft = (int)Math.Max(MsLeft, 1), Keys = keys,
+        };
+        _asked.Add(new Asked(share, place, order.Id, JobCommand.Issue(context, order)));
+    }
+
+    internal void OnComputed(JobShare share, ReadOnlyMemory<byte> partial)
+    {
+        _shares.Remove(share);
+        PartitionsDone += share.Piece.Worker.Partitions.Length;
+        take(share.Piece.Worker.Partitions, partial);
+    }
+
+    private void OnAnswer(in Asked asked, JobAnswer answer)
+    {
+        (JobShare share, JobPlace place) = (asked.Share, asked.Place);
+        switch (answer.Status)
+        {
+            case JobStatus.Done:
+                share.OnDone(place, answer, Session.Now.MonotonicMicros);
+                return;
+            case JobStatus.Failed:
+                Fail(answer.Text);
+                return;
+            case JobStatus.Misdirected:
+                Session.Node.JobLayouts.Learn(place.Node, answer.Shards);
+                break;
+            default:
+                _refusals ??= new JobRefusals();
+                _why = MsLeft > 0 ? answer.Text : _why;
+                foreach (ushort partition in answer.Refused ?? place.Partitions)
+                    (place.Node == share.Piece.Worker.Node ? _refusals.Workers : _refusals.Witnesses).Add((place.Node, partition));
+                break;
+        }
+        GiveUp(share);
+        LayOut(share.Piece.Worker.Partitions);
+    }
+
+    private void OnTick(ReadOnlySpan<byte> reply)
+    {
+        _tickPart = -1;
+        if (ReplyReader.IsError(reply))
+        {
+            Fail(ReplyReader.ErrorText(reply).Text());
+            return;
+        }
+        long lateMicros = Session.Now.MonotonicMicros - (Session.Node.Options.SpeculativeReadMs * Instant.MicrosPerMs);
+        foreach (JobShare share in _shares.FindAll(share => share.WorkedMicros <= lateMicros))
+            PassSlowWitnesses(share);
+        if (_left.Count == 0 || IsOver)
+            return;
+        ushort[] left = [.. _left.Order()];
+        _left.Clear();
+        _refusals?.Workers.Clear();
+        _refusals?.Witnesses.Clear();
+        LayOut(left);
+    }
+
+    /// <summary>Begins the share again, if that asks others.</summary>
+    private void PassSlowWitnesses(JobShare share)
+    {
+        _refusals ??= new JobRefusals();
+        ushort[] slow = [.. _asked.Where(asked => asked.Share == share).Select(static asked => asked.Place.Node)];
+        _refusals.Slow.UnionWith(slow);
+        var layout = new JobLayout(Session.Node, Session.View, _level, share.Piece.Worker.Partitions, terms, _refusals);
+        if (IsOver || layout.Unmet > 0 || layout.Left.Count > 0 || layout.Pieces.Exists(piece => piece.Witnesses.Append(piece.Worker).Any(place => _refusals.Slow.Contains(place.Node))))
+            return;
+        GiveUp(share);
+        Take(layout);
+    }
+
+    private void LayOut(ushort[] partitions)
+    {
+        IsOutdated = terms.IsOutdated?.Invoke() ?? false;
+        if (IsOutdated)
+            Cancel();
+        else
+            Take(new JobLayout(Session.Node, Session.View, _level, partitions, terms, _refusals));
+    }
+
+    private void Take(JobLayout layout)
+    {
+        if (layout.Unmet > 0)
+            Fail($"UNAVAILABLE the query needs {layout.Unmet} {(layout.Unmet == 1 ? "replica" : "replicas")} of every partition and fewer can answer; wait for nodes to come back, or read at a lower level (TORC.CONSISTENCY)");
+        else if (layout.Left.Count > 0 && _why?.StartsWith("OOM", StringComparison.Ordinal) == true)
+            Fail(_why);
+        _waiting.AddRange(layout.Pieces);
+        _left.AddRange(layout.Left);
+    }
+
+    private void GoOn()
+    {
+        IsOver |= _shares.Count == 0 && _waiting.Count == 0 && _left.Count == 0;
+        if (!IsOver && MsLeft <= 0)
+            Fail(TimeoutError(terms.TimeoutMs, terms.TimeLimit) + (_why is null ? "" : $": {_why[(_why.IndexOf(' ', StringComparison.Ordinal) + 1)..]}"));
+        if (IsOver)
+            return;
+        _waiting.RemoveAll(TryStart);
+        if (_tickPart < 0 && (_left.Count > 0 || _shares.Exists(static share => share.WorkedMicros is not null)))
+            _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
+    }
+
+    private bool TryStart(JobPiece piece)
+    {
+        if (terms.PartitionsMax < int.MaxValue && _shares.Exists(share => AreAtOneShard(share.Piece.Worker, piece.Worker)))
+            return false;
+        _shares.Add(new JobShare(this, piece));
+        _shares[^1].Start(terms.ComparesFirst);
+        return true;
+    }
+
+    private bool AreAtOneShard(JobPlace one, JobPlace other) =>
+        one.Node == other.Node && (one.Partitions[0] - other.Partitions[0]) % (Session.Node.JobLayouts.ShardsOf(one.Node) ?? Session.Node.Shards.Count) == 0;
+
+    private void GiveUp(JobShare share)
+    {
+        _shares.Remove(share);
+        foreach (Asked asked in _asked.Where(asked => asked.Share == share))
+            JobCommand.Issue(context, new JobOrder(JobPurpose.Cancel, asked.Place.Node, asked.Place.Partitions[..1]) { Id = asked.Id });
+        _asked.RemoveAll(asked => asked.Share == share);
+    }
+}

@@ -1,0 +1,33 @@
+using Torc.Node.Commands;
+
+namespace Torc.Node.Jobs;
+
+/// <summary><c>torc.job order [command…]</c>: see <see cref="JobOrder"/> and <see cref="JobAnswer"/>.</summary>
+internal static class JobCommand
+{
+    public const string Name = "torc.job";
+
+    public const string MalformedError = "ERR another node's part of the query cannot be read; see that all nodes run the same version";
+
+    /// <summary>Where the client's command begins among the arguments.</summary>
+    public const int CommandAt = 2;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = Name, Arity = -2, Kind = CommandKind.Job, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "A shard's part of a command that gathers from all partitions.",
+    };
+
+    /// <summary>Issues a request that is answered when others have had their turn: between the steps of a plan's own long work.</summary>
+    public static int Pause(PlanContext context) => Issue(context, new JobOrder(JobPurpose.Pause, context.Session.View.Self, [0]));
+
+    public static int Issue(PlanContext context, in JobOrder order)
+    {
+        Request request = context.NewRequest(Name);
+        using var bytes = new ByteWriter();
+        order.Write(bytes);
+        request.Arguments.Add(bytes.Written);
+        for (int place = 0; order.Purpose < JobPurpose.Confirm && place < context.Arguments.Count; place++)
+            request.Arguments.Add(context.Arguments[place]);
+        return context.IssueToPartition(request, order.Partitions[0]);
+    }
+}
