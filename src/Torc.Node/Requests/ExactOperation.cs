@@ -120,6 +120,11 @@ internal class ExactOperation : ReadThenWriteOperation
             base.OnReadReply(from, reply);
             return;
         }
+        if (reply.Status == ReadStatus.Outbid)
+        {
+            Again(reply.MaxVersion); // that copy can tell, when it is asked with a newer stamp
+            return;
+        }
         _count.OnReply(from, reply);
         OnCounted();
     }

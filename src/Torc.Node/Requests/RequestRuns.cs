@@ -3,7 +3,6 @@ using Torc.Node.Commands;
 using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
 using Torc.Node.Parts;
-using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
 
 namespace Torc.Node.Requests;
@@ -78,8 +77,8 @@ internal sealed class RequestRuns(Shard shard)
         }
     }
 
-    /// <summary>In one order with all changes of its key that are run so: a change, a write that was outranked, or a read that found one half done.</summary>
-    public void RunExactly(Request request) => Begin(request.Kind == CommandKind.Write ? new OutrankedWriteOperation(shard) : shard.Pool.TakeExact(), request);
+    /// <summary>In one order with all changes of its key that are run so: a change, or a read that found one half done.</summary>
+    public void RunExactly(Request request) => Begin(shard.Pool.TakeExact(), request);
 
     private void Begin(KeyOperation operation, Request request)
     {

@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
+using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
 using Torc.Storage;
 
@@ -13,7 +14,7 @@ namespace Torc.Node.Requests;
 /// </remarks>
 internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
 {
-    private List<ulong>? _joined; // operations whose outcome is this one's; made when there is one
+    private JoinedWrites? _joined; // made when there is one
 
     /// <summary>In a sloppy keyspace, but never towards ALL.</summary>
     public override bool HintsCount => Request.WriteLevel != ConsistencyLevel.All && Map.IsSloppy(Request.Keyspace);
@@ -27,25 +28,13 @@ internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
     {
         if (!IsRegistered || Request.Kind != CommandKind.Write || Shard.Operations.LastAfter(this) is not { } later)
             return false;
-        (later._joined ??= []).Add(Id);
+        (later._joined ??= new JoinedWrites(Shard)).Add(this);
         return true;
     }
 
-    protected override void OnEnded()
-    {
-        if (_joined is null)
-            return;
-        foreach (ulong id in _joined)
-        {
-            if (Shard.Operations.Find(id) is not WriteOperation earlier)
-                continue;
-            earlier.OnLaterEnded(IsAcknowledged);
-            Shard.Pool.PutBack(earlier);
-        }
-        _joined.Clear();
-    }
+    protected override void OnEnded() => _joined?.OnLaterEnded(IsAcknowledged);
 
-    private void OnLaterEnded(bool acknowledged)
+    public void OnLaterEnded(bool acknowledged)
     {
         if (acknowledged)
             AnswerDone();
@@ -56,7 +45,7 @@ internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
     /// <summary>What outranked it may have been made on top of it: then to write it again above that would undo a change that was acknowledged.</summary>
     protected override void BeginAgain()
     {
-        if (Request.Kind != CommandKind.Write || _joined is { Count: > 0 } || !MayCoordinate || !RequestRouting.KnowsExact(Map, Request))
+        if (Request.Kind != CommandKind.Write || !MayCoordinate || !RequestRouting.KnowsExact(Map, Request))
         {
             base.BeginAgain();
             return;
@@ -70,8 +59,12 @@ internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
             request.Change = ChangeName.OfWrite(Stamp);
             request.MayBeMade = true;
         }
+        // What waits for the key came after it, unless that was outranked, too.
+        bool isNext = !(Shard.Gate.WaitersOf(GateKey).TryPeek(out KeyOperation? first) && first is OutrankedWriteOperation);
+        var change = new OutrankedWriteOperation(Shard, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, Above), _joined);
+        _joined = null;
+        change.Begin(request, isNext);
         End();
-        Shard.RunExactly(request);
     }
 
     protected override void OnStart() => Run(null);

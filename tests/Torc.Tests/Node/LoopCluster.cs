@@ -213,14 +213,18 @@ internal sealed class LoopCluster
     public bool RunOnce()
     {
         bool moved = false;
-        foreach (((int from, int to), Queue<byte[]> link) in _links.ToArray())
-        {
-            if (to == Paused || _cut.Contains((from, to)) || !link.TryDequeue(out byte[]? frames))
-                continue;
-            moved = true;
-            _nodes[to].Receive(NumberOf(to, from), frames);
-        }
+        foreach ((int from, int to) in _links.Keys.ToArray())
+            moved |= Carry(from, to);
         return moved;
+    }
+
+    /// <summary>Carries the first frame of one link; false when there is none.</summary>
+    public bool Carry(int from, int to)
+    {
+        if (to == Paused || _cut.Contains((from, to)) || !_links.TryGetValue((from, to), out Queue<byte[]>? link) || !link.TryDequeue(out byte[]? frames))
+            return false;
+        _nodes[to].Receive(NumberOf(to, from), frames);
+        return true;
     }
 
     /// <summary>Time passes in ticks; frames are carried after each.</summary>

@@ -7,7 +7,10 @@ namespace Torc.Node.Requests.Exact;
 /// A plain write that was outranked goes on as a change: what outranked it may have counted on it. Of several writes of one client a later one may learn of that first, and be made before.
 /// Then the earlier one counts as done right before it, and is not made any more.
 /// </summary>
-internal sealed class OutrankedWriteOperation(Shard shard) : ExactOperation(shard)
+/// <param name="shard">That coordinates it.</param>
+/// <param name="place">A stamp of this node that is above those of the writes before it, and below those behind it.</param>
+/// <param name="joined">Earlier writes that share its outcome.</param>
+internal sealed class OutrankedWriteOperation(Shard shard, Version place, JoinedWrites? joined) : ExactOperation(shard)
 {
     protected override void OnStart()
     {
@@ -23,8 +26,10 @@ internal sealed class OutrankedWriteOperation(Shard shard) : ExactOperation(shar
     protected override void OnAnswering()
     {
         base.OnAnswering();
-        Shard.Unsettled.Outranked.Made(Request, Shard.Now);
+        Shard.Unsettled.Outranked.Made(Request, place, Shard.Now);
     }
+
+    protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
 
     /// <summary>A later write of this node is in the row, or was at a replica before another node's took its place.</summary>
     protected override bool IsReplacedBy(in RowView row) => Request.Run.IsOutrankedByOwn

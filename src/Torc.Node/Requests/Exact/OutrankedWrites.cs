@@ -13,15 +13,13 @@ internal sealed class OutrankedWrites(long lifeMicros)
 
     private readonly Dictionary<ulong, Write> _last = [];
 
-    public void Made(Request request, Instant now)
+    public void Made(Request request, Version place, Instant now)
     {
-        if (request.Run.Outranked.IsNone)
-            return;
         if (_last.Count >= CountMax)
             Forget(now);
         ref Write last = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, request.GateKey, out _);
-        if (request.Run.Outranked > last.Stamp)
-            last = new Write(request.Run.Outranked, request.WriteLevel, now.MonotonicMicros + lifeMicros);
+        if (place > last.Stamp)
+            last = new Write(place, request.WriteLevel, now.MonotonicMicros + lifeMicros);
     }
 
     /// <summary>A write that came after this one was made, and counts as much.</summary>

@@ -30,9 +30,7 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
         while (true)
         {
             MatrixAnswer answer = new(check, await AnswerAsync(check, TimeLimit - elapsed.Elapsed), elapsed.Elapsed);
-            // All clients set the same keys at once, through all nodes. One that others overtake may not be told its outcome (docs/ERRORS.md).
-            bool isUntold = check == "write" && answer.Text.Contains("TIMEOUT change that was run again", StringComparison.Ordinal);
-            if (!(again || isUntold) || IsLost || IsRight(answer) || elapsed.Elapsed + TimeSpan.FromMilliseconds(PauseMs) > TimeLimit)
+            if (!again || IsLost || IsRight(answer) || elapsed.Elapsed + TimeSpan.FromMilliseconds(PauseMs) > TimeLimit)
                 return answer;
             await Task.Delay(PauseMs);
         }
