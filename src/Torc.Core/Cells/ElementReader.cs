@@ -7,7 +7,7 @@ namespace Torc.Core.Cells;
 /// Reads the elements of a collection in place, in their order. They are the value of one cell (<see cref="RowCodec"/>), packed:
 /// <code>
 ///  varint: twice the number of elements, and 1 if fields may end by themselves; then each element
-///  set, list     varint length | bytes
+///  set, list     varint length | bytes                          suggestions are packed as a list
 ///  hash          varint length | field | varint length | value | if fields may end: varint deadline in Unix ms, 0 for none
 ///  sorted set    score f64 | varint length | member             in the order of scores, then of members bytewise
 /// </code>
@@ -121,7 +121,7 @@ public ref struct ElementReader
     /// <summary>Goes on to the element of a name; false when there is none behind.</summary>
     public bool MoveTo(ReadOnlySpan<byte> name)
     {
-        if (_large is not null && _kind != RowKind.List)
+        if (_large is not null && _kind is not (RowKind.List or RowKind.Suggestions))
             return MoveToLarge(name);
         while (MoveNext())
         {

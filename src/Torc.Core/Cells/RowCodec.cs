@@ -6,9 +6,9 @@ namespace Torc.Core.Cells;
 /// The one encoding of a row, for wire, disk and hash (docs/formats/row.md). It travels beside its greatest version
 /// <c>max</c>, and every version equal to max is left out. Integers are little-endian; a varint is LEB128, shortest form.
 /// <code>
-///  flags     base version       expiry version     deadline           attributes       changes          cells
+///  flags     base version       expiry version     deadline           extension        changes          cells
 /// +--------+------------------+------------------+------------------+----------------+----------------+-------------------------------+
-/// | 1 byte | 16, if explicit  | 16, if explicit  | varint, if any   | if it has any  | if it has any  | short: value | general: below |
+/// | 1 byte | 16, if explicit  | 16, if explicit  | varint, if any   | if kind is 6   | if it has any  | short: value | general: below |
 /// +--------+------------------+------------------+------------------+----------------+----------------+-------------------------------+
 ///  flags:  bits 0-2 kind of the base      bits 3-4 base version: 0 none, 1 = max, 2 explicit, 3 = max, and the row names changes
 ///          bits 5-6 expiry version: 0 none, 1 = max, 2 = base version, 3 explicit     bit 7 general form
@@ -19,9 +19,9 @@ namespace Torc.Core.Cells;
 /// | 1 byte | 16, if explicit  | varint length  | sub-key | varint length, unless  | value  |
 /// |        | cell version     |                |         | tombstone              |        |
 /// +--------+------------------+----------------+---------+------------------------+--------+
-///  cell flags: bits 0-2 kind of the cell  bit 3 tombstone  bits 4-5 version: 0 = max, 1 = base version, 2 explicit
+///  cell flags: bits 0-2 kind of the cell  bit 3 tombstone  bits 4-5 version: 0 = max, 1 = base version, 2 explicit  bit 6 adds 8 to the kind
 ///  version:    stamp (8), actor (8)
-///  attributes: of a string whose base says kind 6 in the place of 1: CAS (8, not 0), then a varint of flags x 4 + marks
+///  extension:  a varint. Odd: kind x 2 + 1, of a kind above 7. Even: flags x 8 + marks x 2, of a string with attributes; its CAS (8, not 0) follows
 ///  changes:    varint length, then RowChanges. In the general form they are a cell of kind 0, at the version that they belong to.
 /// </code>
 /// A SET without expiry costs one byte beyond its value. Canonical: a row has one encoding, because the first form and
@@ -47,14 +47,15 @@ internal static class RowCodec
 
     private const int VarintBytesMax = 9;
 
-    /// <summary>In the place of a base's kind: a string with <see cref="ItemAttributes"/>.</summary>
-    private const int ItemKind = (int)RowKind.Counter;
+    /// <summary>In the place of a base's kind: the extension tells.</summary>
+    private const int ExtendedKind = (int)RowKind.Counter;
+
+    private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Suggestions;
+    private const byte CellOfLaterKind = 0x40;
 
     private const int MarkBits = 2;
 
-    public static bool HasAttributes(byte flags) => (flags & KindMask) == ItemKind;
-
-    public static RowKind KindOf(byte flags) => HasAttributes(flags) ? RowKind.String : (RowKind)(flags & KindMask);
+    public static bool IsExtended(byte flags) => (flags & KindMask) == ExtendedKind;
 
     /// <summary>Whether the cells fit the short form: exactly the value at max, and none for a delete.</summary>
     public static bool IsShort(scoped in RowHead head, int cellCount, bool soleIsValueAtMax) =>
@@ -68,23 +69,26 @@ internal static class RowCodec
             : head.Expiry == head.Base ? ExpiryAtBase
             : ExpiryExplicit;
         Check.Deep(head.Kind != RowKind.Counter && (head.Item.IsNone || head.Kind == RowKind.String));
-        to.WriteByte((byte)((head.Item.IsNone ? (int)head.Kind : ItemKind) | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
+        bool isLater = (int)head.Kind >= LaterKinds;
+        to.WriteByte((byte)((head.Item.IsNone && !isLater ? (int)head.Kind : ExtendedKind) | baseTag << BaseTagShift | expiryTag << ExpiryTagShift | (isShort ? 0 : GeneralForm)));
         if (baseTag == BaseExplicit)
             WriteVersion(to, head.Base);
         if (expiryTag == ExpiryExplicit)
             WriteVersion(to, head.Expiry);
         if (expiryTag != ExpiryNone)
             WriteVarint(to, (ulong)head.DeadlineMs);
+        if (isLater)
+            WriteVarint(to, (ulong)head.Kind << 1 | 1);
         if (head.Item.IsNone)
             return;
+        WriteVarint(to, ((ulong)head.Item.Flags << MarkBits | (byte)head.Item.Marks) << 1);
         to.WriteUInt64(head.Item.Cas);
-        WriteVarint(to, (ulong)head.Item.Flags << MarkBits | (byte)head.Item.Marks);
     }
 
     public static void WriteCell(ByteWriter to, scoped in RowHead head, scoped in RowCell cell)
     {
         int tag = cell.Version == head.Max ? CellAtMax : cell.Version == head.Base ? CellAtBase : CellExplicit;
-        to.WriteByte((byte)((int)cell.Kind | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
+        to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= LaterKinds ? CellOfLaterKind : 0) | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
         if (tag == CellExplicit)
             WriteVersion(to, cell.Version);
         WriteVarint(to, (ulong)cell.SubKey.Length);
@@ -100,7 +104,7 @@ internal static class RowCodec
     {
         changes = default;
         byte flags = from.ReadByte();
-        RowKind kind = KindOf(flags);
+        var kind = (RowKind)(flags & KindMask);
         int baseTag = (flags >> BaseTagShift) & 3, expiryTag = (flags >> ExpiryTagShift) & 3;
         isGeneral = (flags & GeneralForm) != 0;
         head = default;
@@ -122,7 +126,7 @@ internal static class RowCodec
         };
         ulong deadlineMs = expiryTag == ExpiryNone ? 0 : ReadVarint(ref from);
         ItemAttributes item = default;
-        valid &= !HasAttributes(flags) || TryReadAttributes(ref from, out item);
+        valid &= !IsExtended(flags) || TryReadExtension(ref from, out kind, out item);
         head = new RowHead(max, baseVersion, kind, expiry, (long)deadlineMs, item);
         valid &= expiryTag switch
         {
@@ -156,8 +160,8 @@ internal static class RowCodec
     public static bool TryReadCell(scoped ref ByteReader from, scoped in RowHead head, out RowCell cell)
     {
         byte flags = from.ReadByte();
-        var kind = (RowKind)(flags & KindMask);
-        int tag = flags >> CellTagShift;
+        var kind = (RowKind)((flags & KindMask) + ((flags & CellOfLaterKind) != 0 ? LaterKinds : 0));
+        int tag = (flags & ~CellOfLaterKind) >> CellTagShift;
         bool isTombstone = (flags & CellTombstone) != 0;
         Version version = tag switch
         {
@@ -176,7 +180,7 @@ internal static class RowCodec
         ReadOnlySpan<byte> subKey = ReadBytes(ref from);
         ReadOnlySpan<byte> value = isTombstone ? default : ReadBytes(ref from);
         cell = new RowCell(kind, subKey, version, isTombstone, value);
-        valid &= !head.Covers(version);
+        valid &= !head.Covers(version) && (int)kind <= LastKind;
         valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowChanges.IsValid(value));
         valid &= kind != RowKind.String || (subKey.IsEmpty && !isTombstone);
         return valid && !from.Failed;
@@ -216,11 +220,16 @@ internal static class RowCodec
         return from.Take(length > int.MaxValue ? -1 : (int)length);
     }
 
-    private static bool TryReadAttributes(scoped ref ByteReader from, out ItemAttributes item)
+    private static bool TryReadExtension(scoped ref ByteReader from, out RowKind kind, out ItemAttributes item)
     {
-        ulong cas = from.ReadUInt64(), rest = ReadVarint(ref from);
-        item = new ItemAttributes(cas, (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1)));
-        return cas != 0 && rest >> MarkBits <= uint.MaxValue;
+        ulong first = ReadVarint(ref from), rest = first >> 1;
+        if ((first & 1) != 0)
+        {
+            (kind, item) = ((RowKind)rest, default);
+            return rest is >= LaterKinds and <= LastKind;
+        }
+        (kind, item) = (RowKind.String, new ItemAttributes(from.ReadUInt64(), (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1))));
+        return !item.IsNone && rest >> MarkBits <= uint.MaxValue;
     }
 
     private static Version ReadVersion(scoped ref ByteReader from)

@@ -11,7 +11,13 @@ public enum RowKind : byte
     SortedSet = 4,
     List = 5,
 
-    /// <summary>Of cells only. As a base this number stands for a string with <see cref="ItemAttributes"/>.</summary>
+    /// <summary>Of cells only. As a base this number says that the kind follows: a later one, or a string with <see cref="ItemAttributes"/>.</summary>
     Counter = 6,
     Stream = 7,
+
+    /// <summary>The value is compact JSON text. Such a row is always kept in one piece.</summary>
+    Json = 8,
+
+    /// <summary>Words to complete what a user types, packed as a list.</summary>
+    Suggestions = 9,
 }

@@ -94,10 +94,10 @@ public ref struct RowView
         }
     }
 
-    public readonly RowKind Kind => _encoded.IsEmpty ? RowKind.None : RowCodec.KindOf(_encoded[0]);
+    public readonly RowKind Kind => _encoded.IsEmpty ? RowKind.None : RowCodec.IsExtended(_encoded[0]) ? Head.Kind : (RowKind)(_encoded[0] & RowCodec.KindMask);
 
     /// <summary>None once another value was written on the base that had them.</summary>
-    public readonly ItemAttributes Attributes => !_encoded.IsEmpty && RowCodec.HasAttributes(_encoded[0]) && (IsWhole || ContentVersion == BaseVersion) ? Head.Item : default;
+    public readonly ItemAttributes Attributes => !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsWhole || ContentVersion == BaseVersion) ? Head.Item : default;
 
     /// <summary>Unix milliseconds; 0 when the row does not expire.</summary>
     public readonly long DeadlineMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0 : Head.DeadlineMs;

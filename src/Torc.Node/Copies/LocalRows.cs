@@ -90,7 +90,7 @@ internal sealed class LocalRows(
         {
             outbox.Observe(record.EndOffset);
             bool isRow = TryDecode(record, out row);
-            bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && (forPart || row.Kind != RowKind.String) : record.Large is null;
+            bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json && (forPart || row.Kind != RowKind.String) : record.Large is null;
             if (isRow && isToBeLarge && IsOfUsers(key.Keyspace) && store.TryEnlarge(key, record))
             {
                 store.Find(key, finished, out record, out cold);

@@ -43,7 +43,7 @@ internal sealed class LargeElements : LargeContent
     {
         Kind = kind;
         _tree = new PageTree(kind);
-        _names = kind == RowKind.List ? null : new NameIndex(count);
+        _names = kind is RowKind.List or RowKind.Suggestions ? null : new NameIndex(count);
     }
 
     public override RowKind Kind { get; }
@@ -310,7 +310,7 @@ internal sealed class LargeElements : LargeContent
     private bool IsSameName(ReadOnlySpan<byte> removed, ReadOnlySpan<byte> added)
     {
         PackedElement old = default, next = default;
-        return Kind != RowKind.List && old.MoveNext(Kind, removed) && next.MoveNext(Kind, added) && old.End == removed.Length && next.End == added.Length
+        return _names is not null && old.MoveNext(Kind, removed) && next.MoveNext(Kind, added) && old.End == removed.Length && next.End == added.Length
             && old.Name(removed).SequenceEqual(next.Name(added));
     }
 

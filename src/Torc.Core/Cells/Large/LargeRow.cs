@@ -84,7 +84,7 @@ public sealed class LargeRow : LargeValue
         large = row.IsInParts ? row.Large as LargeRow : null;
         if (large is not null)
             return true;
-        if (row.Large is not null || !row.IsWhole || !row.HasValue || !row.Attributes.IsNone || row.HasFieldDeadlines)
+        if (row.Large is not null || !row.IsWhole || !row.HasValue || row.Kind == RowKind.Json || !row.Attributes.IsNone || row.HasFieldDeadlines)
             return false;
         ReadOnlySpan<byte> value = row.Value, packed = value[ValuePatch.HeaderBytesOf(row.Kind, value)..];
         LargeContent? content = row.Kind switch
@@ -103,7 +103,7 @@ public sealed class LargeRow : LargeValue
         if (RowParts.Read(stub, out ReadOnlySpan<byte> summary, out int length) is not { } parts || RowParts.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
             return null;
         var row = new LargeRow(summary.ToArray(), new AbsentContent(head.Kind, length)) { _parts = parts, Journal = parts };
-        return head.Kind != RowKind.None && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
+        return head.Kind is not (RowKind.None or RowKind.Json) && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
     }
 
     /// <summary>The content for a checkpoint (<see cref="LargeContent.Freeze"/>). From now on there is a <see cref="Journal"/>.</summary>
@@ -135,7 +135,7 @@ public sealed class LargeRow : LargeValue
         if (row.Large is LargeRow large)
             return large.Checksum;
         ReadOnlySpan<byte> value = row.Value;
-        if (row.Kind == RowKind.String)
+        if (row.Kind is RowKind.String or RowKind.Json)
             return Combine(LargeText.SumOf(value), row.Length);
         if (row.Kind == RowKind.Stream && new StreamHeader(value) is var header)
             return Combine(LargeStream.SumOf(value[header.Bytes..], header.BlocksLength), row.Length);

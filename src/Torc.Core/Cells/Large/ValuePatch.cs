@@ -32,7 +32,7 @@ public ref struct ValuePatch
 
     /// <summary>Bytes of the header that a value begins with.</summary>
     public static int HeaderBytesOf(RowKind kind, ReadOnlySpan<byte> value) =>
-        kind == RowKind.String ? 0 : kind == RowKind.Stream ? new StreamHeader(value).Bytes : new ElementReader(kind, value, 0).End;
+        kind is RowKind.String or RowKind.Json ? 0 : kind == RowKind.Stream ? new StreamHeader(value).Bytes : new ElementReader(kind, value, 0).End;
 
     /// <summary>The patch that leaves the value of a row as it is.</summary>
     public static byte[] Keeping(in RowView row)

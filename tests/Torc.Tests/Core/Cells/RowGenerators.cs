@@ -8,7 +8,7 @@ namespace Torc.Tests.Core.Cells;
 /// <summary>Random rows from small pools, so that versions, kinds and sub-keys meet often.</summary>
 internal static class RowGenerators
 {
-    private static readonly RowKind[] Collections = [RowKind.Hash, RowKind.Set, RowKind.SortedSet, RowKind.List, RowKind.Counter, RowKind.Stream];
+    private static readonly RowKind[] Collections = [RowKind.Hash, RowKind.Set, RowKind.SortedSet, RowKind.List, RowKind.Counter, RowKind.Stream, RowKind.Json, RowKind.Suggestions];
 
     /// <summary>Any contents, also two different ones with one version, which the protocol never makes.</summary>
     public static Arbitrary<RowModel> AnyRow => Rows(free: true).ToArbitrary();
@@ -37,8 +37,8 @@ internal static class RowGenerators
 
     private static Gen<(Version, RowKind)> Bases(bool free, RowKind? only) =>
         from version in Versions
-        from drawn in Gen.Choose(0, 7)
-        let kind = free ? (RowKind)drawn : only ?? (RowKind)((version.Stamp * 2 + version.ActorValue) % 8)
+        from drawn in Gen.Choose(0, 9)
+        let kind = free ? (RowKind)drawn : only ?? (RowKind)((version.Stamp * 2 + version.ActorValue) % 10)
         select (version, version.Stamp % 4 == 0 && !free ? RowKind.None : kind);
 
     private static Gen<(Version, long)> Expiries(bool free) =>

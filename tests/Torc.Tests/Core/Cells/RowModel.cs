@@ -55,17 +55,19 @@ internal sealed record RowModel(
             changes = null;
         baseTag = changes is null ? baseTag : 3;
         bool isShort = IsShort(kind, cells, max);
-        bytes.Add((byte)((int)Greatest.Kind + baseTag * 8 + expiryTag * 32 + (isShort ? 0 : 128)));
+        bytes.Add((byte)((kind > RowKind.Stream ? 6 : (int)Greatest.Kind) + baseTag * 8 + expiryTag * 32 + (isShort ? 0 : 128)));
         if (baseTag == 2)
             Put(bytes, version);
         if (expiryTag == 3)
             Put(bytes, Expiry.Version);
         if (expiryTag != 0)
             PutNumber(bytes, Expiry.DeadlineMs);
+        if (kind > RowKind.Stream)
+            PutNumber(bytes, (int)kind * 2 + 1);
         if (HasItem)
         {
+            PutNumber(bytes, Item.Flags * 8L + (int)Item.Marks * 2);
             bytes.AddRange(BitConverter.GetBytes(Item.Cas));
-            PutNumber(bytes, Item.Flags * 4L + (int)Item.Marks);
         }
         if (changes is not null)
         {
@@ -92,7 +94,7 @@ internal sealed record RowModel(
     private static void Put(List<byte> bytes, CellModel cell, Version max, Version baseVersion)
     {
         int tag = cell.Version == max ? 0 : cell.Version == baseVersion ? 1 : 2;
-        bytes.Add((byte)((int)cell.Kind + (cell.Value is null ? 8 : 0) + tag * 16));
+        bytes.Add((byte)((int)cell.Kind % 8 + (int)cell.Kind / 8 * 64 + (cell.Value is null ? 8 : 0) + tag * 16));
         if (tag == 2)
             Put(bytes, cell.Version);
         PutNumber(bytes, cell.SubKey.Length);

@@ -19,6 +19,7 @@ public sealed class RowViewTests
         Hex(Write(to => RowWriter.Expiry(to, V(9), V(2), RowKind.String, 300))).ShouldBe("B1" + "0200000000000000" + "0100000000000000" + "AC02" + "00");
         Hex(Write(to => RowWriter.Expiry(to, V(9), V(2), RowKind.Hash, 0))).ShouldBe("B2" + "0200000000000000" + "0100000000000000" + "00" + "00");
         Hex(Write(to => RowWriter.Value(to, V(9), RowKind.List, [2, 1, 0x61], 0))).ShouldBe("0D" + "020161");
+        Hex(Write(to => RowWriter.Value(to, V(9), RowKind.Json, "{}"u8, 0))).ShouldBe("0E" + "11" + "7B7D");
 
         EncodedRow set = Write(to => RowWriter.String(to, V(2), "5"u8, 0));
         Hex(set.Merge(Write(to => RowWriter.Expiry(to, V(9), V(2), RowKind.String, 300))))
@@ -40,7 +41,7 @@ public sealed class RowViewTests
     [Fact]
     public void Kinds_are_frozen() =>
         Enum.GetValues<RowKind>().Select(kind => $"{kind} {(int)kind}").ShouldBe(
-            ["None 0", "String 1", "Hash 2", "Set 3", "SortedSet 4", "List 5", "Counter 6", "Stream 7"]);
+            ["None 0", "String 1", "Hash 2", "Set 3", "SortedSet 4", "List 5", "Counter 6", "Stream 7", "Json 8", "Suggestions 9"]);
 
     [Fact]
     public void A_string_shows_its_parts()
