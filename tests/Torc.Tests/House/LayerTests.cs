@@ -15,7 +15,8 @@ public sealed class LayerTests
         ["Torc.Storage"] = ["Torc.Base"],
         ["Torc.Protocols"] = ["Torc.Base"],
         ["Torc.Scripts"] = ["Torc.Base", "Torc.Protocols"],
-        ["Torc.Node"] = ["Torc.Base", "Torc.Core", "Torc.Storage", "Torc.Protocols", "Torc.Scripts"],
+        ["Torc.Search"] = ["Torc.Base", "Torc.Protocols"],
+        ["Torc.Node"] = ["Torc.Base", "Torc.Core", "Torc.Storage", "Torc.Protocols", "Torc.Scripts", "Torc.Search"],
     };
 
     private static readonly Dictionary<string, string[]> CoreAreas = new()
@@ -38,6 +39,22 @@ public sealed class LayerTests
         ["Running"] = ["Compiling", "Values"],
         ["Replies"] = ["Values"],
         ["Library"] = ["Compiling", "Replies", "Running", "Values"],
+    };
+
+    /// <summary>A definition holds its filter, an expression of aggregates, and the paths of its fields; both refuse with its exception.</summary>
+    private static readonly Dictionary<string, string[]> SearchRooms = new()
+    {
+        ["Tables"] = [],
+        ["Words"] = [],
+        ["Documents"] = ["Definitions"],
+        ["Definitions"] = ["Aggregates", "Documents", "Words"],
+        ["Vectors"] = ["Definitions", "Tables"],
+        ["Indexing"] = ["Definitions", "Documents", "Tables", "Vectors", "Words"],
+        ["Queries"] = ["Definitions", "Indexing", "Vectors", "Words"],
+        ["Matching"] = ["Definitions", "Indexing", "Queries", "Tables", "Vectors", "Words"],
+        ["Running"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Tables", "Vectors"],
+        ["Questions"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Running", "Words"],
+        ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Questions", "Running"],
     };
 
     /// <summary>
@@ -102,13 +119,16 @@ public sealed class LayerTests
     public void Rooms_of_Scripts_know_only_what_they_build_on() => WrongEdges("Torc.Scripts", ScriptRooms).ShouldBeEmpty();
 
     [Fact]
+    public void Rooms_of_Search_know_only_what_they_build_on() => WrongEdges("Torc.Search", SearchRooms).ShouldBeEmpty();
+
+    [Fact]
     public void Rooms_of_Node_know_only_what_they_build_on() => WrongEdges("Torc.Node", NodeRooms).ShouldBeEmpty();
 
     [Fact]
     public void Rooms_have_few_files() =>
         Repository.CodeFiles
             .Where(path => path.StartsWith("src/Torc.Node/", StringComparison.Ordinal) || path.StartsWith("src/Torc.Core/", StringComparison.Ordinal)
-                || path.StartsWith("src/Torc.Scripts/", StringComparison.Ordinal))
+                || path.StartsWith("src/Torc.Scripts/", StringComparison.Ordinal) || path.StartsWith("src/Torc.Search/", StringComparison.Ordinal))
             .CountBy(path => path[..path.LastIndexOf('/')])
             .ShouldAllBe(room => room.Value <= FilesInRoomMax);
 

@@ -1,0 +1,78 @@
+using System.Globalization;
+using System.Text;
+using Torc.Protocols.Resp;
+
+namespace Torc.Search.Definitions;
+
+/// <summary>Reads the arguments of a command in turn. What is missing or malformed is a <see cref="SearchException"/> that names its place.</summary>
+internal sealed class ArgumentReader(CommandBuffer command, int first)
+{
+    private const int TextBytesMax = 4096;
+
+    /// <summary>The index of the next argument.</summary>
+    public int At { get; private set; } = first;
+
+    public bool AtEnd => At >= command.Count;
+
+    public ReadOnlySpan<byte> Peek => AtEnd ? default : command[At];
+
+    /// <summary>Takes the next argument if it is this word, in any case.</summary>
+    public bool Take(string word)
+    {
+        if (AtEnd || !Ascii.EqualsIgnoreCase(command[At], word))
+            return false;
+        At++;
+        return true;
+    }
+
+    public void Expect(string word)
+    {
+        if (!Take(word))
+            throw Expected(word);
+    }
+
+    public ReadOnlySpan<byte> Bytes(string what) => AtEnd ? throw Expected(what) : command[At++];
+
+    /// <summary>A name or another short text.</summary>
+    public string Text(string what) =>
+        Peek.Length > TextBytesMax ? throw Expected($"{what} of at most {TextBytesMax} bytes") : Encoding.UTF8.GetString(Bytes(what));
+
+    public long Integer(string what, long min, long max)
+    {
+        if (!long.TryParse(Peek, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long value) || value < min || value > max)
+            throw Expected($"{what}, an integer from {min} to {max}");
+        At++;
+        return value;
+    }
+
+    public double Number(string what)
+    {
+        if (!RespDouble.TryParse(Peek, out double value) || double.IsNaN(value))
+            throw Expected($"{what}, a number");
+        At++;
+        return value;
+    }
+
+    public double Number(string what, double min, double max) =>
+        RespDouble.TryParse(Peek, out double value) && value >= min && value <= max ? Number(what) : throw Expected($"{what}, a number from {min} to {max}");
+
+    /// <summary>A count of arguments, which have to follow.</summary>
+    public int Count(string what) => (int)Integer($"the count of {what}", 0, Math.Max(0, command.Count - At - 1));
+
+    /// <summary>The value of the word that is next, among those of an enumeration.</summary>
+    public T Choice<T>(string what)
+        where T : struct, Enum
+    {
+        foreach (T value in Enum.GetValues<T>())
+        {
+            if (Take(value.ToString()))
+                return value;
+        }
+        throw Expected($"{what}: {string.Join(", ", Enum.GetNames<T>()).ToUpperInvariant()}");
+    }
+
+    public SearchException Unknown() => new($"ERR Unknown argument `{SearchException.Quote(Peek)}` at position {At}");
+
+    public SearchException Expected(string what) =>
+        new($"ERR Bad arguments at position {At}: expected {what}, found {(AtEnd ? "the end" : $"`{SearchException.Quote(Peek)}`")}");
+}

@@ -1,0 +1,40 @@
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Aggregates;
+using Torc.Search.Documents;
+
+namespace Torc.Search.Definitions;
+
+/// <summary>FT.CREATE's FILTER: an expression of aggregates over the values of a document, which need not be in the schema.</summary>
+internal sealed class IndexFilter
+{
+    private const string KeyName = "__key";
+
+    private readonly DocumentFilter _filter;
+    private readonly bool[] _isNumber;
+
+    public IndexFilter(string text, IndexDefinition definition)
+    {
+        _filter = DocumentFilter.TryParse(Encoding.UTF8.GetBytes(text), out DocumentFilter? filter, out string? error) ? filter : throw new SearchException(error);
+        Paths = [.. _filter.Names.Select(name => name == KeyName ? null : definition.Find(name)?.Path ?? FieldPath.Parse(name, definition.IsJson))];
+        _isNumber = [.. _filter.Names.Select(name => definition.Find(name)?.Type == FieldType.Numeric)];
+    }
+
+    /// <summary>For each name of the expression; null for the key.</summary>
+    public FieldPath?[] Paths { get; }
+
+    public bool Accepts(ReadOnlySpan<byte> key, Document document, ByteWriter scratch)
+    {
+        var values = new Value[Paths.Length];
+        for (int index = 0; index < values.Length; index++)
+        {
+            scratch.Clear();
+            if (Paths[index] is not { } path)
+                values[index] = Value.Of(key.ToArray());
+            else if (document.TryWrite(path, 2, scratch))
+                values[index] = _isNumber[index] && RespDouble.TryParse(scratch.Written, out double number) ? Value.Of(number) : Value.Of(scratch.Written.ToArray());
+        }
+        return _filter.Accepts(values);
+    }
+}

@@ -1,0 +1,112 @@
+using System.Text.Json;
+using Torc.Base;
+
+namespace Torc.Search.Documents;
+
+public enum DocumentRead
+{
+    Found,
+    Missing,
+
+    /// <summary>The row is on disk. The source fetches it, and the run is stepped again.</summary>
+    NotNow,
+}
+
+/// <summary>Gives a run the rows that it needs. A document is valid until the next read, or the end of the step.</summary>
+public interface IDocumentSource
+{
+    DocumentRead Read(ReadOnlySpan<byte> key, out Document document);
+}
+
+/// <summary>A view of what a key holds: the pairs of a hash, or JSON text.</summary>
+public readonly ref struct Document
+{
+    private Document(ReadOnlySpan<byte> bytes, bool isJson)
+    {
+        Bytes = bytes;
+        IsJson = isJson;
+    }
+
+    public ReadOnlySpan<byte> Bytes { get; }
+
+    public bool IsJson { get; }
+
+    /// <summary>Names and values in turn, each as <see cref="ByteWriter.WriteBlob"/> writes it.</summary>
+    public static Document OfPairs(ReadOnlySpan<byte> pairs) => new(pairs, false);
+
+    public static Document OfJson(ReadOnlySpan<byte> text) => new(text, true);
+
+    /// <summary>The pairs of a hash. JSON has one: <c>$</c> and the text.</summary>
+    public Enumerator GetEnumerator() => new(this);
+
+    /// <summary>The value of a hash's field.</summary>
+    public bool TryFind(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        foreach (Pair pair in this)
+        {
+            value = pair.Value;
+            if (pair.Name.SequenceEqual(name))
+                return true;
+        }
+        value = default;
+        return false;
+    }
+
+    /// <summary>
+    /// Appends a value as RETURN and LOAD show it; false when there is none. Of JSON that is the first value at the path,
+    /// a string without its quotes, a truth as 1 or 0; from dialect 3 on, an array of all.
+    /// </summary>
+    public bool TryWrite(FieldPath path, int dialect, ByteWriter to)
+    {
+        if (!IsJson)
+        {
+            bool found = TryFind(path.Name, out ReadOnlySpan<byte> value);
+            to.Write(value);
+            return found;
+        }
+        using var selected = new ByteWriter();
+        if (!path.TrySelect(Bytes, selected) || selected.Length == 0)
+            return false;
+        var values = new ByteReader(selected.Written);
+        if (dialect < 3)
+        {
+            ReadOnlySpan<byte> first = values.ReadBlob();
+            var reader = new Utf8JsonReader(first, JsonText.Options);
+            if (first[0] == 'n')
+                return false;
+            if (first[0] != '"' || !reader.Read() || !JsonText.TryWriteString(ref reader, to))
+                to.Write(first[0] == 't' ? "1"u8 : first[0] == 'f' ? "0"u8 : first);
+            return true;
+        }
+        for (byte before = (byte)'['; values.Remaining > 0; before = (byte)',')
+        {
+            to.WriteByte(before);
+            to.Write(values.ReadBlob());
+        }
+        to.WriteByte((byte)']');
+        return true;
+    }
+
+    public readonly ref struct Pair(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
+    {
+        public ReadOnlySpan<byte> Name { get; } = name;
+
+        public ReadOnlySpan<byte> Value { get; } = value;
+    }
+
+    public ref struct Enumerator(Document document)
+    {
+        private readonly bool _isJson = document.IsJson;
+        private ByteReader _reader = new(document.Bytes);
+
+        public Pair Current { get; private set; }
+
+        public bool MoveNext()
+        {
+            if (_reader.Remaining == 0)
+                return false;
+            Current = _isJson ? new Pair("$"u8, _reader.TakeRest()) : new Pair(_reader.ReadBlob(), _reader.ReadBlob());
+            return !_reader.Failed;
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using Torc.Search.Definitions;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>What a part knows of one field.</summary>
+internal abstract class FieldIndex(Field field)
+{
+    public Field Field { get; } = field;
+
+    /// <summary>The documents that have a value.</summary>
+    public Bits Present { get; } = new();
+
+    /// <summary>The values as they were written, where nothing else tells them.</summary>
+    public KeptTexts? Texts { get; protected init; }
+
+    public abstract long Bytes { get; }
+
+    /// <summary>What a value has to be, for the message of a failure.</summary>
+    public abstract string Expected { get; }
+
+    /// <summary>Replaces the values of a document with these blobs; none removes them. After false the caller removes them.</summary>
+    public abstract bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake);
+}

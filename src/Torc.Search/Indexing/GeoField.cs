@@ -1,0 +1,41 @@
+using System.Runtime.InteropServices;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>Points, written <c>longitude,latitude</c>, as two columns.</summary>
+internal sealed class GeoField : FieldIndex
+{
+    public GeoField(Field field, ulong seed)
+        : base(field) => Texts = new KeptTexts(seed);
+
+    public DoubleColumn Longitudes { get; } = new();
+
+    public DoubleColumn Latitudes { get; } = new();
+
+    public override long Bytes => Present.Count * 16L + Longitudes.Bytes + Latitudes.Bytes + Texts!.Bytes;
+
+    public override string Expected => "a longitude and a latitude, with a comma between";
+
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    {
+        intake.Numbers.Clear();
+        intake.MoreNumbers.Clear();
+        for (var reader = new ByteReader(values); reader.Remaining > 0;)
+        {
+            ReadOnlySpan<byte> point = reader.ReadBlob().Trim(" \""u8);
+            int between = point.IndexOfAny(", "u8);
+            if (between < 0 || !NumericField.TryParse(point[..between], out double longitude) || Math.Abs(longitude) > 180
+                || !NumericField.TryParse(point[between..].TrimStart(", "u8), out double latitude) || Math.Abs(latitude) > 90)
+                return false;
+            intake.Numbers.Add(longitude);
+            intake.MoreNumbers.Add(latitude);
+        }
+        Longitudes.Set(id, CollectionsMarshal.AsSpan(intake.Numbers));
+        Latitudes.Set(id, CollectionsMarshal.AsSpan(intake.MoreNumbers));
+        Texts!.Set(id, values, intake.Terms);
+        return true;
+    }
+}

@@ -1,0 +1,88 @@
+using System.Buffers.Binary;
+using System.Text.Json;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Vectors;
+using Torc.Search.Words;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>Takes the values of a field out of a document, and lends the fields the room to work on them, so that a write allocates nothing.</summary>
+internal sealed class Intake
+{
+    private const int KeptBytesMax = 64 * 1024;
+
+    private readonly ByteWriter _selected = new();
+    private readonly ByteWriter _values = new();
+
+    public ByteWriter Scratch { get; } = new();
+
+    public List<int> Terms { get; } = [];
+
+    public List<int> Sorted { get; } = [];
+
+    public List<int> SortedBefore { get; } = [];
+
+    public List<double> Numbers { get; } = [];
+
+    public List<double> MoreNumbers { get; } = [];
+
+    public Stemmer Stemmer { get; } = new();
+
+    /// <summary>Of the document at hand.</summary>
+    public Language Language { get; set; }
+
+    /// <summary>
+    /// The values as blobs, each as a hash would hold it; none when the field is missing. An array of JSON is several values, and a null is none.
+    /// False when a value is of another type than the field.
+    /// </summary>
+    public bool TryRead(Document document, Field field, out ReadOnlySpan<byte> values)
+    {
+        _values.ClearAndKeep(KeptBytesMax);
+        bool isRead = true;
+        if (document.IsJson)
+            isRead = TryReadJson(document.Bytes, field);
+        else if (document.TryFind(field.Path.Name, out ReadOnlySpan<byte> value))
+            _values.WriteBlob(value);
+        values = _values.Written;
+        return isRead;
+    }
+
+    private bool TryReadJson(ReadOnlySpan<byte> json, Field field)
+    {
+        _selected.ClearAndKeep(KeptBytesMax);
+        if (!field.Path.TrySelect(json, _selected))
+            return false;
+        for (var selected = new ByteReader(_selected.Written); selected.Remaining > 0;)
+        {
+            var reader = new Utf8JsonReader(selected.ReadBlob(), JsonText.Options);
+            while (reader.Read())
+            {
+                bool isFrame = reader.TokenType is JsonTokenType.Null or JsonTokenType.EndArray || (reader.TokenType == JsonTokenType.StartArray && reader.CurrentDepth == 0);
+                if (!isFrame && !TryWriteValue(ref reader, field))
+                    return false;
+            }
+        }
+        return true;
+    }
+
+    private bool TryWriteValue(ref Utf8JsonReader reader, Field field)
+    {
+        int start = _values.Length;
+        _values.WriteUInt32(0);
+        switch (reader.TokenType, field.Type)
+        {
+            case (JsonTokenType.String, FieldType.Text or FieldType.Tag or FieldType.Geo) when JsonText.TryWriteString(ref reader, _values):
+            case (JsonTokenType.Number or JsonTokenType.StartArray, FieldType.Vector) when VectorCodec.TryWriteJson(ref reader, field.Vector!, _values):
+                break;
+            case (JsonTokenType.Number, FieldType.Numeric or FieldType.Tag) or (JsonTokenType.True or JsonTokenType.False, FieldType.Tag):
+                _values.Write(reader.ValueSpan);
+                break;
+            default:
+                return false;
+        }
+        BinaryPrimitives.WriteInt32LittleEndian(_values.Patch(start, 4), _values.Length - start - 4);
+        return true;
+    }
+}

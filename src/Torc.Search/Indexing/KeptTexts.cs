@@ -1,0 +1,33 @@
+using System.Runtime.InteropServices;
+using Torc.Base;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>Texts by document, each text kept once however many documents have it.</summary>
+internal sealed class KeptTexts(ulong seed)
+{
+    private readonly Column<int> _uses = new();
+
+    public NameTable Names { get; } = new(seed);
+
+    public NumberLists Lists { get; } = new();
+
+    public long Bytes => Names.Bytes + Lists.Bytes + Names.Count * 4L;
+
+    public void Set(int id, ReadOnlySpan<byte> values, List<int> room)
+    {
+        room.Clear();
+        for (var reader = new ByteReader(values); reader.Remaining > 0;)
+        {
+            room.Add(Names.FindOrAdd(reader.ReadBlob(), out _));
+            _uses.At(room[^1])++;
+        }
+        foreach (int old in Lists[id])
+        {
+            if (--_uses.At(old) == 0)
+                Names.Remove(old);
+        }
+        Lists.Set(id, CollectionsMarshal.AsSpan(room));
+    }
+}

@@ -1,0 +1,42 @@
+using System.Runtime.InteropServices;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Indexing;
+
+internal sealed class NumericField(Field field) : FieldIndex(field)
+{
+    private const int ExactDigitsMax = 15;
+
+    public DoubleColumn Numbers { get; } = new();
+
+    public override long Bytes => Present.Count * 8L + Numbers.Bytes;
+
+    public override string Expected => "a number";
+
+    public static bool TryParse(ReadOnlySpan<byte> text, out double value)
+    {
+        if (text.Length is 0 or > ExactDigitsMax || text.ContainsAnyExceptInRange((byte)'0', (byte)'9'))
+            return RespDouble.TryParse(text, out value) && !double.IsNaN(value);
+        long whole = 0;
+        foreach (byte digit in text)
+            whole = whole * 10 + digit - '0';
+        value = whole;
+        return true;
+    }
+
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    {
+        intake.Numbers.Clear();
+        for (var reader = new ByteReader(values); reader.Remaining > 0;)
+        {
+            if (!TryParse(reader.ReadBlob(), out double value))
+                return false;
+            intake.Numbers.Add(value);
+        }
+        Numbers.Set(id, CollectionsMarshal.AsSpan(intake.Numbers));
+        return true;
+    }
+}

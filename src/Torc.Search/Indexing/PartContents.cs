@@ -1,0 +1,132 @@
+using System.Text;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Tables;
+using Torc.Search.Words;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>All that a part holds. A run keeps to the contents that it began with; <see cref="IndexPart.Clear"/> closes them and makes new ones.</summary>
+internal sealed class PartContents
+{
+    private readonly List<FieldIndex> _fields = [];
+    private readonly Column<int> _lengths = new();
+    private readonly Column<float> _scores = new();
+    private readonly Column<Language> _languages = new();
+    private readonly ulong _seed;
+
+    public PartContents(IndexDefinition definition, ulong seed)
+    {
+        (Definition, Documents, _seed) = (definition, new DocumentTable(seed), seed);
+        Extend(definition);
+    }
+
+    public IndexDefinition Definition { get; private set; }
+
+    public DocumentTable Documents { get; }
+
+    public IReadOnlyList<FieldIndex> Fields => _fields;
+
+    /// <summary>Grows with every change of a document's values.</summary>
+    public long Changes { get; private set; }
+
+    public bool IsClosed { get; set; }
+
+    /// <summary>The sum of all <see cref="Length"/>s.</summary>
+    public long TotalLength { get; private set; }
+
+    public long Bytes
+    {
+        get
+        {
+            long bytes = Documents.Bytes;
+            foreach (FieldIndex index in _fields)
+                bytes += index.Bytes;
+            return bytes;
+        }
+    }
+
+    /// <summary>The words of a document, each times the weight of its field.</summary>
+    public int Length(int id) => _lengths[id];
+
+    public double Score(int id) => Definition.ScorePath is null ? Definition.Score : _scores[id];
+
+    public Language LanguageOf(int id) => Definition.LanguagePath is null ? Definition.Language : _languages[id];
+
+    public void Extend(IndexDefinition definition)
+    {
+        Definition = definition;
+        _fields.AddRange(definition.Fields.Skip(_fields.Count).Select<Field, FieldIndex>(field => field.Type switch
+        {
+            FieldType.Tag => new TagField(field, _seed),
+            FieldType.Text => new TextField(field, definition.StopWords, _seed),
+            FieldType.Numeric => new NumericField(field),
+            FieldType.Geo => new GeoField(field, _seed),
+            _ => new VectorField(field, _seed),
+        }).ToArray());
+    }
+
+    /// <summary>Gives the document these values. Returns the field that could not take its own, if any; the caller then removes the document.</summary>
+    public FieldIndex? Set(int id, Document document, Intake intake)
+    {
+        Changes++;
+        ReadTraits(id, document, intake);
+        double length = 0;
+        foreach (FieldIndex index in _fields)
+        {
+            if (!intake.TryRead(document, index.Field, out ReadOnlySpan<byte> values))
+                return index;
+            if (!values.IsEmpty)
+                index.Present.Add(id);
+            else if (!index.Present.Remove(id))
+                continue;
+            if (!index.TrySet(id, values, intake))
+                return index;
+            if (index is TextField text)
+                length += text.Lists[id].Length * index.Field.Weight;
+        }
+        SetLength(id, (int)Math.Min(Math.Ceiling(length), int.MaxValue));
+        return null;
+    }
+
+    public void Remove(int id, Intake intake)
+    {
+        Changes++;
+        foreach (FieldIndex index in _fields)
+        {
+            if (index.Present.Remove(id))
+                index.TrySet(id, default, intake);
+        }
+        SetLength(id, 0);
+        Documents.Remove(id);
+    }
+
+    private void SetLength(int id, int length)
+    {
+        int old = _lengths[id];
+        if (length == old)
+            return;
+        TotalLength += length - old;
+        _lengths.At(id) = length;
+    }
+
+    private void ReadTraits(int id, Document document, Intake intake)
+    {
+        intake.Language = Definition.Language;
+        if (Definition.LanguagePath is not null)
+        {
+            intake.Scratch.Clear();
+            document.TryWrite(Definition.LanguagePath, 2, intake.Scratch);
+            ReadOnlySpan<byte> name = intake.Scratch.Written;
+            if (name.Length < 16 && !name.ContainsAnyExceptInRange((byte)'A', (byte)'z') && Enum.TryParse(Encoding.UTF8.GetString(name), true, out Language named))
+                intake.Language = named;
+            _languages.At(id) = intake.Language;
+        }
+        if (Definition.ScorePath is not null)
+        {
+            intake.Scratch.Clear();
+            document.TryWrite(Definition.ScorePath, 2, intake.Scratch);
+            _scores.At(id) = (float)(NumericField.TryParse(intake.Scratch.Written, out double score) ? Math.Clamp(score, 0, 1e30) : Definition.Score);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Tables;
+using Torc.Search.Words;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>
+/// Words. Stems and sounds have no documents of their own: each is a <i>root</i> that names its words, worked out once when a word first comes.
+/// So a write stems only new words, and a query is a union of the words of its root.
+/// </summary>
+internal sealed class TextField : TermField
+{
+    /// <summary>The kind of root that is a sound. The others are languages.</summary>
+    public const byte SoundKind = 31;
+
+    private readonly WordSet _stopWords;
+    private readonly NameTable _roots;
+    private readonly NumberSets _termsOfRoot = new();
+    private readonly NumberLists _rootsOfTerm = new();
+
+    /// <summary>For each term a bit for each kind of root that was worked out.</summary>
+    private readonly Column<uint> _kinds = new();
+    private long _rootsMade;
+
+    public TextField(Field field, WordSet stopWords, ulong seed)
+        : base(field, seed) => (_stopWords, _roots, Texts) = (stopWords, new NameTable(seed), field.IsSortable ? new KeptTexts(seed) : null);
+
+    public override long Bytes => base.Bytes + _roots.Bytes + _termsOfRoot.Bytes + _rootsOfTerm.Bytes + Terms.Count * 4L;
+
+    public override string Expected => $"a string of at most {TermsMax} words";
+
+    /// <summary>Grows whenever a term or a root comes or goes.</summary>
+    public long Epoch => Terms.Epoch + _rootsMade;
+
+    /// <summary>Adds the words that have this root. A word that is its own stem has none.</summary>
+    public void AddTermsOf(byte kind, ReadOnlySpan<byte> root, List<int> to)
+    {
+        int found = _roots.Find([kind, .. root]);
+        for (ReadOnlySpan<int> terms = found < 0 ? default : _termsOfRoot.From(found, 0); !terms.IsEmpty; terms = _termsOfRoot.From(found, terms[^1] + 1))
+            to.AddRange(terms);
+    }
+
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    {
+        intake.Terms.Clear();
+        for (var reader = new ByteReader(Field.IsIndexed ? values : default); reader.Remaining > 0 && intake.Terms.Count <= TermsMax;)
+        {
+            ReadOnlySpan<byte> value = reader.ReadBlob();
+            if (intake.Terms.Count > 0)
+                intake.Terms.Add(Gap);
+            if (value.IsEmpty && Field.IndexesEmpty)
+                Add(value, intake);
+            for (var words = new WordReader(value, intake.Scratch); intake.Terms.Count <= TermsMax && words.MoveNext();)
+            {
+                if (!_stopWords.Contains(words.Word))
+                    Add(words.Word, intake);
+            }
+        }
+        bool fits = intake.Terms.Count <= TermsMax;
+        Replace(id, intake);
+        Texts?.Set(id, fits ? values : default, intake.Terms);
+        return fits;
+    }
+
+    protected override void Forget(int term)
+    {
+        foreach (int root in _rootsOfTerm[term])
+        {
+            _termsOfRoot.Remove(root, term);
+            if (_termsOfRoot.Count(root) == 0)
+                _roots.Remove(root);
+        }
+        _rootsOfTerm.Set(term, default);
+        _kinds.At(term) = 0;
+    }
+
+    private void Add(ReadOnlySpan<byte> word, Intake intake)
+    {
+        int term = Terms.FindOrAdd(word, out _);
+        intake.Terms.Add(term);
+        if (Field.IsStemmed && IsNew(term, (byte)intake.Language) && intake.Stemmer.Stem(word, intake.Language) is var stem && !word.SequenceEqual(stem))
+            AddRoot(term, (byte)intake.Language, stem);
+        if (Field.IsPhonetic && IsNew(term, SoundKind) && Sound.Of(word) is { } sound)
+            AddRoot(term, SoundKind, sound);
+    }
+
+    private bool IsNew(int term, byte kind)
+    {
+        ref uint kinds = ref _kinds.At(term);
+        bool isNew = (kinds & (1u << kind)) == 0;
+        kinds |= 1u << kind;
+        return isNew;
+    }
+
+    private void AddRoot(int term, byte kind, byte[] text)
+    {
+        int root = _roots.FindOrAdd([kind, .. text], out _);
+        _termsOfRoot.Add(root, term);
+        _rootsOfTerm.Set(term, [.. _rootsOfTerm[term], root]);
+        _rootsMade++;
+    }
+}

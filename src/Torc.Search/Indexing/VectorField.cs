@@ -1,0 +1,36 @@
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Vectors;
+
+namespace Torc.Search.Indexing;
+
+internal sealed class VectorField : FieldIndex
+{
+    public VectorField(Field field, ulong seed)
+        : base(field)
+    {
+        Vectors = new VectorStore(field.Vector!);
+        Graph = field.Vector!.Algorithm == VectorAlgorithm.Hnsw ? new NeighbourGraph(Vectors, seed) : null;
+    }
+
+    public VectorStore Vectors { get; }
+
+    public NeighbourGraph? Graph { get; }
+
+    public override long Bytes => Present.Count * 8L + Vectors.Bytes + (Graph?.Bytes ?? 0);
+
+    public override string Expected => $"{Vectors.Options.Dimensions} finite numbers of type {Vectors.Options.Element.ToString().ToUpperInvariant()}";
+
+    public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
+    {
+        intake.Scratch.Clear();
+        for (var reader = new ByteReader(values); reader.Remaining > 0;)
+        {
+            if (!VectorCodec.TryPrepare(reader.ReadBlob(), Vectors.Options, intake.Scratch))
+                return false;
+        }
+        if (Vectors.Set(id, intake.Scratch.Written))
+            Graph?.Changed(id);
+        return true;
+    }
+}

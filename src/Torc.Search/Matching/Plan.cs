@@ -1,0 +1,71 @@
+using Torc.Search.Indexing;
+using Torc.Search.Queries;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Matching;
+
+/// <summary>The matchers of a query for one run.</summary>
+internal sealed class Plan
+{
+    private const int LightMatchersMax = 64;
+
+    private readonly Query _query;
+    private readonly PartContents _contents;
+    private readonly Allowance _allowance;
+    private readonly List<TermsMatcher> _scored = [];
+    private bool _isHeavy;
+    private int _scanners;
+
+    public Plan(Query query, PartContents contents, Allowance allowance)
+    {
+        (_query, _contents, _allowance) = (query, contents, allowance);
+        Root = Build(query.Root, true);
+    }
+
+    public Matcher Root { get; }
+
+    /// <summary>In the order of <see cref="Query.Scored"/>.</summary>
+    public IReadOnlyList<TermsMatcher> Scored => _scored;
+
+    /// <summary>How many words of bits a window may have, for its work to be bounded.</summary>
+    public int WindowWords => _isHeavy || _scanners > LightMatchersMax ? 1 : Paging.Words;
+
+    private Matcher Build(Clause clause, bool isScored)
+    {
+        Matcher matcher = clause switch
+        {
+            AllClause => new AllMatcher(),
+            AndClause and => BuildAnd(and, isScored),
+            OrClause or => new OrMatcher([.. or.Children.Select(child => Build(child, isScored))], _allowance),
+            NotClause not => new NotMatcher(Build(not.Child, false)),
+            OptionalClause optional => new OptionalMatcher(Build(optional.Child, isScored)),
+            TermClause term => new TermMatcher(FieldsOf(term), term, _query.Language, _contents, _allowance),
+            PatternClause pattern => new PatternMatcher(FieldsOf(pattern), pattern.Pattern, _contents, _allowance),
+            RangeClause range => RangeMatcher.Of(range, ((NumericField)_contents.Fields[range.Field.Number]).Numbers, _allowance),
+            CircleClause circle => new CircleMatcher((GeoField)_contents.Fields[circle.Field.Number], circle, _allowance),
+            VectorRangeClause range => new VectorRangeMatcher(((VectorField)_contents.Fields[range.Target.Field.Number]).Vectors, range, _allowance),
+            MissingClause missing => new NotMatcher(new PresenceMatcher(_contents.Fields[missing.Field.Number].Present)),
+            KeysClause keys => new KeysMatcher(_contents.Documents.Keys, keys.Keys, _allowance),
+            _ => new NothingMatcher(),
+        };
+        if (isScored && matcher is TermsMatcher { Fields: [TextField, ..] } words)
+            _scored.Add(words);
+        _isHeavy |= matcher.IsHeavy;
+        _scanners += matcher is RangeMatcher ? 1 : matcher is CircleMatcher ? 16 : 0;
+        return matcher;
+    }
+
+    private AndMatcher BuildAnd(AndClause and, bool isScored)
+    {
+        Matcher[] children = [.. and.Children.Select(child => Build(child, isScored))];
+        return new AndMatcher(children, and.Slop is not null || and.IsInOrder ? Proximity.Of(children, and.Slop, and.IsInOrder, _allowance) : null);
+    }
+
+    private TermField[] FieldsOf(TermsClause clause)
+    {
+        var fields = new TermField[clause.Fields.Length];
+        for (int place = 0; place < fields.Length; place++)
+            fields[place] = (TermField)_contents.Fields[clause.Fields[place].Number];
+        return fields;
+    }
+}

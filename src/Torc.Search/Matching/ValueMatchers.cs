@@ -1,0 +1,100 @@
+using Torc.Search.Indexing;
+using Torc.Search.Queries;
+using Torc.Search.Tables;
+using Torc.Search.Vectors;
+
+namespace Torc.Search.Matching;
+
+internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max, Allowance allowance) : Matcher
+{
+    public override long Estimate => int.MaxValue / 4;
+
+    public static Matcher Of(RangeClause range, DoubleColumn numbers, Allowance allowance)
+    {
+        double min = range.IncludesMin ? range.Min : Math.BitIncrement(range.Min), max = range.IncludesMax ? range.Max : Math.BitDecrement(range.Max);
+        bool isEmpty = min > max || (!range.IncludesMin && min == range.Min) || (!range.IncludesMax && max == range.Max);
+        return isEmpty ? new NothingMatcher() : new RangeMatcher(numbers, min, max, allowance);
+    }
+
+    public override int Next(int from) => numbers.Next(from, min, max);
+
+    public override void Keep(Window window) => allowance.Work -= numbers.Keep(window, min, max);
+}
+
+/// <summary>The band of latitudes is found as a range; what is in it is measured by the haversine.</summary>
+internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowance allowance) : Matcher
+{
+    /// <summary>As Redis has it.</summary>
+    private const double EarthRadiusMeters = 6_372_797.560856;
+
+    private readonly double _degrees = double.RadiansToDegrees(circle.RadiusMeters / EarthRadiusMeters) + 1e-9;
+
+    public override long Estimate => int.MaxValue / 2;
+
+    public override int Next(int from) => points.Latitudes.Next(from, circle.Latitude - _degrees, circle.Latitude + _degrees);
+
+    public override void Keep(Window window)
+    {
+        allowance.Work -= points.Latitudes.Keep(window, circle.Latitude - _degrees, circle.Latitude + _degrees);
+        foreach (int id in window)
+        {
+            bool isInside = false;
+            for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, allowance.Work -= 8)
+                isInside = Meters(points.Longitudes.At(id, index), points.Latitudes.At(id, index)) <= circle.RadiusMeters;
+            if (!isInside)
+                window.Remove(id);
+        }
+    }
+
+    private double Meters(double longitude, double latitude)
+    {
+        double north = Math.Sin(double.DegreesToRadians(latitude - circle.Latitude) / 2), east = Math.Sin(double.DegreesToRadians(longitude - circle.Longitude) / 2);
+        double squared = north * north + Math.Cos(double.DegreesToRadians(latitude)) * Math.Cos(double.DegreesToRadians(circle.Latitude)) * east * east;
+        return 2 * EarthRadiusMeters * Math.Asin(Math.Sqrt(Math.Min(squared, 1)));
+    }
+}
+
+internal sealed class VectorRangeMatcher(VectorStore vectors, VectorRangeClause range, Allowance allowance) : Matcher
+{
+    public override long Estimate => int.MaxValue + 1L;
+
+    public override bool IsHeavy => true;
+
+    public override void Keep(Window window)
+    {
+        foreach (int id in window)
+        {
+            allowance.Work -= vectors.Work;
+            if (!(vectors.Distance(range.Target.Vector, id) <= range.Radius))
+                window.Remove(id);
+        }
+    }
+}
+
+internal sealed class PresenceMatcher(Bits present) : Matcher
+{
+    public override void Keep(Window window) => present.Keep(window);
+}
+
+/// <summary>INKEYS. A number that goes to another key meanwhile does no harm: a run passes over what was born after it.</summary>
+internal sealed class KeysMatcher(NameTable names, byte[][] keys, Allowance allowance) : Matcher
+{
+    private readonly Bits _found = new();
+    private int _prepared;
+
+    public override long Estimate => _found.Count;
+
+    public override bool Prepare()
+    {
+        for (; _prepared < keys.Length && !allowance.IsSpent; _prepared++, allowance.Work -= 20)
+        {
+            if (names.Find(keys[_prepared]) is int id and >= 0)
+                _found.Add(id);
+        }
+        return _prepared == keys.Length;
+    }
+
+    public override int Next(int from) => _found.Next(from);
+
+    public override void Keep(Window window) => _found.Keep(window);
+}

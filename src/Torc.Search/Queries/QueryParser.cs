@@ -1,0 +1,261 @@
+using System.Text;
+using Torc.Search.Definitions;
+
+namespace Torc.Search.Queries;
+
+/// <summary>
+/// The query language of Redis, dialect 2, by recursive descent.
+/// <code>
+/// query    union [=> [KNN …] [=> {attributes}]]
+/// union    all (| all)*
+/// all      unary+
+/// unary    -unary, ~unary, or atom [=> {$name: value; …}]
+/// atom     (union), *, word, "phrase", $parameter, ismissing(@field), @text|text:unary,
+///          @tag:{tag | …}, @number:[from to], @number >= n, @point:[lon lat radius unit], @vector:[VECTOR_RANGE radius $vector]
+/// </code>
+/// A stop word is no clause at all: null.
+/// </summary>
+internal sealed class QueryParser
+{
+    public const int DepthMax = 64;
+
+    private readonly IndexDefinition _definition;
+    private readonly QueryOptions _options;
+    private readonly QueryScanner _scanner;
+    private readonly TermReader _terms;
+    private readonly VectorReader _vectors;
+    private int _depth;
+
+    /// <summary>The fields that words are looked for in here; null outside <c>@field:</c>.</summary>
+    private Field[]? _named;
+
+    public QueryParser(IndexDefinition definition, ReadOnlySpan<byte> text, QueryOptions options)
+    {
+        if (text.Length > QueryScanner.BytesMax)
+            throw QueryScanner.TooLong();
+        (_definition, _options, _scanner) = (definition, options, new QueryScanner(text.ToArray(), options.Parameters));
+        _terms = new TermReader(definition, options, _scanner);
+        _vectors = new VectorReader(_scanner);
+    }
+
+    public Query Parse()
+    {
+        _scanner.SkipSeparators();
+        Clause root = (_scanner.Peek < 0 ? null : Union()) ?? new NothingClause();
+        Nearest? nearest = null;
+        if (_scanner.Take("=>"))
+        {
+            _scanner.Expect("[");
+            _scanner.Expect("KNN");
+            int count = _scanner.Integer("the number of neighbours", 0, int.MaxValue);
+            nearest = _vectors.ReadNearest(count, ReadField(FieldType.Vector));
+        }
+        _scanner.SkipSpaces();
+        if (_scanner.Peek >= 0)
+            throw _scanner.Expected("the end of the query");
+        if (root is AndClause { IsPhrase: false } all && (_options.Slop is not null || _options.IsInOrder))
+            root = Placed(all with { Slop = all.Slop ?? _options.Slop, IsInOrder = all.IsInOrder || _options.IsInOrder });
+        if (_options.Conditions.Count > 0)
+            root = new AndClause([root, .. _options.Conditions]);
+        return new Query(_definition, _options, root, nearest, _vectors.Named(nearest));
+    }
+
+    /// <summary>The meters of a unit of distance; null if it is none.</summary>
+    public static double? MetersOf(ReadOnlySpan<byte> unit) => (unit.Length <= 2 ? Encoding.UTF8.GetString(unit).ToLowerInvariant() : "") switch
+    {
+        "m" => 1,
+        "km" => 1000,
+        "mi" => 1609.34,
+        "ft" => 0.3048,
+        _ => null,
+    };
+
+    private AndClause Placed(AndClause all) =>
+        all.Children.Length <= AndClause.PlacedChildrenMax ? all : throw _scanner.Expected($"at most {AndClause.PlacedChildrenMax} words with SLOP or INORDER");
+
+    private Clause? Union()
+    {
+        var children = new List<Clause>();
+        do
+        {
+            if (Intersection() is { } child)
+                children.Add(child);
+        }
+        while (_scanner.Take("|"));
+        return children.Count > 1 ? new OrClause([.. children]) : children.FirstOrDefault();
+    }
+
+    private Clause? Intersection()
+    {
+        var children = new List<Clause>();
+        do
+        {
+            if (Unary() is { } child)
+                children.Add(child);
+            _scanner.SkipSeparators();
+        }
+        while (_scanner.Peek is not (< 0 or '|' or ')' or '='));
+        return children.Count > 1 ? new AndClause([.. children]) : children.FirstOrDefault();
+    }
+
+    private Clause? Unary()
+    {
+        if (++_depth > DepthMax)
+            throw _scanner.Expected($"a query that is nested at most {DepthMax} deep");
+        _terms.Count(1);
+        _scanner.SkipSeparators();
+        Clause? clause;
+        if (_scanner.TakeHere("-"))
+            clause = Unary() is { } negated ? new NotClause(negated) : null;
+        else if (_scanner.TakeHere("~"))
+            clause = Unary() is { } optional ? new OptionalClause(optional) : null;
+        else
+            clause = WithAttributes(Atom());
+        _depth--;
+        return clause;
+    }
+
+    private Clause? Atom()
+    {
+        if (_scanner.TakeHere("("))
+        {
+            Clause? inner = Union();
+            return _scanner.Take(")") ? inner : throw _scanner.Expected("`)`");
+        }
+        if (_scanner.Peek == '@')
+            return OfField();
+        if (!_scanner.TakeHere("ismissing("))
+            return _terms.ReadWords(_named);
+        _scanner.SkipSpaces();
+        int start = _scanner.At;
+        Field field = ReadField(null);
+        _scanner.Expect(")");
+        return field.IndexesMissing ? new MissingClause(field) : throw _scanner.Expected("a field that was defined with INDEXMISSING", start);
+    }
+
+    private Field ReadField(FieldType? type)
+    {
+        _scanner.Expect("@");
+        return FieldNamed(type);
+    }
+
+    private Field FieldNamed(FieldType? type)
+    {
+        int start = _scanner.At;
+        Field field = _definition.Find(_scanner.Name("the name of a field"))
+            ?? throw new SearchException($"ERR Unknown field at offset {start - 1} near `{SearchException.Quote(_scanner.Since(start))}`: expected a field that FT.INFO lists");
+        return type is null || field.Type == type ? field : throw _scanner.Expected($"a {type.ToString()!.ToUpperInvariant()} field", start - 1);
+    }
+
+    private Clause? OfField()
+    {
+        int start = _scanner.At;
+        Field field = ReadField(null);
+        if (field.Type == FieldType.Text)
+            return OfText(field, start);
+        if (field.Type == FieldType.Numeric && Comparison(field) is { } comparison)
+            return comparison;
+        _scanner.Expect(":");
+        string bracket = field.Type == FieldType.Tag ? "{" : "[";
+        if (!_scanner.Take(bracket))
+            throw _scanner.Expected($"`{bracket}`, since `{field.Name}` is a {field.Type.ToString().ToUpperInvariant()} field");
+        Clause clause = field.Type switch
+        {
+            FieldType.Tag => _terms.ReadTags(field),
+            FieldType.Numeric => Range(field),
+            FieldType.Geo => Circle(field),
+            _ => _vectors.ReadRange(field),
+        };
+        return field.IsIndexed ? clause : new NothingClause();
+    }
+
+    private Clause? OfText(Field first, int start)
+    {
+        List<Field> fields = [first];
+        while (_scanner.TakeHere("|"))
+        {
+            _terms.Count(1);
+            fields.Add(FieldNamed(FieldType.Text));
+        }
+        _scanner.Expect(":");
+        _scanner.SkipSpaces();
+        if (_scanner.Peek is '{' or '[')
+            throw _scanner.Expected($"words, since `{first.Name}` is a TEXT field");
+        if (_named is not null && _options.Dialect > 1)
+            throw _scanner.Expected("words, since a field is named already", start);
+        Field[]? outer = _named;
+        _named = [.. fields.Distinct()];
+        Clause? clause = Unary();
+        _named = outer;
+        return clause;
+    }
+
+    private Clause? Comparison(Field field)
+    {
+        string[] operators = ["==", "!=", "<=", ">=", "<", ">"];
+        if (Array.Find(operators, _scanner.Take) is not { } found)
+            return null;
+        double value = _scanner.Number("a number", double.NegativeInfinity, double.PositiveInfinity);
+        RangeClause below = new(field, double.NegativeInfinity, value, IncludesMax: found == "<="), above = new(field, value, double.PositiveInfinity, IncludesMin: found == ">=");
+        return found switch
+        {
+            _ when !field.IsIndexed => new NothingClause(),
+            "==" => new RangeClause(field, value, value),
+            "!=" => new OrClause([below, above]),
+            "<" or "<=" => below,
+            _ => above,
+        };
+    }
+
+    private RangeClause Range(Field field)
+    {
+        double min = _scanner.Bound("a number, such as 5, (5 or -inf", out bool excludesMin);
+        if (!excludesMin && _scanner.Take("]"))
+            return new RangeClause(field, min, min);
+        double max = _scanner.Bound("a number, such as 5, (5 or +inf", out bool excludesMax);
+        _scanner.Expect("]");
+        return new RangeClause(field, min, max, !excludesMin, !excludesMax);
+    }
+
+    private CircleClause Circle(Field field)
+    {
+        double longitude = _scanner.Number("a longitude", -180, 180), latitude = _scanner.Number("a latitude", -90, 90);
+        double radius = _scanner.Number("a radius", 0, double.PositiveInfinity);
+        _scanner.SkipSeparators();
+        int start = _scanner.At;
+        const string Units = "a unit: m, km, mi or ft";
+        double meters = MetersOf(_scanner.WordOrParameter(Units)) ?? throw _scanner.Expected(Units, start);
+        _scanner.Expect("]");
+        return new CircleClause(field, longitude, latitude, radius * meters);
+    }
+
+    private Clause? WithAttributes(Clause? clause)
+    {
+        for (AttributeReader attributes = new(_scanner); attributes.MoveNext();)
+        {
+            if (attributes.Is("weight"))
+                clause = attributes.Number(0, 1e9) is double weight && clause is not null ? clause with { Weight = weight } : null;
+            else if (attributes.Is("slop"))
+                clause = attributes.Integer(-1, int.MaxValue) is int slop && clause is AndClause all ? Placed(all with { Slop = slop < 0 ? null : slop }) : clause;
+            else if (attributes.Is("inorder"))
+                clause = attributes.Truth() is bool isInOrder && clause is AndClause all ? Placed(all with { IsInOrder = isInOrder }) : clause;
+            else if (attributes.Is("phonetic"))
+                clause = attributes.Truth() || clause is null ? clause : WithoutSounds(clause);
+            else if (clause is VectorRangeClause range)
+                clause = _vectors.WithAttribute(range, attributes);
+            else
+                throw attributes.Unknown("$weight, $slop, $inorder or $phonetic");
+        }
+        return clause;
+    }
+
+    private static Clause WithoutSounds(Clause clause) => clause switch
+    {
+        TermClause term => term with { Sound = null },
+        AndClause and => and with { Children = [.. and.Children.Select(WithoutSounds)] },
+        OrClause or => or with { Children = [.. or.Children.Select(WithoutSounds)] },
+        NotClause not => not with { Child = WithoutSounds(not.Child) },
+        OptionalClause optional => optional with { Child = WithoutSounds(optional.Child) },
+        _ => clause,
+    };
+}

@@ -1,0 +1,178 @@
+using System.Text;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Indexing;
+using Torc.Search.Words;
+
+namespace Torc.Search.Queries;
+
+/// <summary>
+/// The place in the text of a query, and the small things that are read there. A parameter is looked up when its name is read,
+/// and its bytes are handed on as a value: they never pass through here, so they cannot be syntax.
+/// </summary>
+internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> parameters)
+{
+    /// <summary>Of the text, and of the parameters as often as they are used.</summary>
+    public const int BytesMax = 1024 * 1024;
+
+    private const int NearBytesMax = 24;
+
+    private long _bytes = text.Length;
+
+    public int At { get; set; }
+
+    /// <summary>The next byte; -1 at the end.</summary>
+    public int Peek => PeekAt(0);
+
+    public bool IsAtWord => Peek >= 0 && (Letters.IsLetter((byte)Peek) || (Peek == '\\' && PeekAt(1) >= 0));
+
+    public bool IsAtParameter => Peek == '$' && PeekAt(1) >= 0 && Letters.IsLetter((byte)PeekAt(1));
+
+    public int PeekAt(int ahead) => At + ahead < text.Length ? text[At + ahead] : -1;
+
+    public ReadOnlySpan<byte> Since(int start) => text.AsSpan(start, At - start);
+
+    public void SkipSpaces()
+    {
+        while (Peek is >= 0 and <= ' ')
+            At++;
+    }
+
+    /// <summary>Spaces, and the punctuation that only separates words.</summary>
+    public void SkipSeparators()
+    {
+        while (Peek is (>= 0 and <= ' ') or ',' or '.' or '!' or '#' or '&' or '+' or '/' or '?' or '^' or '`' or 127 || (Peek == '\'' && !IsAtSingleQuoted()))
+            At++;
+    }
+
+    /// <summary>Takes these characters, in any case, if they come right here.</summary>
+    public bool TakeHere(string expected)
+    {
+        if (At + expected.Length > text.Length || !Ascii.EqualsIgnoreCase(text.AsSpan(At, expected.Length), expected))
+            return false;
+        At += expected.Length;
+        return true;
+    }
+
+    public bool Take(string expected)
+    {
+        SkipSpaces();
+        return TakeHere(expected);
+    }
+
+    /// <summary>Takes the word unless it is the beginning of a longer one.</summary>
+    public bool TakeWord(string word)
+    {
+        int start = At;
+        if (Take(word) && !IsAtWord)
+            return true;
+        At = start;
+        return false;
+    }
+
+    public void Expect(string expected)
+    {
+        if (!Take(expected))
+            throw Expected($"`{expected}`");
+    }
+
+    /// <summary>Letters and escaped characters, without the backslashes.</summary>
+    public byte[] Word(string what)
+    {
+        if (!IsAtWord)
+            throw Expected(what);
+        int start = At;
+        while (IsAtWord)
+            At += Peek == '\\' ? 2 : 1;
+        return Unescape(Since(start));
+    }
+
+    public string Name(string what) => Encoding.UTF8.GetString(Word(what));
+
+    public byte[] Parameter()
+    {
+        SkipSpaces();
+        int start = At;
+        if (!TakeHere("$"))
+            throw Expected("a parameter, such as $name");
+        if (!parameters.TryGetValue(Name("the name of a parameter"), out byte[]? value))
+            throw new SearchException($"ERR No such parameter `{SearchException.Quote(Since(start + 1))}` at offset {start}: give it after PARAMS");
+        return (_bytes += value.Length) <= BytesMax ? value : throw TooLong();
+    }
+
+    public byte[] WordOrParameter(string what) => IsAtParameter ? Parameter() : Word(what);
+
+    /// <summary>What stands between the quote that is here and its like, with its backslashes.</summary>
+    public byte[] Quoted()
+    {
+        int quote = text[At++], start = At;
+        while (Peek != quote)
+        {
+            if (Peek < 0)
+                throw Expected($"the closing {(char)quote}");
+            At += Peek == '\\' && PeekAt(1) >= 0 ? 2 : 1;
+        }
+        return text[start..At++];
+    }
+
+    /// <summary>A number or a parameter that holds one, with a sign or without. <paramref name="isExclusive"/> tells of a <c>(</c> before it.</summary>
+    public double Bound(string what, out bool isExclusive)
+    {
+        while (Peek is (>= 0 and <= ' ') or ',')
+            At++;
+        int start = At;
+        isExclusive = TakeHere("(");
+        bool isNegated = PeekAt(1) == '$' && !TakeHere("+") && TakeHere("-");
+        int digits = At;
+        while (Peek is '+' or '-' or '.' || (Peek >= 0 && char.IsAsciiLetterOrDigit((char)Peek)))
+            At++;
+        if (NumericField.TryParse(At == digits && IsAtParameter ? Parameter() : Since(digits), out double value))
+            return isNegated ? -value : value;
+        At = start;
+        throw Expected(what);
+    }
+
+    public double Number(string what, double min, double max)
+    {
+        SkipSpaces();
+        int start = At;
+        double value = Bound(what, out bool isExclusive);
+        if (!isExclusive && value >= min && value <= max)
+            return value;
+        At = start;
+        throw Expected($"{what} from {min} to {max}");
+    }
+
+    public int Integer(string what, int min, int max)
+    {
+        SkipSpaces();
+        int start = At;
+        double value = Number(what, min, max);
+        if (double.IsInteger(value))
+            return (int)value;
+        At = start;
+        throw Expected($"{what}, an integer");
+    }
+
+    public SearchException Expected(string what, int? at = null)
+    {
+        int offset = Math.Min(at ?? At, text.Length);
+        string near = offset == text.Length ? "the end" : $"`{Encoding.UTF8.GetString(text.AsSpan(offset, Math.Min(NearBytesMax, text.Length - offset)))}`";
+        return new SearchException($"ERR Syntax error at offset {offset} near {near}: expected {what}");
+    }
+
+    public static SearchException TooLong() => new($"ERR A query has at most {BytesMax} bytes, with its parameters");
+
+    public static byte[] Unescape(ReadOnlySpan<byte> escaped)
+    {
+        if (!escaped.Contains((byte)'\\'))
+            return escaped.ToArray();
+        using var plain = new ByteWriter(escaped.Length);
+        for (int at = 0; at < escaped.Length; at++)
+            plain.WriteByte(escaped[escaped[at] == '\\' && at + 1 < escaped.Length ? ++at : at]);
+        return plain.Written.ToArray();
+    }
+
+    /// <summary>Else it is an apostrophe.</summary>
+    private bool IsAtSingleQuoted() => (At == 0 || !Letters.IsLetter(text[At - 1])) && text.AsSpan(At + 1).Contains((byte)'\'');
+}

@@ -1,0 +1,175 @@
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Words;
+
+namespace Torc.Search.Queries;
+
+/// <summary>The words and tags of a query, and the count of its clauses.</summary>
+internal sealed class TermReader(IndexDefinition definition, QueryOptions options, QueryScanner scanner)
+{
+    /// <summary>A word counts once for each field that it is looked for in.</summary>
+    public const int ClausesMax = 16_384;
+
+    private const int FuzzinessMax = 3;
+
+    private Stemmer? _stemmer;
+    private Field[]? _everywhere;
+    private int _clauses;
+
+    public void Count(int clauses)
+    {
+        if ((_clauses += clauses) > ClausesMax)
+            throw scanner.Expected($"a query of at most {ClausesMax} clauses");
+    }
+
+    /// <summary>A word, a pattern, a phrase, or <c>*</c>; null for a stop word.</summary>
+    /// <param name="named">Null: the query names no field.</param>
+    public Clause? ReadWords(Field[]? named)
+    {
+        Field[] fields = named is null
+            ? _everywhere ??= [.. (options.Fields ?? definition.Fields).Where(field => field is { Type: FieldType.Text, IsIndexed: true })]
+            : [.. named.Where(field => field.IsIndexed && options.Fields?.Contains(field) != false)];
+        int start = scanner.At;
+        if (scanner.Peek == '%')
+            return Fuzzy(fields);
+        if (scanner.Peek is '"' or '\'')
+            return Phrase(fields, start);
+        if (TryWildcard(fields, true) is { } wildcard)
+            return wildcard;
+        bool isOpenBefore = scanner.TakeHere("*");
+        if (isOpenBefore && !scanner.IsAtWord && !scanner.IsAtParameter)
+            return new AllClause();
+        bool isParameter = scanner.IsAtParameter;
+        byte[] text = scanner.WordOrParameter("a word, a \"phrase\", @field, `(`, `-` or `*`");
+        if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), Letters.Lower(text)) is { } affix)
+            return affix;
+        if (!isParameter)
+            return IsStopWord(Letters.Lower(text)) ? null : Word(fields, Letters.Lower(text), !options.IsVerbatim);
+
+        // A parameter without words finds nothing. Were it dropped as a stop word is, a user's text could widen the query.
+        Clause[] words = text.Length == 0 ? [Word(fields, text, false)] : Words(fields, text, !options.IsVerbatim);
+        return words.Length > 1 ? new AndClause(words) : words.FirstOrDefault() ?? new NothingClause();
+    }
+
+    /// <summary>After <c>@field:{</c>. Any character but <c>{ | }</c> may stand in a tag without a backslash.</summary>
+    public Clause ReadTags(Field field)
+    {
+        Field[] fields = [field];
+        var tags = new List<Clause>();
+        do
+        {
+            scanner.SkipSpaces();
+            tags.Add(TryWildcard(fields, !field.IsCaseSensitive) ?? Tag(fields));
+        }
+        while (scanner.Take("|"));
+        if (!scanner.Take("}"))
+            throw scanner.Expected("`|` or `}`");
+        return tags.Count > 1 ? new OrClause([.. tags]) : tags[0];
+    }
+
+    private Clause Tag(Field[] fields)
+    {
+        int start = scanner.At;
+        bool isOpenBefore = scanner.TakeHere("*");
+        byte[] text = scanner.IsAtParameter ? scanner.Parameter() : scanner.Peek is '"' or '\'' ? QueryScanner.Unescape(scanner.Quoted()) : BareTag(isOpenBefore);
+        text = text.AsSpan().Trim(" \t\r\n"u8).ToArray();
+        if (!fields[0].IsCaseSensitive)
+            text = Letters.Lower(text);
+        if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), text) is { } affix)
+            return affix;
+        if (scanner.At - start == 2 && text.Length == 0 && scanner.Since(start)[0] != '$' && !fields[0].IndexesEmpty)
+            throw scanner.Expected("a tag that is not empty, since the field was defined without INDEXEMPTY", start);
+        Count(1);
+        return new TermClause(fields, text);
+    }
+
+    private byte[] BareTag(bool mayBeEmpty)
+    {
+        int start = scanner.At;
+        while (scanner.Peek is not (< 0 or '{' or '|' or '}') && !(scanner.Peek == '*' && scanner.PeekAt(1) is < 0 or ' ' or '|' or '}'))
+            scanner.At += scanner.Peek == '\\' && scanner.PeekAt(1) >= 0 ? 2 : 1;
+        return scanner.At > start || mayBeEmpty ? QueryScanner.Unescape(scanner.Since(start)) : throw scanner.Expected("a tag");
+    }
+
+    private Clause? TryAffix(Field[] fields, bool isOpenBefore, bool isOpenAfter, byte[] text) =>
+        isOpenBefore || isOpenAfter ? Pattern(fields, new TermPattern(!isOpenBefore ? PatternKind.Prefix : isOpenAfter ? PatternKind.Infix : PatternKind.Suffix, text)) : null;
+
+    private Clause? TryWildcard(Field[] fields, bool lowers)
+    {
+        if (scanner.Peek != 'w' || scanner.PeekAt(1) != '\'')
+            return null;
+        scanner.At += 2;
+        byte[] text;
+        if (scanner.IsAtParameter)
+        {
+            text = scanner.Parameter();
+            scanner.Expect("'");
+        }
+        else
+        {
+            scanner.At--;
+            text = scanner.Quoted();
+        }
+        return Pattern(fields, new TermPattern(PatternKind.Wildcard, lowers ? Letters.Lower(text) : text));
+    }
+
+    private Clause Fuzzy(Field[] fields)
+    {
+        int distance = 0;
+        while (distance < FuzzinessMax && scanner.TakeHere("%"))
+            distance++;
+        byte[] word = Letters.Lower(scanner.WordOrParameter($"a word after at most {FuzzinessMax} `%`"));
+        return scanner.TakeHere(new string('%', distance))
+            ? Pattern(fields, new TermPattern(PatternKind.Fuzzy, word, distance))
+            : throw scanner.Expected($"`{new string('%', distance)}`");
+    }
+
+    private Clause Pattern(Field[] fields, TermPattern pattern)
+    {
+        if (pattern.Kind is PatternKind.Fuzzy or PatternKind.Wildcard && pattern.Text.Length > TermPattern.TextBytesMax)
+            throw scanner.Expected($"a pattern of at most {TermPattern.TextBytesMax} bytes before this");
+        Count(fields.Length);
+        return fields.Length == 0 ? new NothingClause() : new PatternClause(fields, pattern);
+    }
+
+    private Clause? Phrase(Field[] fields, int start)
+    {
+        byte[] text = scanner.Quoted();
+        if (scanner.TakeHere("*"))
+            return TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(text)));
+        if (text.Length == 0)
+            return fields.Any(field => field.IndexesEmpty) ? Word(fields, text, false) : throw scanner.Expected("words, since the field was defined without INDEXEMPTY", start);
+        Clause[] words = Words(fields, text, false);
+        if (words.Length > AndClause.PlacedChildrenMax)
+            throw scanner.Expected($"a phrase of at most {AndClause.PlacedChildrenMax} words", start);
+        return words.Length > 1 ? new AndClause(words, 0, true) { IsPhrase = true } : words.FirstOrDefault();
+    }
+
+    private Clause[] Words(Field[] fields, byte[] text, bool expands)
+    {
+        using var scratch = new ByteWriter();
+        var words = new List<Clause>();
+        for (var reader = new WordReader(text, scratch); reader.MoveNext();)
+        {
+            if (!IsStopWord(reader.Word))
+                words.Add(Word(fields, reader.Word.ToArray(), expands));
+        }
+        return [.. words];
+    }
+
+    private bool IsStopWord(ReadOnlySpan<byte> word) => !options.KeepsStopWords && definition.StopWords.Contains(word);
+
+    private Clause Word(Field[] fields, byte[] word, bool expands)
+    {
+        byte[][] synonyms = expands ? definition.Synonyms.Of(word) : [];
+        Count(Math.Max(fields.Length, 1) * (1 + synonyms.Length));
+        if (fields.Length == 0)
+            return new NothingClause();
+        return new TermClause(fields, word)
+        {
+            Stem = expands && fields.Any(field => field.IsStemmed) ? (_stemmer ??= new Stemmer()).Stem(word, options.Language ?? definition.Language) : null,
+            Sound = expands && fields.Any(field => field.IsPhonetic) ? Sound.Of(word) : null,
+            Synonyms = synonyms,
+        };
+    }
+}

@@ -1,0 +1,87 @@
+using System.Text;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Vectors;
+
+namespace Torc.Search.Queries;
+
+/// <summary>The clauses of a query that hold a vector, and the names of their distances.</summary>
+internal sealed class VectorReader(QueryScanner scanner)
+{
+    private const int NamedMax = 16;
+
+    private readonly List<VectorTarget> _named = [];
+
+    /// <summary>The vectors whose distance has a name; that of KNN first.</summary>
+    public VectorTarget[] Named(Nearest? nearest)
+    {
+        VectorTarget[] named = nearest is null ? [.. _named] : [nearest.Target, .. _named];
+        return named.Length <= NamedMax && named.DistinctBy(target => target.Name).Count() == named.Length
+            ? named
+            : throw new SearchException($"ERR A query names at most {NamedMax} distances, each differently");
+    }
+
+    /// <summary>After <c>@field:[</c>.</summary>
+    public VectorRangeClause ReadRange(Field field)
+    {
+        scanner.Expect("VECTOR_RANGE");
+        double radius = scanner.Number("a radius", 0, double.PositiveInfinity);
+        var range = new VectorRangeClause(ReadTarget(field, null), radius);
+        scanner.Expect("]");
+        return range;
+    }
+
+    public VectorRangeClause WithAttribute(VectorRangeClause range, AttributeReader attribute)
+    {
+        if (attribute.Is("yield_distance_as"))
+            _named.Add(range.Target with { Name = ReadName() });
+        else if (attribute.Is("epsilon"))
+            attribute.Number(0, double.PositiveInfinity); // a range is exact
+        else
+            throw attribute.Unknown("$yield_distance_as, $epsilon or $weight");
+        return range;
+    }
+
+    /// <summary>After <c>[KNN count @field</c>.</summary>
+    public Nearest ReadNearest(int count, Field field)
+    {
+        var nearest = new Nearest(ReadTarget(field, $"__{field.Name}_score"), count, field.Vector!.SearchBreadth, false);
+        while (!scanner.Take("]"))
+            nearest = WithOption(nearest, name => scanner.TakeWord(name == "yield_distance_as" ? "AS" : name)) ?? throw scanner.Expected("AS, EF_RUNTIME, HYBRID_POLICY or `]`");
+        for (AttributeReader attributes = new(scanner); attributes.MoveNext();)
+            nearest = WithOption(nearest, attributes.Is) ?? throw attributes.Unknown("$yield_distance_as, $ef_runtime or $hybrid_policy");
+        return nearest;
+    }
+
+    private Nearest? WithOption(Nearest nearest, Func<string, bool> isNext)
+    {
+        if (isNext("yield_distance_as"))
+            return nearest with { Target = nearest.Target with { Name = ReadName() } };
+        if (isNext("ef_runtime"))
+            return nearest with { Breadth = scanner.Integer("EF_RUNTIME", 1, VectorOptions.BreadthMax) };
+        if (isNext("hybrid_policy"))
+            return nearest with { IsExact = ReadName().Equals("ADHOC_BF", StringComparison.OrdinalIgnoreCase) };
+        if (!isNext("batch_size") && !isNext("epsilon") && !isNext("shard_k_ratio"))
+            return null;
+        scanner.Number("a number", 0, double.PositiveInfinity); // they tune ways that are not taken here
+        return nearest;
+    }
+
+    private string ReadName()
+    {
+        scanner.SkipSpaces();
+        return Encoding.UTF8.GetString(scanner.WordOrParameter("a name"));
+    }
+
+    private VectorTarget ReadTarget(Field field, string? name)
+    {
+        scanner.SkipSpaces();
+        int start = scanner.At;
+        byte[] sent = scanner.Parameter();
+        using var prepared = new ByteWriter();
+        VectorOptions options = field.Vector!;
+        return VectorCodec.TryPrepare(sent, options, prepared)
+            ? new VectorTarget(field, prepared.Written.ToArray(), name)
+            : throw scanner.Expected($"a vector of {options.Dimensions} finite numbers, {options.Bytes} bytes; the parameter has {sent.Length}", start);
+    }
+}

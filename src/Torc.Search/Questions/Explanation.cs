@@ -1,0 +1,20 @@
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Running;
+
+namespace Torc.Search.Questions;
+
+public static class Explanation
+{
+    /// <summary>The reply to a whole FT.EXPLAIN, or with <paramref name="asLines"/> to FT.EXPLAINCLI; or its error.</summary>
+    public static void Write(IndexDefinition definition, CommandBuffer command, ByteWriter to, RespProtocol protocol, bool asLines)
+    {
+        if (!SearchQuestion.TryParse(definition, command, SearchLimits.Default with { ResultsMax = int.MaxValue }, out Question? question, out string? error))
+            to.Error(error);
+        else if (asLines)
+            Reply.Write(question.Query.Explain().Split('\n'), to, protocol);
+        else
+            to.Bulk(question.Query.Explain());
+    }
+}

@@ -1,0 +1,86 @@
+using System.Runtime.InteropServices;
+using Torc.Base;
+using Torc.Search.Indexing;
+
+namespace Torc.Search.Questions;
+
+/// <summary>A document that may be on the page.</summary>
+internal sealed class Hit
+{
+    private const int OwnBytes = 200;
+
+    /// <summary>Its number in the part; not encoded.</summary>
+    public int Id { get; set; }
+
+    public byte[] Key { get; set; } = [];
+
+    public DocumentVersion Version { get; set; }
+
+    /// <summary>What it sorts by: its score or a number; 0 with a text; NaN when the value is missing.</summary>
+    public double Number { get; set; }
+
+    public byte[]? Text { get; set; }
+
+    /// <summary>That of KNN.</summary>
+    public double Distance { get; set; }
+
+    /// <summary>What its score is made of.</summary>
+    public float[] Figures { get; set; } = [];
+
+    public byte[]? Payload { get; set; }
+
+    /// <summary>What it shows, as the pairs of a document.</summary>
+    public byte[] Pairs { get; set; } = [];
+
+    public long Bytes => OwnBytes + Key.Length + (Text?.Length ?? 0) + Figures.Length * 4 + (Payload?.Length ?? 0) + Pairs.Length;
+
+    public static Hit Decode(ref ByteReader reader) => new()
+    {
+        Key = reader.ReadBlob().ToArray(),
+        Version = new DocumentVersion(reader.ReadUInt64(), reader.ReadUInt64()),
+        Number = BitConverter.UInt64BitsToDouble(reader.ReadUInt64()),
+        Distance = BitConverter.UInt64BitsToDouble(reader.ReadUInt64()),
+        Text = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
+        Payload = reader.ReadByte() == 0 ? null : reader.ReadBlob().ToArray(),
+        Figures = MemoryMarshal.Cast<byte, float>(reader.ReadBlob()).ToArray(),
+        Pairs = reader.ReadBlob().ToArray(),
+    };
+
+    public void Encode(ByteWriter to)
+    {
+        to.WriteBlob(Key);
+        to.WriteUInt64(Version.High);
+        to.WriteUInt64(Version.Low);
+        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Number));
+        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(Distance));
+        WriteIfAny(Text, to);
+        WriteIfAny(Payload, to);
+        to.WriteBlob(MemoryMarshal.AsBytes(Figures.AsSpan()));
+        to.WriteBlob(Pairs);
+    }
+
+    private static void WriteIfAny(byte[]? bytes, ByteWriter to)
+    {
+        to.WriteByte(bytes is null ? (byte)0 : (byte)1);
+        if (bytes is not null)
+            to.WriteBlob(bytes);
+    }
+}
+
+/// <summary>The order of a page. Missing values come last either way; ties go by version, which is the order of the writes, and then by key.</summary>
+internal sealed class HitOrder(bool isDescending) : IComparer<Hit>
+{
+    public bool IsDescending { get; } = isDescending;
+
+    public static int CompareTies(Hit x, Hit y) => x.Version.CompareTo(y.Version) is int order and not 0 ? order : x.Key.AsSpan().SequenceCompareTo(y.Key);
+
+    public int Compare(Hit? x, Hit? y) => CompareValues(x!.Number, x.Text, y!) is int order and not 0 ? order : CompareTies(x, y!);
+
+    public int CompareValues(double number, ReadOnlySpan<byte> text, Hit other)
+    {
+        if (double.IsNaN(number) || double.IsNaN(other.Number))
+            return double.IsNaN(number).CompareTo(double.IsNaN(other.Number));
+        int order = other.Text is null ? number.CompareTo(other.Number) : text.SequenceCompareTo(other.Text);
+        return IsDescending ? -order : order;
+    }
+}

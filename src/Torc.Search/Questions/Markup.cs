@@ -1,0 +1,133 @@
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Indexing;
+using Torc.Search.Matching;
+using Torc.Search.Running;
+using Torc.Search.Words;
+
+namespace Torc.Search.Questions;
+
+/// <summary>HIGHLIGHT puts tags around the words that were asked for; SUMMARIZE cuts a text down to the passages that have most of them.</summary>
+internal sealed class Markup
+{
+    private const int TagBytesMax = 256;
+
+    /// <summary>Null: not asked for. Empty: all TEXT fields.</summary>
+    private Field[]? _highlighted;
+    private Field[]? _summarized;
+    private byte[] _open = "<b>"u8.ToArray();
+    private byte[] _close = "</b>"u8.ToArray();
+    private byte[] _separator = "... "u8.ToArray();
+    private int _passages = 3;
+    private int _passageWords = 20;
+
+    public bool TryRead(ArgumentReader arguments, IndexDefinition definition)
+    {
+        if (arguments.Take("HIGHLIGHT"))
+        {
+            _highlighted = arguments.Take("FIELDS") ? SearchOptions.ReadFields(arguments, definition) : [];
+            if (arguments.Take("TAGS"))
+                (_open, _close) = (ReadTag(arguments), ReadTag(arguments));
+            return true;
+        }
+        if (!arguments.Take("SUMMARIZE"))
+            return false;
+        _summarized = arguments.Take("FIELDS") ? SearchOptions.ReadFields(arguments, definition) : [];
+        while (true)
+        {
+            if (arguments.Take("FRAGS"))
+                _passages = (int)arguments.Integer("FRAGS", 0, ushort.MaxValue);
+            else if (arguments.Take("LEN"))
+                _passageWords = (int)arguments.Integer("LEN", 1, ushort.MaxValue);
+            else if (arguments.Take("SEPARATOR"))
+                _separator = ReadTag(arguments);
+            else
+                return true;
+        }
+    }
+
+    public bool Changes(Field field) => Applies(_highlighted, field) || Applies(_summarized, field);
+
+    /// <summary>The field that a hash has under this name, if there is any markup.</summary>
+    public Field? FieldAt(ReadOnlySpan<byte> name, IndexDefinition definition)
+    {
+        foreach (Field field in (_highlighted ?? _summarized) is null || definition.IsJson ? [] : definition.Fields)
+        {
+            if (field.Type == FieldType.Text && name.SequenceEqual(field.Path.Name))
+                return field;
+        }
+        return null;
+    }
+
+    public byte[] Apply(ReadOnlySpan<byte> text, Field field, int id, Matches matches)
+    {
+        List<Word> words = WordsOf(text, (TermField)matches.Contents.Fields[field.Number], id, matches);
+        bool highlights = Applies(_highlighted, field);
+        using var to = new ByteWriter(text.Length);
+        if (!Applies(_summarized, field))
+        {
+            Write(text, 0, text.Length, words, highlights, to);
+            return to.Written.ToArray();
+        }
+        foreach ((int first, int count) in Passages(words))
+        {
+            Write(text, words[first].Start, words[first + count - 1].End, words.GetRange(first, count), highlights, to);
+            to.Write(_separator);
+        }
+        if (to.Length > 0)
+            return to.Written.ToArray();
+        long shown = Math.Max(_passages, 1) * (long)_passageWords;
+        return (words.Count <= shown ? text : text[..words[(int)shown - 1].End]).ToArray();
+    }
+
+    private static bool Applies(Field[]? fields, Field field) => field.Type == FieldType.Text && fields is not null && (fields.Length == 0 || fields.Contains(field));
+
+    private static byte[] ReadTag(ArgumentReader arguments) =>
+        arguments.Peek.Length <= TagBytesMax ? arguments.Bytes("a tag or a separator").ToArray() : throw arguments.Expected($"at most {TagBytesMax} bytes");
+
+    private static List<Word> WordsOf(ReadOnlySpan<byte> text, TermField field, int id, Matches matches)
+    {
+        (TermsMatcher Matcher, int Place)[] lookers = [.. matches.Plan.Scored.Select(matcher => (matcher, Place: Array.IndexOf(matcher.Fields, field))).Where(found => found.Place >= 0)];
+        foreach ((TermsMatcher matcher, _) in lookers)
+            matcher.Refresh();
+        var words = new List<Word>();
+        using var scratch = new ByteWriter();
+        for (var reader = new WordReader(text, scratch); words.Count < TermField.TermsMax && reader.MoveNext();)
+        {
+            int term = field.Terms.Find(reader.Word);
+            words.Add(new Word(reader.Start, reader.End, term >= 0 && Array.Exists(lookers, looker => looker.Matcher.Likeness(looker.Place, term, id) > 0)));
+            matches.Spend(10 + lookers.Length);
+        }
+        return words;
+    }
+
+    /// <summary>Each begins half its length before a word that was asked for. Those with most such words, in the order of the text.</summary>
+    private IEnumerable<(int First, int Count)> Passages(List<Word> words)
+    {
+        var passages = new List<(int First, int Count, int Asked)>();
+        for (int end = 0; words.FindIndex(end, word => word.IsAsked) is int asked and >= 0;)
+        {
+            int first = Math.Max(end, asked - _passageWords / 2), count = Math.Min(_passageWords, words.Count - first);
+            passages.Add((first, count, words.GetRange(first, count).Count(word => word.IsAsked)));
+            end = first + count;
+        }
+        return passages.OrderByDescending(passage => passage.Asked).Take(_passages).Select(passage => (passage.First, passage.Count)).Order();
+    }
+
+    private void Write(ReadOnlySpan<byte> text, int start, int end, List<Word> words, bool highlights, ByteWriter to)
+    {
+        foreach (Word word in words)
+        {
+            if (!highlights || !word.IsAsked)
+                continue;
+            to.Write(text[start..word.Start]);
+            to.Write(_open);
+            to.Write(text[word.Start..word.End]);
+            to.Write(_close);
+            start = word.End;
+        }
+        to.Write(text[start..end]);
+    }
+
+    private readonly record struct Word(int Start, int End, bool IsAsked);
+}

@@ -1,0 +1,56 @@
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Queries;
+using Torc.Search.Running;
+
+namespace Torc.Search.Questions;
+
+/// <summary><c>FT.PROFILE index SEARCH|AGGREGATE [LIMITED] QUERY query …</c>: the results, the time that they took, and the tree of the query.</summary>
+public static class Profile
+{
+    public static bool IsAggregate(CommandBuffer command) => IsProfile(command) && command.Count > 2 && Ascii.EqualsIgnoreCase(command[2], "AGGREGATE"u8);
+
+    /// <summary>The index of the query's text, also in a command that is no FT.PROFILE.</summary>
+    /// <exception cref="SearchException">The words before it are wrong.</exception>
+    public static int QueryAt(CommandBuffer command)
+    {
+        if (!IsProfile(command))
+            return 2;
+        var arguments = new ArgumentReader(command, 2);
+        if (!arguments.Take("SEARCH") && !arguments.Take("AGGREGATE"))
+            throw arguments.Expected("SEARCH or AGGREGATE");
+        arguments.Take("LIMITED");
+        arguments.Expect("QUERY");
+        return arguments.At;
+    }
+
+    public static void Write(ByteWriter to, RespProtocol protocol, Question question, Partial merged, double totalMs) =>
+        Write(to, protocol, question.Query, () => merged.WriteReply(to, protocol), (merged as SearchPartial)?.Shown, totalMs);
+
+    /// <param name="writeResults">Writes the reply of the command itself.</param>
+    /// <param name="matched">Null when it is not known.</param>
+    public static void Write(ByteWriter to, RespProtocol protocol, Query query, Action writeResults, long? matched, double totalMs)
+    {
+        bool isOld = protocol == RespProtocol.Resp2;
+        to.Write(isOld ? "*2\r\n"u8 : "%2\r\n+Results\r\n"u8);
+        writeResults();
+        to.Write(isOld ? default : "+Profile\r\n"u8);
+        Reply iterators = Iterators(QueryPrinter.TreeOf(query));
+        if (matched is not null)
+            iterators.Insert(1, ("Counter", matched));
+        var whole = new Reply { { "Total profile time", totalMs }, { "Warning", "None" }, { "Iterators profile", iterators } };
+        new Reply { { "Shards", new[] { whole } }, { "Coordinator", new Reply() } }.Write(to, protocol);
+    }
+
+    private static bool IsProfile(CommandBuffer command) => Ascii.EqualsIgnoreCase(command[0], "FT.PROFILE"u8);
+
+    private static Reply Iterators(QueryPrinter.Branch branch)
+    {
+        var reply = new Reply { { "Type", branch.Label.TrimEnd() + branch.After } };
+        if (branch.Children.Length > 0)
+            reply.Add("Child iterators", branch.Children.Select(Iterators).ToArray());
+        return reply;
+    }
+}

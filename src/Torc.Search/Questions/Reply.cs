@@ -1,0 +1,60 @@
+using Torc.Base;
+using Torc.Protocols.Resp;
+
+namespace Torc.Search.Questions;
+
+/// <summary>A map of a reply that is made before it is written, for replies that are rare and have many parts.</summary>
+internal sealed class Reply : List<(string Name, object? Value)>
+{
+    /// <summary>Words that follow the pairs in RESP2, and are the value of <c>flags</c> in RESP3.</summary>
+    public string[]? Flags { get; init; }
+
+    public void Add(string name, object? value) => Add((name, value));
+
+    /// <summary>A string is a simple string; a user's text comes as bytes.</summary>
+    public static void Write(object? value, ByteWriter to, RespProtocol protocol)
+    {
+        switch (value)
+        {
+            case string word:
+                to.SimpleString(word);
+                break;
+            case byte[] text:
+                to.Bulk(text);
+                break;
+            case int or long:
+                to.Integer(Convert.ToInt64(value));
+                break;
+            case double number:
+                to.Double(number, protocol);
+                break;
+            case Reply map:
+                map.Write(to, protocol);
+                break;
+            case IReadOnlyCollection<object> items:
+                to.ArrayHeader(items.Count);
+                foreach (object item in items)
+                    Write(item, to, protocol);
+                break;
+            default:
+                to.Null(protocol);
+                break;
+        }
+    }
+
+    public void Write(ByteWriter to, RespProtocol protocol)
+    {
+        bool isOld = protocol == RespProtocol.Resp2;
+        if (isOld)
+            to.ArrayHeader(2 * Count + (Flags?.Length ?? 0));
+        else
+            to.MapHeader(Count + (Flags is null ? 0 : 1), protocol);
+        foreach ((string name, object? value) in Flags is null || isOld ? this : this.Append(("flags", Flags)))
+        {
+            to.SimpleString(name);
+            Write(value, to, protocol);
+        }
+        foreach (string flag in isOld ? Flags ?? [] : [])
+            to.SimpleString(flag);
+    }
+}

@@ -1,0 +1,224 @@
+using System.Globalization;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Running;
+using Torc.Search.Words;
+
+namespace Torc.Search.Questions;
+
+/// <summary>Counts the matches and keeps the best. Only those are read, at the end; one that has changed by then is shown as it is then, or dropped.</summary>
+internal sealed class SearchCollector : Collector
+{
+    private readonly SearchOptions _options;
+    private readonly SearchPartial _partial;
+    private readonly HitOrder _order;
+
+    /// <summary>The worst is on top.</summary>
+    private readonly PriorityQueue<Hit, Hit> _best;
+    private readonly ByteWriter _value = new(16);
+    private readonly ByteWriter _scratch = new(16);
+    private readonly ByteWriter _pairs = new(16);
+    private long? _changes;
+
+    public SearchCollector(SearchQuestion question)
+    {
+        (_options, _partial) = (question.Options, new SearchPartial(question));
+        HitOrder order = _order = _partial.Order;
+        _best = new PriorityQueue<Hit, Hit>(Comparer<Hit>.Create((x, y) => order.Compare(y, x)));
+    }
+
+    public override Partial Result => _partial;
+
+    private bool SortsByText => _options.Sort?.Field is { Type: not FieldType.Numeric };
+
+    public override int Take(ReadOnlySpan<int> ids, Matches matches)
+    {
+        _changes ??= matches.Contents.Changes;
+        int taken = 0;
+        if (_options.Kept == 0)
+        {
+            taken = ids.Length;
+        }
+        else if (_options.Sort?.Field is { Type: FieldType.Numeric } field)
+        {
+            // Numbers often grow with the documents' own, as times do: from the better end, few of a batch enter the best.
+            for (; taken < ids.Length; taken++)
+                Offer(ids[_order.IsDescending ? ^(taken + 1) : taken], field, matches);
+            matches.Spend(taken);
+        }
+        else
+        {
+            for (; taken < ids.Length && (taken == 0 || !matches.IsSpent) && TryRank(ids[taken], matches, out double number, out ReadOnlySpan<byte> text); taken++)
+                Offer(ids[taken], number, text, matches);
+        }
+        _partial.Total += taken;
+        return taken;
+    }
+
+    public override bool Finish(Matches matches)
+    {
+        for (bool isFirst = true; _best.TryPeek(out Hit? hit, out _); isFirst = false)
+        {
+            if (matches.IsSpent && !isFirst)
+                return false;
+            DocumentRead read = Complete(hit, matches);
+            if (read == DocumentRead.NotNow)
+                return false;
+            _best.Dequeue();
+            if (read == DocumentRead.Found)
+                _partial.Hits.Add(hit);
+            else
+                _partial.Total--;
+        }
+        _partial.Hits.Reverse();
+        if (matches.Query.Scored.Count > 0)
+            _partial.Rarity.Add(matches.Scoring.Rarity);
+        _value.Dispose();
+        _scratch.Dispose();
+        _pairs.Dispose();
+        return true;
+    }
+
+    /// <summary>False when the row is needed, and not at hand.</summary>
+    private bool TryRank(int id, Matches matches, out double number, out ReadOnlySpan<byte> text)
+    {
+        text = default;
+        matches.Spend(1);
+        if (_options.Sort is not { Field: { } field })
+        {
+            number = _options.Sort is null ? matches.Score(id) : matches.Distance(id, _options.Sort.Distance);
+            return true;
+        }
+        number = field.Type == FieldType.Numeric ? matches.Number(id, field) : matches.Count(id, field) > 0 ? 0 : double.NaN;
+        if (field.IsKept)
+        {
+            text = matches.Text(id, field);
+        }
+        else
+        {
+            DocumentRead read = matches.Read(id, out Document document);
+            if (read == DocumentRead.NotNow)
+                return false;
+            _value.Clear();
+            number = read == DocumentRead.Found && document.TryWrite(field.Path, 2, _value) ? 0 : double.NaN;
+            text = _value.Written;
+        }
+        if (!field.IsUnnormalized && !field.IsCaseSensitive)
+            text = Letters.Lower(text, _scratch);
+        matches.Spend(3 + text.Length / 8);
+        return true;
+    }
+
+    private void Offer(int id, Field field, Matches matches) => Offer(id, matches.Number(id, field), default, matches);
+
+    private void Offer(int id, double number, ReadOnlySpan<byte> text, Matches matches)
+    {
+        Hit? hit = null;
+        if (_best.Count == _options.Kept)
+        {
+            Hit worst = _best.Peek();
+            int order = _order.CompareValues(number, text, worst);
+            order = order != 0 ? order : matches.Version(id).CompareTo(worst.Version);
+            if (order > 0 || (order == 0 && matches.Key(id).SequenceCompareTo(worst.Key) > 0))
+                return;
+            hit = _best.Dequeue();
+            matches.Hold(-hit.Bytes);
+        }
+        hit ??= new Hit();
+        (hit.Id, hit.Key, hit.Version, hit.Number, hit.Text) = (id, matches.Key(id).ToArray(), matches.Version(id), number, SortsByText ? text.ToArray() : null);
+        matches.Hold(hit.Bytes);
+        matches.Spend(20);
+        _best.Enqueue(hit, hit);
+    }
+
+    /// <summary>Gives a hit all that the reply shows. Missing: it matches no more.</summary>
+    private DocumentRead Complete(Hit hit, Matches matches)
+    {
+        matches.Spend(20);
+        long bytes = hit.Bytes;
+        bool hasChanged = matches.Contents.Changes != _changes || matches.Contents.IsClosed || matches.Contents.Documents.HasDoomed;
+        if (hasChanged && !matches.IsMatch(hit.Id))
+            return DocumentRead.Missing;
+        (double number, byte[]? text) = (hit.Number, hit.Text);
+        if (hasChanged && matches.Version(hit.Id) != hit.Version)
+        {
+            if (!TryRank(hit.Id, matches, out number, out ReadOnlySpan<byte> ranked))
+                return DocumentRead.NotNow;
+            text = SortsByText ? ranked.ToArray() : null;
+        }
+        if (_options.Count > 0 && (_options.WithContent || _options.WithPayloads))
+        {
+            DocumentRead read = matches.Read(hit.Id, out Document document);
+            if (read != DocumentRead.Found)
+                return read;
+            Show(hit, document, matches);
+        }
+        (hit.Number, hit.Text, hit.Version) = (number, text, matches.Version(hit.Id));
+        hit.Distance = matches.Query.Nearest is null ? 0 : matches.Distance(hit.Id, 0);
+        if (_partial.NeedsFigures)
+            hit.Figures = matches.Scoring.Measure(hit.Id).ToArray();
+        matches.Hold(hit.Bytes - bytes);
+        return double.IsNaN(hit.Distance) ? DocumentRead.Missing : DocumentRead.Found;
+    }
+
+    private void Show(Hit hit, Document document, Matches matches)
+    {
+        IndexDefinition definition = matches.Query.Definition;
+        int dialect = matches.Query.Options.Dialect;
+        _value.Clear();
+        if (_options.WithPayloads && definition.PayloadPath is { } payload && document.TryWrite(payload, 2, _value))
+            hit.Payload = _value.Written.ToArray();
+        if (!_options.WithContent)
+            return;
+        _pairs.Clear();
+        foreach (Shown shown in _options.Shown)
+        {
+            _value.Clear();
+            if (shown.Path is not null ? document.TryWrite(shown.Path, dialect, _value) : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
+                AddPair(shown.Name, _value.Written, dialect < 3 || !document.IsJson ? shown.Field : null, hit.Id, matches);
+            matches.Spend(document.IsJson ? document.Bytes.Length / 4 : 4);
+        }
+        foreach (Document.Pair pair in _options.ShowsAll ? document : default)
+        {
+            if (document.IsJson && dialect >= 3)
+                AddPair(pair.Name, [(byte)'[', .. pair.Value, (byte)']'], null, hit.Id, matches);
+            else if (!IsShownOtherwise(pair.Name, definition))
+                AddPair(pair.Name, pair.Value, _options.Markup.FieldAt(pair.Name, definition), hit.Id, matches);
+        }
+        hit.Pairs = _pairs.Written.ToArray();
+    }
+
+    private bool IsShownOtherwise(ReadOnlySpan<byte> name, IndexDefinition definition)
+    {
+        foreach (Shown shown in _options.Shown)
+        {
+            if (name.SequenceEqual(shown.Name))
+                return true;
+        }
+        return !definition.IsJson && definition.PayloadPath is { } payload && name.SequenceEqual(payload.Name);
+    }
+
+    private void AddPair(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, Field? field, int id, Matches matches)
+    {
+        if (field is not null && _options.Markup.Changes(field))
+            value = _options.Markup.Apply(value, field, id, matches);
+
+        // Held for a moment, so that a hit that is too long is refused before it is made.
+        matches.Hold(_pairs.Length + (long)value.Length);
+        matches.Hold(-_pairs.Length - (long)value.Length);
+        _pairs.WriteBlob(name);
+        _pairs.WriteBlob(value);
+    }
+
+    /// <summary>Twelve digits, as Redis shows a distance; false for NaN.</summary>
+    private static bool TryWrite(double distance, ByteWriter to)
+    {
+        if (double.IsNaN(distance))
+            return false;
+        Span<byte> room = to.GetSpan(RespDouble.TextBytesMax);
+        to.Advance(double.IsFinite(distance) && distance.TryFormat(room, out int length, "g12", CultureInfo.InvariantCulture) ? length : RespDouble.Format(distance, room));
+        return true;
+    }
+}

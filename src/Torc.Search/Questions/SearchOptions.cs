@@ -1,0 +1,181 @@
+using System.Text;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Queries;
+
+namespace Torc.Search.Questions;
+
+/// <summary>A value that a hit shows: one of its document, or a distance.</summary>
+/// <param name="Distance">The place in <see cref="Query.DistanceNames"/>, or -1.</param>
+internal sealed record Shown(byte[] Name, FieldPath? Path, Field? Field, int Distance = -1);
+
+/// <summary>The arguments of FT.SEARCH after its query.</summary>
+internal sealed class SearchOptions
+{
+    private const int ReturnedMax = 1024;
+
+    private readonly IndexDefinition _definition;
+    private List<(string What, string Name)>? _returned;
+    private string? _sortName;
+
+    public SearchOptions(IndexDefinition definition, ArgumentReader arguments)
+    {
+        _definition = definition;
+        while (!arguments.AtEnd)
+        {
+            if (!TryReadShape(arguments) && !OfQuery.TryRead(arguments) && !TryReadCondition(arguments) && !Markup.TryRead(arguments, definition))
+                throw arguments.Unknown();
+        }
+        if (ExplainsScores && !WithScores)
+            throw new SearchException("ERR EXPLAINSCORE must be accompanied with WITHSCORES");
+    }
+
+    public QueryOptions OfQuery { get; } = new();
+
+    public Markup Markup { get; } = new();
+
+    public int Offset { get; private set; }
+
+    public int Count { get; private set; } = 10;
+
+    /// <summary>How many hits a part has to give for the page to be among them.</summary>
+    public int Kept { get; private set; }
+
+    public bool WithContent { get; private set; } = true;
+
+    public bool WithScores { get; private set; }
+
+    public bool ExplainsScores { get; private set; }
+
+    public bool WithPayloads { get; private set; }
+
+    public bool WithSortKeys { get; private set; }
+
+    /// <summary>Null: by score.</summary>
+    public Shown? Sort { get; private set; }
+
+    public bool IsDescending { get; private set; }
+
+    /// <summary>What comes first in a hit: all of RETURN, or else the distances and the field of SORTBY.</summary>
+    public Shown[] Shown { get; private set; } = [];
+
+    /// <summary>The whole document follows.</summary>
+    public bool ShowsAll => _returned is null;
+
+    /// <summary>Finds the names that were given among the fields and the distances of the query.</summary>
+    public void Resolve(Query query)
+    {
+        Kept = Count == 0 && query.Nearest is null ? 0 : query.NearestCount ?? (int)Math.Min((long)Offset + Count, int.MaxValue);
+        if (_sortName is not null && !query.DistanceNames.Contains(_sortName) && _definition.Find(_sortName) is null or { Type: FieldType.Vector })
+            throw new SearchException($"ERR Property `{_sortName}` not loaded nor in schema: SORTBY takes a field or a distance");
+        if ((_sortName ?? query.Nearest?.Target.Name) is { } sortName)
+            Sort = Find(query, sortName, sortName);
+        Shown = _returned is not null
+            ? [.. _returned.DistinctBy(item => item.Name).Select(item => Find(query, item.What, item.Name))]
+            : [.. query.DistanceNames.Append(_sortName).OfType<string>().Distinct().Select(name => Find(query, name, name))];
+    }
+
+    private Shown Find(Query query, string what, string name)
+    {
+        byte[] shownAs = Encoding.UTF8.GetBytes(name);
+        int distance = Array.FindIndex(query.Targets, target => target.Name == what);
+        if (distance >= 0)
+            return new Shown(shownAs, null, null, distance);
+        if (_definition.Find(what) is { } field)
+            return new Shown(shownAs, field.Path, field);
+        return new Shown(shownAs, !_definition.IsJson || what.StartsWith('$') ? FieldPath.Parse(what, _definition.IsJson) : null, null);
+    }
+
+    private bool TryReadShape(ArgumentReader arguments)
+    {
+        if (arguments.Take("LIMIT"))
+            (Offset, Count) = ((int)arguments.Integer("the offset of LIMIT", 0, int.MaxValue), (int)arguments.Integer("the count of LIMIT", 0, int.MaxValue));
+        else if (arguments.Take("NOCONTENT"))
+            WithContent = false;
+        else if (arguments.Take("RETURN"))
+            ReadReturned(arguments);
+        else if (arguments.Take("SORTBY"))
+            (_sortName, IsDescending) = (WithoutAt(arguments.Text("a field to sort by")), !arguments.Take("ASC") && arguments.Take("DESC"));
+        else if (arguments.Take("WITHSCORES"))
+            WithScores = true;
+        else if (arguments.Take("EXPLAINSCORE"))
+            ExplainsScores = true;
+        else if (arguments.Take("WITHPAYLOADS"))
+            WithPayloads = true;
+        else if (arguments.Take("WITHSORTKEYS"))
+            WithSortKeys = true;
+        else
+            return arguments.Take("WITHCOUNT") || arguments.Take("WITHOUTCOUNT"); // the count is always exact
+        return true;
+    }
+
+    private string WithoutAt(string name) => name.StartsWith('@') && _definition.Find(name) is null ? name[1..] : name;
+
+    private void ReadReturned(ArgumentReader arguments)
+    {
+        int count = arguments.Count("the arguments of RETURN"), end = arguments.At + count;
+        WithContent &= count > 0;
+        _returned ??= [];
+        while (arguments.At < end)
+        {
+            if (_returned.Count == ReturnedMax)
+                throw arguments.Expected($"at most {ReturnedMax} fields to return");
+            string what = WithoutAt(arguments.Text("a field"));
+            _returned.Add((what, arguments.At + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : what));
+        }
+    }
+
+    private bool TryReadCondition(ArgumentReader arguments)
+    {
+        if (OfQuery.Conditions.Count > ReturnedMax)
+            throw arguments.Expected($"at most {ReturnedMax} filters");
+        if (arguments.Take("INKEYS"))
+            OfQuery.Conditions.Add(new KeysClause([.. Enumerable.Range(0, arguments.Count("keys")).Select(_ => arguments.Bytes("a key").ToArray())]));
+        else if (arguments.Take("INFIELDS"))
+            OfQuery.Fields = ReadFields(arguments, _definition) is { Length: > 0 } fields ? fields : null;
+        else if (arguments.Take("FILTER"))
+            OfQuery.Conditions.Add(ReadRange(arguments));
+        else if (arguments.Take("GEOFILTER"))
+            OfQuery.Conditions.Add(ReadCircle(arguments));
+        else
+            return false;
+        return true;
+    }
+
+    /// <summary>A count, and so many names of fields.</summary>
+    public static Field[] ReadFields(ArgumentReader arguments, IndexDefinition definition) =>
+        [.. Enumerable.Range(0, arguments.Count("fields")).Select(_ => ReadField(arguments, definition, null)).Distinct()];
+
+    public static Field ReadField(ArgumentReader arguments, IndexDefinition definition, FieldType? type)
+    {
+        if (arguments.AtEnd || definition.Find(Encoding.UTF8.GetString(arguments.Peek)) is not { } field || field.Type != (type ?? field.Type))
+            throw arguments.Expected($"a {(type is null ? "" : type.ToString()!.ToUpperInvariant() + " ")}field of the index");
+        arguments.Bytes("a field");
+        return field;
+    }
+
+    private Clause ReadRange(ArgumentReader arguments)
+    {
+        (double Value, bool IsIncluded) Bound()
+        {
+            bool isIncluded = !arguments.Peek.StartsWith("("u8);
+            if (!NumericField.TryParse(arguments.Peek[(isIncluded ? 0 : 1)..], out double value))
+                throw arguments.Expected("a number, such as 5, (5 or -inf");
+            arguments.Bytes("a number");
+            return (value, isIncluded);
+        }
+        Field field = ReadField(arguments, _definition, FieldType.Numeric);
+        (double Value, bool IsIncluded) min = Bound(), max = Bound();
+        return field.IsIndexed ? new RangeClause(field, min.Value, max.Value, min.IsIncluded, max.IsIncluded) : new NothingClause();
+    }
+
+    private Clause ReadCircle(ArgumentReader arguments)
+    {
+        Field field = ReadField(arguments, _definition, FieldType.Geo);
+        double longitude = arguments.Number("a longitude", -180, 180), latitude = arguments.Number("a latitude", -90, 90);
+        double radius = arguments.Number("a radius", 0, double.MaxValue) * (QueryParser.MetersOf(arguments.Peek) ?? throw arguments.Expected("a unit: m, km, mi or ft"));
+        arguments.Bytes("a unit");
+        return field.IsIndexed ? new CircleClause(field, longitude, latitude, radius) : new NothingClause();
+    }
+}

@@ -1,0 +1,142 @@
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Matching;
+using Torc.Search.Queries;
+using Torc.Search.Tables;
+using Torc.Search.Vectors;
+
+namespace Torc.Search.Running;
+
+/// <summary>What a collector can learn of the documents that it is given, and the account of its run. Spans are good until the end of the step.</summary>
+public sealed class Matches
+{
+    private const int WorkOfRead = 60;
+
+    private readonly Allowance _allowance;
+    private readonly PartitionSet? _partitions;
+    private readonly long _nowMs;
+    private readonly long _births;
+    private IDocumentSource? _source;
+    private Scoring? _scoring;
+
+    internal Matches(Query query, IndexPart part, RunScope scope)
+    {
+        (Query, Part, Contents, Limits, _nowMs) = (query, part, part.Contents, scope.Limits, scope.NowMs);
+        _allowance = new Allowance(scope.Limits.MemoryBytesMax);
+        _partitions = scope.Partitions.Includes(Contents.Documents.Held) ? null : scope.Partitions;
+        _births = Contents.Documents.Births;
+        Plan = new Plan(query, Contents, _allowance);
+    }
+
+    public SearchLimits Limits { get; }
+
+    /// <summary>The step has done its work.</summary>
+    public bool IsSpent => _allowance.IsSpent;
+
+    /// <summary>While it is the same, a <see cref="Code"/> stands for the same text.</summary>
+    public long CodesEpoch
+    {
+        get
+        {
+            long epoch = 0;
+            for (int number = 0; number < Contents.Fields.Count; number++)
+                epoch += Contents.Fields[number] is TagField tags ? tags.Terms.Removals + tags.Texts!.Names.Removals : 0;
+            return epoch;
+        }
+    }
+
+    internal Query Query { get; }
+
+    internal IndexPart Part { get; }
+
+    internal PartContents Contents { get; }
+
+    internal Plan Plan { get; }
+
+    internal bool IsWaiting { get; private set; }
+
+    internal Scoring Scoring => _scoring ??= new Scoring(this);
+
+    public ReadOnlySpan<byte> Key(int id) => Contents.Documents.Keys[id];
+
+    public DocumentVersion Version(int id) => Contents.Documents.Version(id);
+
+    /// <summary>The values that the document has in a field that is kept; 0 when it is missing. The tags of one string are one value.</summary>
+    public int Count(int id, Field field) => Contents.Fields[field.Number] switch
+    {
+        NumericField numeric => numeric.Numbers.Count(id),
+        { Texts: { } texts } when texts.Lists[id].Length is int count and > 0 => count,
+        TagField tags => tags.Lists[id].Length,
+        _ => 0,
+    };
+
+    /// <summary>Of a NUMERIC field; NaN when it is missing.</summary>
+    public double Number(int id, Field field, int index = 0) => ((NumericField)Contents.Fields[field.Number]).Numbers.At(id, index);
+
+    /// <summary>The first number of each document, or NaN.</summary>
+    public void Numbers(ReadOnlySpan<int> ids, Field field, Span<double> to) => ((NumericField)Contents.Fields[field.Number]).Numbers.CopyFirst(ids, to);
+
+    /// <summary>Of a TAG, GEO or sortable TEXT field, as the document has it; empty when it is missing.</summary>
+    public ReadOnlySpan<byte> Text(int id, Field field, int index = 0) => Contents.Fields[field.Number] switch
+    {
+        { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } kept => texts.Names[kept[index]],
+        TagField tags when tags.Lists[id] is { IsEmpty: false } terms => tags.Terms[terms[index]],
+        _ => default,
+    };
+
+    /// <summary>Of a TAG field with one value: a small number that stands for its text. Else -1.</summary>
+    public int Code(int id, Field field)
+    {
+        if (Contents.Fields[field.Number] is not TagField tags)
+            return -1;
+        int kept = tags.Texts!.Lists.Only(id);
+        return Math.Max(kept == -1 ? 2 * tags.Lists.Only(id) : 2 * kept + 1, -1);
+    }
+
+    /// <summary>By what this part knows of how common words are.</summary>
+    public double Score(int id) => Scoring.Score(id);
+
+    /// <summary>From a vector of the query, by its place in <see cref="Query.DistanceNames"/>; NaN when the document has none.</summary>
+    public double Distance(int id, int which)
+    {
+        VectorTarget target = Query.Targets[which];
+        VectorStore vectors = ((VectorField)Contents.Fields[target.Field.Number]).Vectors;
+        Spend(vectors.Work);
+        return vectors.Distance(target.Vector, id);
+    }
+
+    /// <summary>The whole document, from its row. After "not now" the collector returns at once.</summary>
+    public DocumentRead Read(int id, out Document document)
+    {
+        DocumentRead read = _source!.Read(Key(id), out document);
+        IsWaiting = read == DocumentRead.NotNow;
+        Spend(WorkOfRead + (read == DocumentRead.Found ? document.Bytes.Length / 16 : 0));
+        return read;
+    }
+
+    /// <param name="work">One is about 10 ns.</param>
+    public void Spend(int work) => _allowance.Work -= work;
+
+    /// <summary>Counts memory that the collector has taken, or given up.</summary>
+    /// <exception cref="SearchException">The run holds more than its limit.</exception>
+    public void Hold(long bytes) => _allowance.Hold(bytes);
+
+    internal void BeginStep(IDocumentSource source, int work) => (_source, _allowance.Work, IsWaiting) = (source, work, false);
+
+    /// <summary>Keeps the documents that match now.</summary>
+    internal void Keep(Window window)
+    {
+        Contents.Documents.Used.Keep(window);
+        Plan.Root.Keep(window);
+        Spend(Contents.Documents.KeepVisible(window, _partitions, _nowMs, _births));
+    }
+
+    /// <summary>For a number from an earlier step: whether it is still that key's, and matches now.</summary>
+    internal bool IsMatch(int id)
+    {
+        var window = new Window(id & ~63, stackalloc ulong[] { 1UL << id });
+        Keep(window);
+        return !Contents.IsClosed && !window.IsEmpty;
+    }
+}

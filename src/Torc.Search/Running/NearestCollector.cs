@@ -1,0 +1,144 @@
+using Torc.Search.Indexing;
+using Torc.Search.Queries;
+using Torc.Search.Tables;
+using Torc.Search.Vectors;
+
+namespace Torc.Search.Running;
+
+/// <summary>
+/// KNN: gives another collector only the nearest matches. Without a graph it compares them all. With one it first notes which match,
+/// and walks the graph unless they are few; what the graph does not lead to yet is compared, and so is all if the walk finds too little.
+/// </summary>
+internal sealed class NearestCollector : Collector
+{
+    private const int BytesPerCandidate = 48;
+
+    /// <summary>About how many nodes a walk visits for each that it keeps.</summary>
+    private const int VisitsPerFound = 16;
+
+    private readonly Nearest _nearest;
+    private readonly Collector _inner;
+    private readonly VectorField _field;
+    private readonly NeighbourGraph? _graph;
+
+    /// <summary>The matches, when a graph is used and the query has a filter.</summary>
+    private readonly Bits? _allowed;
+    private readonly Bits _compared = new();
+
+    /// <summary>The farthest is on top.</summary>
+    private readonly PriorityQueue<int, (double Distance, ulong High, ulong Low)> _best = new(Comparer<(double, ulong, ulong)>.Create((x, y) => y.CompareTo(x)));
+    private IEnumerator<bool>? _finishing;
+
+    public NearestCollector(Nearest nearest, Collector inner, Matches matches)
+    {
+        (_nearest, _inner, _field) = (nearest, inner, (VectorField)matches.Contents.Fields[nearest.Target.Field.Number]);
+        _graph = nearest.IsExact ? null : _field.Graph;
+        _allowed = _graph is not null && matches.Query.Root is not AllClause ? new Bits() : null;
+    }
+
+    public override Partial Result => _inner.Result;
+
+    public override bool IsFull => _graph is not null && _allowed is null;
+
+    public override int Take(ReadOnlySpan<int> ids, Matches matches)
+    {
+        for (int index = 0; index < ids.Length; index++)
+        {
+            if (_allowed is null)
+                Compare(ids[index], matches);
+            else
+                _allowed.Add(ids[index]);
+            if (matches.IsSpent)
+                return index + 1;
+        }
+        matches.Spend(ids.Length / 3);
+        return ids.Length;
+    }
+
+    public override bool Finish(Matches matches) => !(_finishing ??= Finishing(matches).GetEnumerator()).MoveNext();
+
+    /// <summary>Yields when the step is over.</summary>
+    private IEnumerable<bool> Finishing(Matches matches)
+    {
+        if (_nearest.Count > matches.Limits.ResultsMax)
+            throw matches.Limits.TooManyResults();
+        foreach (bool _ in _graph is null ? [] : Search(_graph, matches))
+        {
+            if (matches.IsSpent)
+                yield return true;
+        }
+        while (_best.TryPeek(out int id, out _) && !_inner.IsFull)
+        {
+            bool isOver = !matches.IsMatch(id) || !_field.Present.Contains(id) || _inner.Take([id], matches) == 1;
+            matches.Spend(20);
+            if (isOver)
+                _best.Dequeue();
+            if (!isOver || matches.IsSpent)
+                yield return true;
+        }
+        while (!_inner.Finish(matches))
+            yield return true;
+    }
+
+    /// <summary>Yields wherever it can pause.</summary>
+    private IEnumerable<bool> Search(NeighbourGraph graph, Matches matches)
+    {
+        Func<int, bool> admits = _allowed is null ? matches.IsMatch : _allowed.Contains;
+        int breadth = Math.Max(_nearest.Breadth, _nearest.Count);
+        long candidates = _allowed?.Count ?? _field.Present.Count;
+
+        // Of the nodes that a walk meets only the share that matches is kept, so it visits more the fewer match.
+        bool walks = candidates * (double)candidates > (double)breadth * VisitsPerFound * graph.Count;
+        foreach (bool pause in walks ? CompareAll(graph.Unlinked, admits, matches) : [])
+            yield return pause;
+        int found = 0;
+        for (GraphWalk? walk = walks ? new(graph, _nearest.Target.Vector, breadth, 0, admits) : null; walk is { Level: >= 0 }; walk.Descend())
+        {
+            while (!walk.IsSettled && walk.Visited < candidates)
+            {
+                matches.Spend(walk.Advance() * (_field.Vectors.Work + 6));
+                yield return true;
+            }
+            foreach ((_, int id) in walk.Level == 0 && walk.IsSettled ? walk.Found() : [])
+            {
+                found++;
+                CompareOnce(id, matches);
+                yield return true;
+            }
+        }
+        foreach (bool pause in found < _nearest.Count ? CompareAll(_allowed ?? _field.Present, admits, matches) : [])
+            yield return pause;
+    }
+
+    private IEnumerable<bool> CompareAll(Bits ids, Func<int, bool> admits, Matches matches)
+    {
+        for (int id = ids.Next(0); id != Paging.End; id = ids.Next(id + 1))
+        {
+            if (admits(id))
+                CompareOnce(id, matches);
+            matches.Spend(4);
+            yield return true;
+        }
+    }
+
+    private void CompareOnce(int id, Matches matches)
+    {
+        if (_compared.Add(id))
+            Compare(id, matches);
+    }
+
+    private void Compare(int id, Matches matches)
+    {
+        double distance = matches.Distance(id, 0);
+        if (double.IsNaN(distance) || (_best.Count == _nearest.Count && (!_best.TryPeek(out _, out (double Distance, ulong, ulong) worst) || distance > worst.Distance)))
+            return;
+        DocumentVersion version = matches.Version(id);
+        if (_best.Count == _nearest.Count)
+        {
+            _best.EnqueueDequeue(id, (distance, version.High, version.Low));
+            return;
+        }
+        matches.Hold(BytesPerCandidate);
+        _best.Enqueue(id, (distance, version.High, version.Low));
+    }
+}

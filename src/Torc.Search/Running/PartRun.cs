@@ -1,0 +1,137 @@
+using System.Runtime.CompilerServices;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Running;
+
+public enum StepOutcome
+{
+    More,
+
+    /// <summary>The source said "not now". Step again when it has the row.</summary>
+    Waiting,
+    Done,
+    Failed,
+}
+
+/// <summary>
+/// One question on one part, in steps between which the part may change. A document that stands still is seen exactly once;
+/// one that changes is seen once or not at all, and only in a state that matches. It holds nothing but memory: to cancel it, drop it.
+/// </summary>
+public sealed class PartRun
+{
+    /// <summary>About 0.2 ms.</summary>
+    public const int StepWork = 20_000;
+
+    private const int WorkOfWindow = 6;
+
+    private readonly Question _question;
+    private readonly Matches? _matches;
+    private readonly Collector? _collector;
+    private readonly ulong[] _digests = [];
+    private readonly int _end;
+    private int _next;
+    private bool _isPrepared;
+    private bool _isDone;
+
+    internal PartRun(Question question, IndexPart part, RunScope scope, bool collects)
+    {
+        _question = question;
+        if (!Serves(part.Definition, question.Definition))
+        {
+            Error = "ERR The index was changed while the query was on its way: send it again";
+            return;
+        }
+        _matches = new Matches(question.Query, part, scope);
+        _collector = collects ? question.NewCollector() : null;
+        if (_collector is not null && question.Query.Nearest is { } nearest && question.TakesNearest)
+            _collector = new NearestCollector(nearest, _collector, _matches);
+        _end = part.Contents.Documents.Keys.End;
+        if (scope.WantsDigests)
+            _digests = new ulong[part.Contents.Documents.PartitionsEnd];
+    }
+
+    /// <summary>When it is done.</summary>
+    public Partial Result => _collector?.Result ?? _question.NewPartial();
+
+    public string? Error { get; private set; }
+
+    /// <summary>By partition, if the scope wants them; it may end before partitions that have no match.</summary>
+    public ReadOnlySpan<ulong> Digests => _digests;
+
+    /// <summary>Documents that matched so far. With KNN, those that its filter let through.</summary>
+    public long Matched { get; private set; }
+
+    /// <summary>The sum of a hash of key and version over the partition's matches: equal on replicas that agree in those.</summary>
+    public ulong DigestOf(int partition) => partition < _digests.Length ? _digests[partition] : 0;
+
+    /// <param name="work">One is about 10 ns. Every step gets on, however little it is.</param>
+    public StepOutcome Step(IDocumentSource source, int work = StepWork)
+    {
+        if (_matches is null || Error is not null)
+            return StepOutcome.Failed;
+        _matches.BeginStep(source, Math.Max(work, 1));
+        try
+        {
+            _isPrepared = _isPrepared || _matches.Plan.Root.Prepare();
+            _isDone = _isDone || (_isPrepared && Scan(_matches) && (_collector?.Finish(_matches) ?? true));
+            return _isDone ? StepOutcome.Done : _matches.IsWaiting ? StepOutcome.Waiting : StepOutcome.More;
+        }
+        catch (SearchException refusal)
+        {
+            Error = refusal.Message;
+            return StepOutcome.Failed;
+        }
+    }
+
+    private static bool Serves(IndexDefinition held, IndexDefinition asked) => held == asked || held.Extends(asked);
+
+    /// <summary>False when the step ended before the documents did.</summary>
+    [SkipLocalsInit]
+    private bool Scan(Matches matches)
+    {
+        Span<ulong> words = stackalloc ulong[Paging.Words];
+        Span<int> ids = stackalloc int[Paging.Size];
+        for (bool isFirst = true; _next < _end; isFirst = false)
+        {
+            bool collects = _collector is { IsFull: false };
+            if (matches.Contents.IsClosed || (!collects && _digests.Length == 0))
+                break;
+            if (matches.IsSpent && !isFirst)
+                return false;
+            _next = matches.Plan.Root.Next(_next);
+            if (_next >= _end)
+                break;
+            int start = _next & ~63, count = 0;
+            var window = new Window(start, words[..Math.Min(matches.Plan.WindowWords, (Paging.Size - (start & Paging.Mask)) / 64)]);
+            window.Words.Fill(ulong.MaxValue);
+            window.Words[0] <<= _next - start;
+            matches.Keep(window);
+            foreach (int id in window)
+                ids[count++] = id;
+            matches.Spend(WorkOfWindow + count / 8);
+            int taken = collects && count > 0 ? _collector!.Take(ids[..count], matches) : count;
+            Count(ids[..taken], matches);
+            _next = taken < count ? ids[taken] : window.End;
+            if (taken < count && !_collector!.IsFull)
+                return false;
+        }
+        _next = _end;
+        return true;
+    }
+
+    private void Count(ReadOnlySpan<int> ids, Matches matches)
+    {
+        Matched += ids.Length;
+        if (Matched > matches.Limits.DocumentsReadMax && _question.CountsDocuments)
+            throw new SearchException($"ERR The query reads more than {matches.Limits.DocumentsReadMax} documents (search-documents-max): narrow it");
+        if (_digests.Length == 0)
+            return;
+        DocumentTable documents = matches.Contents.Documents;
+        foreach (int id in ids)
+            _digests[documents.Partition(id)] += documents.Mark(id);
+        matches.Spend(ids.Length / 3);
+    }
+}

@@ -1,0 +1,115 @@
+using Torc.Base;
+using Torc.Search.Indexing;
+using Torc.Search.Matching;
+using Torc.Search.Queries;
+
+namespace Torc.Search.Running;
+
+/// <summary>
+/// How many documents there are, how long, and how many have each word of a query. A part ranks by its own figures.
+/// The figures of partials add up, and the hits are scored again by the sums, so that those of different parts compare.
+/// </summary>
+internal sealed class Rarity(Query query)
+{
+    /// <summary>BM25's k1 and b (Robertson and Zaragoza, 2009), at the values of Lucene and Redis.</summary>
+    private const double Saturation = 1.2;
+    private const double LengthShare = 0.75;
+
+    private readonly long[] _having = new long[query.Scored.Count];
+    private long _documents;
+    private long _length;
+    private double[]? _weights;
+
+    public void Add(long documents, long length, Func<int, long> having)
+    {
+        (_documents, _length, _weights) = (_documents + documents, _length + length, null);
+        for (int index = 0; index < _having.Length; index++)
+            _having[index] += having(index);
+    }
+
+    public void Add(Rarity other) => Add(other._documents, other._length, index => other._having[index]);
+
+    public void Encode(ByteWriter to)
+    {
+        foreach (long figure in (long[])[_documents, _length, .. _having])
+            to.WriteInt64(figure);
+    }
+
+    public void Decode(ref ByteReader reader)
+    {
+        (_documents, _length) = (reader.ReadInt64(), reader.ReadInt64());
+        for (int index = 0; index < _having.Length; index++)
+            _having[index] = reader.ReadInt64();
+    }
+
+    /// <param name="figures">As <see cref="Scoring.Measure"/> gives them.</param>
+    public double Score(ReadOnlySpan<float> figures)
+    {
+        Scorer scorer = query.Options.Scorer;
+        if (_having.Length == 0 || scorer == Scorer.DocumentScore)
+            return figures[0];
+        _weights ??= [.. _having.Select((having, index) => query.Scored[index].Weight * Weight(Math.Clamp(having, 1, Math.Max(_documents, 1))))];
+        double norm = figures[1], sum = 0;
+        double half = Saturation * (1 - LengthShare + LengthShare * norm * _documents / Math.Max(_length, 1));
+        for (int index = 0; index < _weights.Length; index++)
+        {
+            double frequency = figures[2 + index];
+            sum += frequency == 0 ? 0 : _weights[index] * scorer switch
+            {
+                Scorer.Bm25 or Scorer.Bm25Tanh => frequency * (Saturation + 1) / (frequency + half),
+                Scorer.DisMax => frequency,
+                _ => frequency / Math.Max(norm, 1),
+            };
+        }
+        return scorer == Scorer.DisMax ? sum : scorer == Scorer.Bm25Tanh ? Math.Tanh(sum * figures[0] / 4) : sum * figures[0];
+    }
+
+    private double Weight(long having) => query.Options.Scorer switch
+    {
+        Scorer.Bm25 or Scorer.Bm25Tanh => Math.Log(1 + (Math.Max(_documents - having, 0) + 0.5) / (having + 0.5)),
+        Scorer.DisMax => 1,
+        _ => Math.Floor(Math.Log2(1 + (double)Math.Max(_documents, 1) / having)),
+    };
+}
+
+/// <summary>Scores the documents of one run.</summary>
+internal sealed class Scoring
+{
+    private readonly Matches _matches;
+    private readonly float[] _figures;
+    private readonly Dictionary<int, int> _counts = [];
+
+    public Scoring(Matches matches)
+    {
+        (_matches, _figures, Rarity) = (matches, new float[2 + matches.Plan.Scored.Count], new Rarity(matches.Query));
+        Rarity.Add(matches.Contents.Documents.Used.Count, matches.Contents.TotalLength, index => matches.Plan.Scored[index].Estimate);
+    }
+
+    public Rarity Rarity { get; }
+
+    public double Score(int id) => _figures.Length == 2 ? (float)_matches.Contents.Score(id) : Rarity.Score(Measure(id));
+
+    /// <summary>The document's own score, what its frequencies are set against, and the frequency of each scored clause. Valid until the next call.</summary>
+    public ReadOnlySpan<float> Measure(int id)
+    {
+        IReadOnlyList<TermsMatcher> scored = _matches.Plan.Scored;
+        _figures[0] = (float)_matches.Contents.Score(id);
+        _figures[1] = _matches.Query.Options.Scorer == Scorer.TfIdf ? HighestFrequency(id) : _matches.Contents.Length(id);
+        for (int index = 0; index < scored.Count; index++)
+            _figures[2 + index] = scored[index].Frequency(id);
+        return _figures;
+    }
+
+    private float HighestFrequency(int id)
+    {
+        double highest = 0;
+        foreach (TextField text in _matches.Contents.Fields.OfType<TextField>())
+        {
+            _counts.Clear();
+            foreach (int term in text.Lists[id])
+                highest = Math.Max(highest, term == TermField.Gap ? 0 : text.Field.Weight * (_counts[term] = _counts.GetValueOrDefault(term) + 1));
+            _matches.Spend(4 + 2 * text.Lists[id].Length);
+        }
+        return (float)highest;
+    }
+}

@@ -1,0 +1,67 @@
+using System.Numerics;
+
+namespace Torc.Search.Tables;
+
+/// <summary>A set of numbers, a bit for each.</summary>
+internal sealed class Bits
+{
+    /// <summary>The numbers of one page of words.</summary>
+    private const int PageBits = Paging.Size * 64;
+
+    private readonly Column<ulong> _words = new();
+    private int _end;
+
+    public int Count { get; private set; }
+
+    /// <summary>The memory that it may have taken.</summary>
+    public long Bytes => _end / 8;
+
+    public bool Contains(int number) => (_words[number >> 6] & (1UL << number)) != 0;
+
+    public bool Add(int number)
+    {
+        ref ulong word = ref _words.At(number >> 6);
+        if ((word & (1UL << number)) != 0)
+            return false;
+        word |= 1UL << number;
+        _end = Math.Max(_end, number + 1);
+        Count++;
+        return true;
+    }
+
+    public bool Remove(int number)
+    {
+        if (!Contains(number))
+            return false;
+        _words.At(number >> 6) &= ~(1UL << number);
+        Count--;
+        return true;
+    }
+
+    /// <summary>The least member from this number on, or <see cref="Paging.End"/>.</summary>
+    public int Next(int from)
+    {
+        if (Count == 0 || from >= _end)
+            return Paging.End;
+        ulong first = _words[from >> 6] >> from;
+        if (first != 0)
+            return from + BitOperations.TrailingZeroCount(first);
+        for (int at = (from | 63) + 1; at < _end; at = (at | (PageBits - 1)) + 1)
+        {
+            ReadOnlySpan<ulong> rest = _words.Page(at >> 6) is { } page ? page.AsSpan((at >> 6) & Paging.Mask) : default;
+            int found = rest.IndexOfAnyExcept(0UL);
+            if (found >= 0)
+                return at + found * 64 + BitOperations.TrailingZeroCount(rest[found]);
+        }
+        return Paging.End;
+    }
+
+    /// <summary>The bits of 64 numbers, from a multiple of 64 on.</summary>
+    public ulong Word(int start) => _words[start >> 6];
+
+    public void Keep(Window window)
+    {
+        for (int word = 0; word < window.Words.Length; word++)
+            window.Words[word] &= Word(window.Start + word * 64);
+    }
+}

@@ -1,0 +1,123 @@
+using System.Numerics;
+using System.Runtime.InteropServices;
+using Torc.Base;
+
+namespace Torc.Search.Tables;
+
+/// <summary>Bytes in a <see cref="BlobHeap"/>: <c>0 | 23 bits page | 13 bits offset / 8 | 27 bits length</c>. Zero is the empty one.</summary>
+internal readonly record struct Blob(long Value)
+{
+    public const int LengthMax = (1 << 27) - 1;
+
+    public int Length => (int)(Value & LengthMax);
+
+    public int Offset => (int)((Value >> 27) & 0x1FFF) * 8;
+
+    public int Page => (int)(Value >> 40);
+
+    public static Blob At(int page, int offset, int length) => new(((long)page << 40) | ((long)(offset / 8) << 27) | (uint)length);
+}
+
+/// <summary>
+/// Many short byte strings in few arrays, so that the collector has little to look at. Sizes are rounded up to classes,
+/// and freed room is used again by its class. A long string has an array of its own.
+/// </summary>
+internal sealed class BlobHeap
+{
+    private const int PageBytesMin = 256;
+    private const int PageBytesMax = 64 * 1024;
+    private const int SharedBytesMax = 16 * 1024;
+    private const int Classes = 48;
+
+    private readonly List<byte[]> _pages = [];
+    private readonly Stack<int> _freePages = new();
+
+    /// <summary>For each class the last freed blob, which holds the one freed before.</summary>
+    private readonly Blob[] _free = new Blob[Classes];
+    private int _page = -1;
+    private int _pageBytes;
+    private int _used;
+
+    /// <summary>In use, with what rounding adds.</summary>
+    public long Bytes { get; private set; }
+
+    public Span<byte> this[Blob blob] => blob.Length == 0 ? default : _pages[blob.Page].AsSpan(blob.Offset, blob.Length);
+
+    public Span<T> As<T>(Blob blob)
+        where T : struct => MemoryMarshal.Cast<byte, T>(this[blob]);
+
+    public Blob Add<T>(ReadOnlySpan<T> values)
+        where T : struct
+    {
+        ReadOnlySpan<byte> bytes = MemoryMarshal.AsBytes(values);
+        Blob blob = Allocate(bytes.Length);
+        bytes.CopyTo(this[blob]);
+        return blob;
+    }
+
+    /// <summary>Room with whatever was in it.</summary>
+    public Blob Allocate(int length)
+    {
+        Check.That(length <= Blob.LengthMax);
+        if (length == 0)
+            return default;
+        if (length > SharedBytesMax)
+        {
+            Bytes += length;
+            return Blob.At(NewPage(length), 0, length);
+        }
+        (int index, int size) = ClassOf(length);
+        Bytes += size;
+        Blob free = _free[index];
+        if (free.Length > 0)
+        {
+            _free[index] = As<Blob>(free)[0];
+            return Blob.At(free.Page, free.Offset, length);
+        }
+        if (_used + size > _pageBytes)
+        {
+            _pageBytes = Math.Clamp(Math.Max(_pageBytes * 2, size), PageBytesMin, PageBytesMax);
+            (_page, _used) = (NewPage(_pageBytes), 0);
+        }
+        _used += size;
+        return Blob.At(_page, _used - size, length);
+    }
+
+    public void Free(Blob blob)
+    {
+        if (blob.Length > SharedBytesMax)
+        {
+            Bytes -= blob.Length;
+            _pages[blob.Page] = [];
+            _freePages.Push(blob.Page);
+        }
+        else if (blob.Length > 0)
+        {
+            (int index, int size) = ClassOf(blob.Length);
+            Bytes -= size;
+            var whole = Blob.At(blob.Page, blob.Offset, size);
+            As<Blob>(whole)[0] = _free[index];
+            _free[index] = whole;
+        }
+    }
+
+    /// <summary>Steps of 8 bytes up to 128; then four steps for each doubling.</summary>
+    private static (int Index, int Size) ClassOf(int length)
+    {
+        if (length <= 128)
+            return ((length - 1) / 8, (length + 7) & ~7);
+        int shift = BitOperations.Log2((uint)length - 1) - 2, steps = ((length - 1) >> shift) + 1;
+        return (16 + (shift - 5) * 4 + steps - 5, steps << shift);
+    }
+
+    private int NewPage(int bytes)
+    {
+        if (!_freePages.TryPop(out int page))
+        {
+            page = _pages.Count;
+            _pages.Add([]);
+        }
+        _pages[page] = new byte[bytes];
+        return page;
+    }
+}

@@ -1,0 +1,36 @@
+namespace Torc.Search.Tables;
+
+/// <summary>Numbers of documents and terms come in pages: of columns, of bits, and of the work of a run.</summary>
+internal static class Paging
+{
+    public const int Shift = 10;
+    public const int Size = 1 << Shift;
+    public const int Mask = Size - 1;
+    public const int Words = Size / 64;
+
+    /// <summary>Greater than every number.</summary>
+    public const int End = int.MaxValue;
+}
+
+/// <summary>A value for each number, in pages that are made when they are first written. It grows without a long copy.</summary>
+internal sealed class Column<T>(T absent = default)
+    where T : struct
+{
+    private T[]?[] _pages = [];
+
+    public T this[int number] => Page(number) is { } page ? page[number & Paging.Mask] : absent;
+
+    /// <summary>The page that holds the number; null if nothing was written there.</summary>
+    public T[]? Page(int number) => (uint)(number >> Paging.Shift) < (uint)_pages.Length ? _pages[number >> Paging.Shift] : null;
+
+    public ref T At(int number) => ref (Page(number) ?? NewPage(number >> Paging.Shift))[number & Paging.Mask];
+
+    private T[] NewPage(int index)
+    {
+        if (index >= _pages.Length)
+            Array.Resize(ref _pages, Math.Max(index + 1, _pages.Length * 2));
+        var page = new T[Paging.Size];
+        Array.Fill(page, absent);
+        return _pages[index] = page;
+    }
+}

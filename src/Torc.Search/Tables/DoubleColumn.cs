@@ -1,0 +1,100 @@
+using System.Numerics;
+using System.Runtime.Intrinsics;
+
+namespace Torc.Search.Tables;
+
+/// <summary>
+/// The numbers of a field by document. A range is found by a scan, several numbers at a time, of the pages whose bounds admit it.
+/// An ordered index would spare that scan, about a millisecond for a million, and make every write pay for it.
+/// </summary>
+internal sealed class DoubleColumn
+{
+    private readonly Column<double> _first = new(double.NaN);
+    private readonly Column<Blob> _further = new();
+    private readonly BlobHeap _heap = new();
+
+    /// <summary>For each page the least and the greatest number that it ever held.</summary>
+    private readonly List<(double Min, double Max)> _bounds = [];
+
+    public long Bytes => _heap.Bytes;
+
+    public int Count(int id) => double.IsNaN(_first[id]) ? 0 : 1 + _further[id].Length / 8;
+
+    /// <summary>NaN when there is none.</summary>
+    public double At(int id, int index) => index == 0 ? _first[id] : _heap.As<double>(_further[id])[index - 1];
+
+    public void CopyFirst(ReadOnlySpan<int> ids, Span<double> to)
+    {
+        for (int index = 0; index < ids.Length; index++)
+            to[index] = _first[ids[index]];
+    }
+
+    public void Set(int id, ReadOnlySpan<double> values)
+    {
+        if (values.Length > 1 || _further[id].Length > 0)
+        {
+            _heap.Free(_further[id]);
+            _further.At(id) = values.Length > 1 ? _heap.Add(values[1..]) : default;
+        }
+        if (values.IsEmpty && _first.Page(id) is null)
+            return;
+        _first.At(id) = values.IsEmpty ? double.NaN : values[0];
+        int page = id >> Paging.Shift;
+        while (_bounds.Count <= page)
+            _bounds.Add((double.PositiveInfinity, double.NegativeInfinity));
+        foreach (double value in values)
+        {
+            (double min, double max) = _bounds[page];
+            if (value < min || value > max)
+                _bounds[page] = (Math.Min(min, value), Math.Max(max, value));
+        }
+    }
+
+    /// <summary>No document before the one returned has a number in the range.</summary>
+    public int Next(int from, double min, double max)
+    {
+        int page = from >> Paging.Shift;
+        if (page >= _bounds.Count)
+            return Paging.End;
+        return _bounds[page].Min <= max && _bounds[page].Max >= min ? from : (page + 1) << Paging.Shift;
+    }
+
+    /// <summary>Keeps the documents with a number in the range, both ends included; returns the work.</summary>
+    public int Keep(Window window, double min, double max)
+    {
+        double[]? page = _first.Page(window.Start);
+        bool hasFurther = _further.Page(window.Start) is not null;
+        int work = 1;
+        for (int word = 0; word < window.Words.Length; word++)
+        {
+            ulong wanted = window.Words[word];
+            if (wanted == 0)
+                continue;
+            int start = window.Start + word * 64;
+            ulong kept = page is null ? 0 : wanted & InRange(page.AsSpan(start & Paging.Mask, 64), min, max);
+            for (ulong rest = hasFurther ? wanted & ~kept : 0; rest != 0; rest &= rest - 1)
+            {
+                foreach (double value in _heap.As<double>(_further[start + BitOperations.TrailingZeroCount(rest)]))
+                {
+                    kept |= value >= min && value <= max ? rest & ~(rest - 1) : 0;
+                    work++;
+                }
+            }
+            window.Words[word] = kept;
+            work += 4;
+        }
+        return work;
+    }
+
+    private static ulong InRange(ReadOnlySpan<double> values, double min, double max)
+    {
+        Vector128<double> low = Vector128.Create(min), high = Vector128.Create(max);
+        ulong bits = 0;
+        for (int index = 0; index < 64; index += 2)
+        {
+            var pair = Vector128.Create(values[index..]);
+            bits |= (ulong)(Vector128.GreaterThanOrEqual(pair, low) & Vector128.LessThanOrEqual(pair, high)).ExtractMostSignificantBits() << index;
+        }
+        return bits;
+    }
+}

@@ -1,0 +1,44 @@
+using System.Runtime.InteropServices;
+
+namespace Torc.Search.Tables;
+
+/// <summary>For each document a list of numbers, such as those of its terms. A list of one is kept in its cell.</summary>
+internal sealed class NumberLists
+{
+    private readonly Column<long> _cells = new();
+    private readonly BlobHeap _heap = new();
+    private int _count;
+
+    public long Bytes => _count * 8L + _heap.Bytes;
+
+    /// <summary>Valid until a change.</summary>
+    public ReadOnlySpan<int> this[int id]
+    {
+        get
+        {
+            long cell = _cells[id];
+            if (cell >= 0)
+                return _heap.As<int>(new Blob(cell));
+            return MemoryMarshal.Cast<long, int>(new ReadOnlySpan<long>(in _cells.At(id))).Slice(BitConverter.IsLittleEndian ? 0 : 1, 1);
+        }
+    }
+
+    /// <summary>The number of a list of one; -1 for an empty list, -2 for a longer one.</summary>
+    public int Only(int id) => _cells[id] switch
+    {
+        0 => -1,
+        > 0 => -2,
+        long cell => (int)cell,
+    };
+
+    public void Set(int id, ReadOnlySpan<int> numbers)
+    {
+        long old = _cells[id];
+        if (old == 0 && numbers.IsEmpty)
+            return;
+        if (old > 0)
+            _heap.Free(new Blob(old));
+        _cells.At(id) = numbers.Length == 1 ? long.MinValue | (uint)numbers[0] : _heap.Add(numbers).Value;
+        _count += (numbers.IsEmpty ? 0 : 1) - (old == 0 ? 0 : 1);
+    }
+}

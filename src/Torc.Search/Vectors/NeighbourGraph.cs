@@ -1,0 +1,178 @@
+using Torc.Base;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Vectors;
+
+/// <summary>
+/// HNSW (Malkov and Yashunin, 2016). A link costs a thousand times what a write does, so a write only notes the document;
+/// <see cref="Mend"/> links it later, and until then queries compare it exactly.
+/// The level of a node follows from its number. So an edge that still leads to a number that was given again is just a long edge.
+/// </summary>
+internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
+{
+    private const int LevelsMax = 12;
+
+    /// <summary>The search for the neighbours of a new node ends after about 5 ms, whatever the options.</summary>
+    private const int LinkWorkMax = 500_000;
+
+    private readonly List<(Bits Members, Column<Blob> Links)> _levels = [];
+    private readonly BlobHeap _heap = new();
+    private readonly Bits _changed = new();
+
+    public VectorStore Vectors { get; } = vectors;
+
+    /// <summary>Documents whose vectors the graph does not lead to: new ones, and those that have several.</summary>
+    public Bits Unlinked { get; } = new();
+
+    public bool HasWork => _changed.Count > 0;
+
+    public int Count => _levels.Count == 0 ? 0 : _levels[0].Members.Count;
+
+    public long Bytes => _heap.Bytes + Count * 24L;
+
+    /// <summary>A node of the highest level that has one; level -1 when the graph is empty.</summary>
+    public (int Node, int Level) Entry
+    {
+        get
+        {
+            int level = _levels.FindLastIndex(found => found.Members.Count > 0);
+            return (level < 0 ? -1 : _levels[level].Members.Next(0), level);
+        }
+    }
+
+    public bool IsLinked(int id) => _levels.Count > 0 && _levels[0].Members.Contains(id);
+
+    /// <summary>Some of them may have left the graph.</summary>
+    public Span<int> Neighbours(int id, int level) => _heap.As<int>(_levels[level].Links[id]) is { IsEmpty: false } links ? links.Slice(1, links[0]) : default;
+
+    public void Changed(int id)
+    {
+        foreach ((Bits members, _) in _levels)
+            members.Remove(id);
+        _changed.Add(id);
+        if (Vectors[id].IsEmpty)
+            Unlinked.Remove(id);
+        else
+            Unlinked.Add(id);
+    }
+
+    /// <summary>Takes the old edges of one changed document out, and links its new vector. Returns the work.</summary>
+    public int Mend()
+    {
+        int id = _changed.Next(0), top = LevelOf(id), distances = 1;
+        _changed.Remove(id);
+        for (int level = 0; level <= top && level < _levels.Count; level++)
+            distances += Unlink(id, level);
+        if (Vectors[id].Length == Vectors.VectorBytes)
+            distances += Link(id, top);
+        return distances * Vectors.Work;
+    }
+
+    private int LevelOf(int id)
+    {
+        double unit = ((StableHash.Combine(seed, (ulong)id) >> 11) + 1) / (double)(1UL << 53);
+        return Math.Min((int)(-Math.Log(unit) / Math.Log(Vectors.Options.Links)), LevelsMax - 1);
+    }
+
+    private int LinksMax(int level) => Vectors.Options.Links * (level == 0 ? 2 : 1);
+
+    /// <summary>Each neighbour that points to the node gets the nearest of the node's other neighbours in its place.</summary>
+    private int Unlink(int id, int level)
+    {
+        Span<int> former = Neighbours(id, level);
+        int distances = 0;
+        foreach (int neighbour in former)
+        {
+            Span<int> links = IsLinked(neighbour) ? Neighbours(neighbour, level) : default;
+            int place = links.IndexOf(id);
+            double least = double.PositiveInfinity;
+            foreach (int other in place < 0 || distances * Vectors.Work > LinkWorkMax ? default : former)
+            {
+                if (other == neighbour || !IsLinked(other) || links.Contains(other))
+                    continue;
+                distances++;
+                if (Vectors.Distance(Vectors[neighbour], other) is double distance && distance < least)
+                    (least, links[place]) = (distance, other);
+            }
+        }
+        _heap.Free(_levels[level].Links[id]);
+        _levels[level].Links.At(id) = default;
+        return distances;
+    }
+
+    private int Link(int id, int top)
+    {
+        var walk = new GraphWalk(this, Vectors[id].ToArray(), Vectors.Options.BuildBreadth, top, null);
+        while (_levels.Count <= top)
+            _levels.Add((new Bits(), new Column<Blob>()));
+        for (int level = 0; level <= top; level++)
+        {
+            _levels[level].Links.At(id) = _heap.Allocate((1 + LinksMax(level)) * 4);
+            _heap.As<int>(_levels[level].Links[id])[0] = 0;
+        }
+        int distances = 0;
+        for (; walk.Level >= 0; walk.Descend())
+        {
+            for (int work = 0; !walk.IsSettled && work < LinkWorkMax;)
+            {
+                int compared = walk.Advance();
+                (distances, work) = (distances + compared, work + compared * Vectors.Work);
+            }
+            if (walk.Level <= top)
+                distances += Connect(id, walk.Level, walk.Found());
+        }
+        for (int level = 0; level <= top; level++)
+            _levels[level].Members.Add(id);
+        Unlinked.Remove(id);
+        return distances;
+    }
+
+    /// <summary>Of the candidates, nearest first, it takes those that are nearer to the node than to any that it has taken: edges in all directions.</summary>
+    private int Connect(int id, int level, (double Distance, int Id)[] candidates)
+    {
+        Span<int> links = _heap.As<int>(_levels[level].Links[id]);
+        int distances = 0;
+        foreach ((double distance, int candidate) in candidates)
+        {
+            if (links[0] == Vectors.Options.Links || distances * Vectors.Work > LinkWorkMax)
+                break;
+            bool isCovered = false;
+            for (int index = 1; index <= links[0] && !isCovered; index++, distances++)
+                isCovered = Vectors.Distance(Vectors[candidate], links[index]) < distance;
+            if (isCovered)
+                continue;
+            links[++links[0]] = candidate;
+            distances += PointBack(candidate, id, level, distance);
+        }
+        return distances;
+    }
+
+    /// <summary>A full node gives up an edge: one that leads nowhere, else its longest that the new one covers, else its longest if that is longer.</summary>
+    private int PointBack(int node, int id, int level, double distance)
+    {
+        Span<int> links = _heap.As<int>(_levels[level].Links[node]);
+        if (links.Slice(1, links[0]).Contains(id))
+            return 0;
+        if (links[0] < LinksMax(level))
+        {
+            links[++links[0]] = id;
+            return 0;
+        }
+        (bool IsCovered, double Length) worst = (false, distance);
+        int place = 0;
+        for (int index = 1; index < links.Length; index++)
+        {
+            (bool IsCovered, double Length) edge = (true, double.PositiveInfinity);
+            if (IsLinked(links[index]))
+            {
+                edge.Length = Vectors.Distance(Vectors[node], links[index]);
+                edge.IsCovered = Vectors.Distance(Vectors[id], links[index]) < edge.Length;
+            }
+            if (edge.CompareTo(worst) > 0)
+                (worst, place) = (edge, index);
+        }
+        if (place > 0)
+            links[place] = id;
+        return 2 * links[0];
+    }
+}

@@ -1,0 +1,93 @@
+namespace Torc.Search.Words;
+
+internal enum PatternKind
+{
+    Prefix,
+    Suffix,
+    Infix,
+
+    /// <summary><c>*</c> is any letters and <c>?</c> one; a backslash makes them plain.</summary>
+    Wildcard,
+
+    /// <summary>Within a Levenshtein distance, in letters.</summary>
+    Fuzzy,
+}
+
+/// <summary>A set of terms that is told by a look at each.</summary>
+internal sealed record TermPattern(PatternKind Kind, byte[] Text, int Distance = 0)
+{
+    /// <summary>Of wildcard and fuzzy patterns, whose work grows with it.</summary>
+    public const int TextBytesMax = 128;
+
+    /// <summary>The work of a match, as runs count it.</summary>
+    public int Work(int termBytes) => 2 + (Kind is PatternKind.Wildcard or PatternKind.Fuzzy ? termBytes * (1 + Text.Length / 8) : termBytes / 64);
+
+    public bool Matches(ReadOnlySpan<byte> term) => Kind switch
+    {
+        PatternKind.Prefix => term.StartsWith(Text),
+        PatternKind.Suffix => term.EndsWith(Text),
+        PatternKind.Infix => term.IndexOf(Text) >= 0,
+        PatternKind.Wildcard => Fits(Text, term),
+        _ => IsNear(term),
+    };
+
+    private static bool Fits(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> term)
+    {
+        int at = 0, place = 0, afterStar = -1, starEnd = 0;
+        while (at < term.Length)
+        {
+            int wanted = place < pattern.Length ? pattern[place] : -1, escape = wanted == '\\' && place + 1 < pattern.Length ? 1 : 0;
+            if (wanted == '*')
+                (afterStar, starEnd) = (++place, at);
+            else if (wanted == '?')
+                (place, at) = (place + 1, at + Letters.FirstLength(term[at..]));
+            else if (wanted >= 0 && pattern[place + escape] == term[at])
+                (place, at) = (place + escape + 1, at + 1);
+            else if (afterStar >= 0)
+                (place, at) = (afterStar, starEnd += Letters.FirstLength(term[starEnd..]));
+            else
+                return false;
+        }
+        return !pattern[place..].ContainsAnyExcept((byte)'*');
+    }
+
+    private static int Decode(ReadOnlySpan<byte> text, Span<int> letters)
+    {
+        int count = 0;
+        while (!text.IsEmpty)
+        {
+            int length = Letters.FirstLength(text), letter = 0;
+            foreach (byte part in text[..length])
+                letter = (letter << 8) | part;
+            letters[count++] = letter;
+            text = text[length..];
+        }
+        return count;
+    }
+
+    private bool IsNear(ReadOnlySpan<byte> term)
+    {
+        if (term.IsEmpty || Math.Abs(term.Length - Text.Length) > 4 * Distance)
+            return false;
+        Span<int> wanted = stackalloc int[Text.Length], found = stackalloc int[term.Length];
+        wanted = wanted[..Decode(Text, wanted)];
+        found = found[..Decode(term, found)];
+        if (Math.Abs(wanted.Length - found.Length) > Distance)
+            return false;
+        Span<int> row = stackalloc int[wanted.Length + 1];
+        for (int column = 0; column < row.Length; column++)
+            row[column] = column;
+        foreach (int letter in found)
+        {
+            int diagonal = row[0]++, least = row[0];
+            for (int column = 1; column < row.Length; column++)
+            {
+                int cost = Math.Min(Math.Min(row[column], row[column - 1]) + 1, diagonal + (wanted[column - 1] == letter ? 0 : 1));
+                (diagonal, row[column], least) = (row[column], cost, Math.Min(least, cost));
+            }
+            if (least > Distance)
+                return false;
+        }
+        return row[^1] <= Distance;
+    }
+}
