@@ -10,7 +10,7 @@ namespace Torc.Search.Aggregates;
 /// </summary>
 public sealed class DocumentFilter
 {
-    private static readonly AggregateLimits Limits = new(0, 0);
+    private static readonly AggregateLimits Limits = new(0, 0, 0);
 
     private readonly Expression _expression;
 
@@ -34,8 +34,8 @@ public sealed class DocumentFilter
     /// <summary><paramref name="values"/> has one for each of <see cref="Names"/>.</summary>
     public bool Accepts(ReadOnlySpan<Value> values)
     {
-        var allowance = new Allowance(Limits);
-        return _expression.Evaluate(values, allowance).IsTrue && allowance.Error is null;
+        var budget = new Budget(Limits);
+        return _expression.Evaluate(values, budget).IsTrue && budget.Error is null;
     }
 
     private sealed class Scope : IExpressionScope

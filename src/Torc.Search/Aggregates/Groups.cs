@@ -18,7 +18,7 @@ internal sealed class Groups : RowStore
     private readonly int[] _inputs;
     private readonly int _firstOutput;
     private readonly Reducer[] _reducers;
-    private readonly Allowance _allowance;
+    private readonly Budget _budget;
     private readonly ValueTable _table;
     private readonly Value[] _key;
 
@@ -28,13 +28,13 @@ internal sealed class Groups : RowStore
     private int _encoded, _encodedReducers, _encodedItems, _given;
 
     /// <param name="firstOutput">The slot of the first property of a group. The others follow, and then the results of the reducers.</param>
-    public Groups(int[] inputs, int firstOutput, Reducer[] reducers, Allowance allowance)
+    public Groups(int[] inputs, int firstOutput, Reducer[] reducers, Budget budget)
     {
         _inputs = inputs;
         _firstOutput = firstOutput;
         _reducers = reducers;
-        _allowance = allowance;
-        _table = new ValueTable(inputs.Length, allowance);
+        _budget = budget;
+        _table = new ValueTable(inputs.Length, budget);
         _key = new Value[inputs.Length];
     }
 
@@ -109,7 +109,7 @@ internal sealed class Groups : RowStore
             outputs[at] = _table[_given][at] is { IsMissing: false } value ? value : Value.Null;
         for (int at = 0; at < _reducers.Length; at++)
             outputs[_inputs.Length + at] = _reducers[at].Result(_given);
-        _allowance.Count(outputs.Length);
+        _budget.Count(outputs.Length);
         _given++;
         return true;
     }
@@ -122,14 +122,14 @@ internal sealed class Groups : RowStore
             _key[at] = items.IsEmpty && row[_inputs[at]].IsList ? Value.Null : row[_inputs[at]];
             if (items.IsEmpty)
                 continue;
-            for (int item = 0; item < items.Length && _allowance.Error is null; item++)
+            for (int item = 0; item < items.Length && _budget.Error is null; item++)
             {
                 _key[at] = items[item];
                 Spread(row, at + 1);
             }
             return;
         }
-        if (!_allowance.Spend(2 + _reducers.Length + Values.BytesOf(_key) / 16))
+        if (!_budget.Spend(2 + _reducers.Length + Values.BytesOf(_key) / 16))
             return;
         int group = Find();
         foreach (Reducer reducer in _reducers)
@@ -145,7 +145,7 @@ internal sealed class Groups : RowStore
             return group;
         foreach (Reducer reducer in _reducers)
             reducer.Open();
-        _allowance.CheckRows(_table.Count, "groups");
+        _budget.CheckGroups(_table.Count);
         return group;
     }
 }

@@ -7,7 +7,7 @@ namespace Torc.Search.Aggregates;
 /// at a time. Its partial is the number of rows that were seen (u64), then the values of each row that is kept.
 /// </summary>
 /// <param name="slots">What is kept of a row: the keys of the order, then what later steps read.</param>
-internal sealed class TopRows(RowOrder order, int[] slots, long offset, long count, Allowance allowance) : RowStore
+internal sealed class TopRows(RowOrder order, int[] slots, long offset, long count, Budget budget) : RowStore
 {
     private const int RowBytes = 32;
 
@@ -86,7 +86,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
         _rows[(int)_given++] = [];
         for (int at = 0; at < slots.Length; at++)
             row[slots[at]] = kept[at];
-        allowance.Keep(-RowBytes - Values.BytesOf(kept));
+        budget.Keep(-RowBytes - Values.BytesOf(kept));
         return true;
     }
 
@@ -95,18 +95,18 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
         if (_rows.Count < _capacity)
         {
             Rise(kept);
-            allowance.CheckRows(_rows.Count, "rows");
+            budget.CheckRows(_rows.Count);
         }
         else if (_capacity > 0 && IsBefore(kept, _rows[0]))
         {
-            allowance.Keep(-RowBytes - Values.BytesOf(_rows[0]));
+            budget.Keep(-RowBytes - Values.BytesOf(_rows[0]));
             Sink(kept, _rows.Count);
         }
         else
         {
             return;
         }
-        allowance.Keep(RowBytes + Values.BytesOf(kept));
+        budget.Keep(RowBytes + Values.BytesOf(kept));
     }
 
     private void Rise(Value[] kept)
@@ -135,7 +135,7 @@ internal sealed class TopRows(RowOrder order, int[] slots, long offset, long cou
 
     private bool IsBefore(Value[] left, Value[] right)
     {
-        allowance.Count(4 + (left.Length > 0 ? left[0].Text.Length / 256 : 0));
+        budget.Count(4 + (left.Length > 0 ? left[0].Text.Length / 256 : 0));
         return order.CompareKept(left, right) < 0;
     }
 }

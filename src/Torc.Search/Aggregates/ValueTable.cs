@@ -1,7 +1,7 @@
 namespace Torc.Search.Aggregates;
 
 /// <summary>Numbers tuples of values in the order in which they first come. Looking one up allocates nothing.</summary>
-internal sealed class ValueTable(int width, Allowance allowance)
+internal sealed class ValueTable(int width, Budget budget)
 {
     private const int EntryBytes = 16;
 
@@ -47,8 +47,8 @@ internal sealed class ValueTable(int width, Allowance allowance)
         tuple.CopyTo(_values.AsSpan(Count * width));
         _hashes[Count] = hash;
         _places[place] = ++Count;
-        allowance.Keep(EntryBytes + Values.BytesOf(tuple));
-        allowance.Count(10);
+        budget.Keep(EntryBytes + Values.BytesOf(tuple));
+        budget.Count(10);
         if (Count == _hashes.Length)
             Grow();
         return Count - 1;
@@ -67,6 +67,6 @@ internal sealed class ValueTable(int width, Allowance allowance)
                 place = (place + 1) & mask;
             _places[place] = number + 1;
         }
-        allowance.Count(Count);
+        budget.Count(Count);
     }
 }

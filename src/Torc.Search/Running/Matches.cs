@@ -15,14 +15,13 @@ public sealed class Matches
 
     private readonly Allowance _allowance;
     private readonly PartitionSet? _partitions;
-    private readonly long _nowMs;
     private readonly long _births;
     private IDocumentSource? _source;
     private Scoring? _scoring;
 
     internal Matches(Query query, IndexPart part, RunScope scope)
     {
-        (Query, Part, Contents, Limits, _nowMs) = (query, part, part.Contents, scope.Limits, scope.NowMs);
+        (Query, Part, Contents, Limits, NowMs) = (query, part, part.Contents, scope.Limits, scope.NowMs);
         _allowance = new Allowance(scope.Limits.MemoryBytesMax);
         _partitions = scope.Partitions.Includes(Contents.Documents.Held) ? null : scope.Partitions;
         _births = Contents.Documents.Births;
@@ -30,6 +29,9 @@ public sealed class Matches
     }
 
     public SearchLimits Limits { get; }
+
+    /// <inheritdoc cref="RunScope.NowMs"/>
+    internal long NowMs { get; }
 
     /// <summary>The step has done its work.</summary>
     public bool IsSpent => _allowance.IsSpent;
@@ -129,7 +131,7 @@ public sealed class Matches
     {
         Contents.Documents.Used.Keep(window);
         Plan.Root.Keep(window);
-        Spend(Contents.Documents.KeepVisible(window, _partitions, _nowMs, _births));
+        Spend(Contents.Documents.KeepVisible(window, _partitions, NowMs, _births));
     }
 
     /// <summary>For a number from an earlier step: whether it is still that key's, and matches now.</summary>

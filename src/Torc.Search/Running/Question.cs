@@ -20,6 +20,9 @@ public sealed record SearchLimits
     /// <summary>The offset and the count of LIMIT together, and the K of KNN (<c>search-results-max</c>).</summary>
     public int ResultsMax { get; init; } = 100_000;
 
+    /// <summary>Of one GROUPBY (<c>search-groups-max</c>).</summary>
+    public int GroupsMax { get; init; } = 1_000_000;
+
     internal SearchException TooManyResults() => new($"ERR The query asks for more than {ResultsMax} results (search-results-max): narrow it, or use FT.AGGREGATE WITHCURSOR");
 }
 

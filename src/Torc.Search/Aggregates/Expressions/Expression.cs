@@ -5,7 +5,7 @@ namespace Torc.Search.Aggregates.Expressions;
 /// <summary>A node of a parsed expression. It never changes. What has a missing operand is missing too, but for comparisons and logic.</summary>
 internal abstract class Expression
 {
-    public abstract Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance);
+    public abstract Value Evaluate(ReadOnlySpan<Value> row, Budget budget);
 }
 
 internal enum Operator : byte
@@ -28,50 +28,50 @@ internal enum Operator : byte
 
 internal sealed class Literal(Value value) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) => value;
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget) => value;
 }
 
 internal sealed class Property(string name, int slot, bool allowsMissing) : Expression
 {
     public int Slot => slot;
 
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) => row[slot].IsMissing && !allowsMissing
-        ? allowance.Fail($"Could not find the value for a parameter name, consider using EXISTS if applicable for {name}")
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget) => row[slot].IsMissing && !allowsMissing
+        ? budget.Fail($"Could not find the value for a parameter name, consider using EXISTS if applicable for {name}")
         : row[slot];
 }
 
 internal sealed class Exists(Expression operand) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) =>
-        Value.Of(!(operand is Property property ? row[property.Slot] : operand.Evaluate(row, allowance)).IsNothing);
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget) =>
+        Value.Of(!(operand is Property property ? row[property.Slot] : operand.Evaluate(row, budget)).IsNothing);
 }
 
 internal sealed class Case(Expression condition, Expression whenTrue, Expression whenFalse) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) =>
-        (condition.Evaluate(row, allowance).IsTrue ? whenTrue : whenFalse).Evaluate(row, allowance);
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget) =>
+        (condition.Evaluate(row, budget).IsTrue ? whenTrue : whenFalse).Evaluate(row, budget);
 }
 
 internal sealed class Not(Expression operand) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance) =>
-        operand.Evaluate(row, allowance) is { IsMissing: false } value ? Value.Of(!value.IsTrue) : Value.Missing;
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget) =>
+        operand.Evaluate(row, budget) is { IsMissing: false } value ? Value.Of(!value.IsTrue) : Value.Missing;
 }
 
 internal sealed class Logic(Operator kind, Expression left, Expression right) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
-        bool first = left.Evaluate(row, allowance).IsTrue;
-        return Value.Of(first == (kind == Operator.Or) ? first : right.Evaluate(row, allowance).IsTrue);
+        bool first = left.Evaluate(row, budget).IsTrue;
+        return Value.Of(first == (kind == Operator.Or) ? first : right.Evaluate(row, budget).IsTrue);
     }
 }
 
 internal sealed class Arithmetic(Operator kind, Expression left, Expression right) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
-        if (!TryNumber(left.Evaluate(row, allowance), allowance, out double one) || !TryNumber(right.Evaluate(row, allowance), allowance, out double other))
+        if (!TryNumber(left.Evaluate(row, budget), budget, out double one) || !TryNumber(right.Evaluate(row, budget), budget, out double other))
             return Value.Missing;
         return Value.Of(kind switch
         {
@@ -85,13 +85,13 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
     }
 
     /// <summary>Fails the row unless the value is a number, spells one, or is missing.</summary>
-    public static bool TryNumber(in Value value, Allowance allowance, out double number)
+    public static bool TryNumber(in Value value, Budget budget, out double number)
     {
         number = value.Number;
-        if (value.IsNumber || (allowance.SpendBytes(value.Text.Length) && value.TryNumber(out number)))
+        if (value.IsNumber || (budget.SpendBytes(value.Text.Length) && value.TryNumber(out number)))
             return true;
         if (!value.IsMissing)
-            allowance.Fail($"Could not convert value to a number: '{value}'");
+            budget.Fail($"Could not convert value to a number: '{value}'");
         return false;
     }
 }
@@ -99,12 +99,12 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
 /// <summary>A text is compared with a number as the number that it spells. Null is less than all else.</summary>
 internal sealed class Comparison(Operator kind, Expression left, Expression right) : Expression
 {
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
-        Value one = left.Evaluate(row, allowance), other = right.Evaluate(row, allowance);
+        Value one = left.Evaluate(row, budget), other = right.Evaluate(row, budget);
         if (one.IsNumber && other.IsNumber)
             return Holds(one.Number, other.Number);
-        if (one.IsMissing || other.IsMissing || !allowance.SpendBytes(one.Bytes + other.Bytes))
+        if (one.IsMissing || other.IsMissing || !budget.SpendBytes(one.Bytes + other.Bytes))
             return Value.Of(false);
         if (one.IsNothing || other.IsNothing)
             return Holds(one.IsNothing ? 0 : 1, other.IsNothing ? 0 : 1);
@@ -114,7 +114,7 @@ internal sealed class Comparison(Operator kind, Expression left, Expression righ
             return Holds(first, second);
         return kind is Operator.Equal or Operator.Unequal
             ? Value.Of(kind == Operator.Unequal)
-            : allowance.Fail($"Error converting string '{(one.IsNumber ? other : one)}' to number");
+            : budget.Fail($"Error converting string '{(one.IsNumber ? other : one)}' to number");
     }
 
     private Value Holds(double one, double other) => Value.Of(kind switch
@@ -133,19 +133,19 @@ internal sealed class Call(Function function, Expression[] arguments) : Expressi
 {
     private const int FewMax = 4;
 
-    public override Value Evaluate(ReadOnlySpan<Value> row, Allowance allowance)
+    public override Value Evaluate(ReadOnlySpan<Value> row, Budget budget)
     {
         Few few = default;
         Span<Value> values = arguments.Length <= FewMax ? few[..arguments.Length] : new Value[arguments.Length];
         for (int at = 0; at < values.Length; at++)
         {
-            values[at] = arguments[at].Evaluate(row, allowance);
-            if (values[at].IsMissing || !allowance.SpendBytes(values[at].Text.Length))
+            values[at] = arguments[at].Evaluate(row, budget);
+            if (values[at].IsMissing || !budget.SpendBytes(values[at].Text.Length))
                 return Value.Missing;
             if (at < function.TextsFirst && !values[at].IsText)
-                return allowance.Fail($"Invalid type for argument {at + 1} of {function.Name}(): expected a string, got '{values[at]}'");
+                return budget.Fail($"Invalid type for argument {at + 1} of {function.Name}(): expected a string, got '{values[at]}'");
         }
-        return function.Body(values, allowance);
+        return function.Body(values, budget);
     }
 
     [InlineArray(FewMax)]

@@ -3,7 +3,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Search.Aggregates.Expressions;
 
 /// <summary>No argument is missing.</summary>
-internal delegate Value FunctionBody(ReadOnlySpan<Value> arguments, Allowance allowance);
+internal delegate Value FunctionBody(ReadOnlySpan<Value> arguments, Budget budget);
 
 /// <param name="TextsFirst">So many arguments at the front have to be texts.</param>
 internal sealed record Function(string Name, int ArgumentsMin, int ArgumentsMax, FunctionBody Body, int TextsFirst = 0);
@@ -29,8 +29,8 @@ internal static class Functions
         new("startswith", 2, 2, (arguments, _) => Value.Of(arguments[0].Text.StartsWith(arguments[1].Text)), TextsFirst: 2),
         new("strlen", 1, 1, (arguments, _) => Value.Of(arguments[0].Text.Length), TextsFirst: 1),
         new("substr", 3, 3, TextFunctions.Substring, TextsFirst: 1),
-        new("to_number", 1, 1, (arguments, allowance) =>
-            arguments[0].TryNumber(out double number) ? Value.Of(number) : allowance.Fail($"to_number: cannot convert string '{arguments[0]}'")),
+        new("to_number", 1, 1, (arguments, budget) =>
+            arguments[0].TryNumber(out double number) ? Value.Of(number) : budget.Fail($"to_number: cannot convert string '{arguments[0]}'")),
         new("to_str", 1, 1, (arguments, _) => arguments[0].IsText ? arguments[0] : Value.Of(arguments[0].AsText().ToArray())),
         new("upper", 1, 1, (arguments, _) => TextFunctions.ChangeCase(arguments[0], toUpper: true)),
 
@@ -42,7 +42,7 @@ internal static class Functions
         OfTime("minute", time => TimeText.SecondsOf(time) / 60 * 60),
         OfTime("month", time => TimeText.SecondsOf(time.Date.AddDays(1 - time.Day))),
         OfTime("monthofyear", time => time.Month - 1),
-        new("parsetime", 2, 2, (arguments, allowance) => TimeReader.Parse(arguments[0].Text, arguments[1].Text, allowance), TextsFirst: 2),
+        new("parsetime", 2, 2, (arguments, budget) => TimeReader.Parse(arguments[0].Text, arguments[1].Text, budget), TextsFirst: 2),
         new("timefmt", 1, 2, TimeText.Format),
         OfTime("year", time => time.Year),
 
@@ -60,7 +60,7 @@ internal static class Functions
         new(name, 1, 1, (arguments, _) => TimeText.TryTime(arguments[0], out DateTime time) && time >= DateTime.UnixEpoch ? Value.Of(body(time)) : Value.Null);
 
     /// <summary>Metres, to the centimetre, by the haversine formula. Each place is <c>"lon,lat"</c> or two numbers.</summary>
-    private static Value GeoDistance(ReadOnlySpan<Value> arguments, Allowance allowance)
+    private static Value GeoDistance(ReadOnlySpan<Value> arguments, Budget budget)
     {
         if (!TryTakePlace(ref arguments, out double longitude, out double latitude) || !TryTakePlace(ref arguments, out double toLongitude, out double toLatitude) || !arguments.IsEmpty)
             return Value.Of(double.NaN);

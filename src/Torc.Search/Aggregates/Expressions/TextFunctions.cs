@@ -22,9 +22,9 @@ internal static class TextFunctions
     }
 
     /// <summary>A negative offset counts from the end. A count of -1 takes the rest, and one below leaves more and more off the end.</summary>
-    public static Value Substring(ReadOnlySpan<Value> arguments, Allowance allowance)
+    public static Value Substring(ReadOnlySpan<Value> arguments, Budget budget)
     {
-        if (!Arithmetic.TryNumber(arguments[1], allowance, out double from) || !Arithmetic.TryNumber(arguments[2], allowance, out double wanted))
+        if (!Arithmetic.TryNumber(arguments[1], budget, out double from) || !Arithmetic.TryNumber(arguments[2], budget, out double wanted))
             return Value.Missing;
         ReadOnlySpan<byte> text = arguments[0].Text;
         long offset = (int)from, count = (int)wanted;
@@ -33,7 +33,7 @@ internal static class TextFunctions
     }
 
     /// <summary>How often one text is in another, overlaps too. By Knuth, Morris and Pratt, so that no pair of texts takes long.</summary>
-    public static Value Contains(ReadOnlySpan<Value> arguments, Allowance allowance)
+    public static Value Contains(ReadOnlySpan<Value> arguments, Budget budget)
     {
         ReadOnlySpan<byte> text = arguments[0].Text, sought = arguments[1].Text;
         if (sought.IsEmpty || sought.Length > text.Length)
@@ -53,7 +53,7 @@ internal static class TextFunctions
         return Value.Of(count);
     }
 
-    public static Value Format(ReadOnlySpan<Value> arguments, Allowance allowance)
+    public static Value Format(ReadOnlySpan<Value> arguments, Budget budget)
     {
         ReadOnlySpan<byte> format = arguments[0].Text;
         using var text = new ByteWriter();
@@ -64,9 +64,9 @@ internal static class TextFunctions
             if (format[mark..].StartsWith("%%"u8))
                 text.WriteByte((byte)'%');
             else if (!format[mark..].StartsWith("%s"u8))
-                return allowance.Fail("Unknown format specifier passed: expected %s or %%");
+                return budget.Fail("Unknown format specifier passed: expected %s or %%");
             else if (next == arguments.Length)
-                return allowance.Fail("Not enough arguments for format");
+                return budget.Fail("Not enough arguments for format");
             else
                 text.Write(arguments[next++] is { IsNothing: false } argument ? argument.AsText() : "(null)"u8);
         }
@@ -75,10 +75,10 @@ internal static class TextFunctions
     }
 
     /// <summary>Cuts at any of the separators, strips the pieces, and drops the empty ones.</summary>
-    public static Value Split(ReadOnlySpan<Value> arguments, Allowance allowance)
+    public static Value Split(ReadOnlySpan<Value> arguments, Budget budget)
     {
         ReadOnlySpan<byte> text = arguments[0].Text, separators = arguments.Length > 1 ? arguments[1].Text : ","u8, stripped = arguments.Length > 2 ? arguments[2].Text : " "u8;
-        if (!allowance.SpendBytes(text.Length * (1L + separators.Length + stripped.Length)))
+        if (!budget.SpendBytes(text.Length * (1L + separators.Length + stripped.Length)))
             return Value.Missing;
         var pieces = new List<Value>();
         while (!text.IsEmpty && pieces.Count < PiecesMax)

@@ -12,10 +12,10 @@ internal ref struct TimeReader(ReadOnlySpan<byte> text)
 
     private static ReadOnlySpan<byte> Spaces => " \t\n\r\f\v"u8;
 
-    public static Value Parse(ReadOnlySpan<byte> text, ReadOnlySpan<byte> format, Allowance allowance)
+    public static Value Parse(ReadOnlySpan<byte> text, ReadOnlySpan<byte> format, Budget budget)
     {
         var reader = new TimeReader(text);
-        return allowance.Spend(format.Length * 8L) && reader.Read(format) ? Value.Of(reader.Seconds()) : Value.Null;
+        return budget.Spend(format.Length * 8L) && reader.Read(format) ? Value.Of(reader.Seconds()) : Value.Null;
     }
 
     private readonly long Seconds() => _sinceEpoch ?? TimeText.SecondsOf(new DateTime((int)_year, (int)_month, 1, 0, 0, 0, DateTimeKind.Utc))

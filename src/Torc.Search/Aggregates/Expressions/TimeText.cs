@@ -32,15 +32,15 @@ internal static class TimeText
         _ => default,
     };
 
-    public static Value Format(ReadOnlySpan<Value> arguments, Allowance allowance)
+    public static Value Format(ReadOnlySpan<Value> arguments, Budget budget)
     {
         if (arguments.Length > 1 && !arguments[1].IsText)
-            return allowance.Fail($"Invalid type for argument 2 of timefmt(): expected a string, got '{arguments[1]}'");
+            return budget.Fail($"Invalid type for argument 2 of timefmt(): expected a string, got '{arguments[1]}'");
         if (!TryTime(arguments[0], out DateTime time))
             return Value.Null;
         var text = new StringBuilder();
         Append(text, time, arguments.Length > 1 ? arguments[1].Text : "%FT%TZ"u8);
-        allowance.Spend(text.Length);
+        budget.Spend(text.Length);
         return text.Length is 0 or > LengthMax ? Value.Null : Value.Of(Encoding.Latin1.GetBytes(text.ToString()));
     }
 

@@ -6,9 +6,9 @@ namespace Torc.Search.Aggregates.Reducers;
 /// <c>TOLIST</c> and <c>COUNT_DISTINCT</c>, both exact. The items of all groups lie in one table, and travel one by one: a group
 /// may have a million of them.
 /// </summary>
-internal sealed class DistinctReducer(int slot, bool isList, Allowance allowance) : Reducer
+internal sealed class DistinctReducer(int slot, bool isList, Budget budget) : Reducer
 {
-    private readonly ValueTable _items = new(2, allowance);
+    private readonly ValueTable _items = new(2, budget);
 
     /// <summary>For each item, the one before it in its group.</summary>
     private readonly List<int> _earlier = [];
@@ -22,12 +22,12 @@ internal sealed class DistinctReducer(int slot, bool isList, Allowance allowance
     public override void Open()
     {
         _groups.Add(default);
-        allowance.Keep(2 * sizeof(int));
+        budget.Keep(2 * sizeof(int));
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
     {
-        if (!allowance.SpendBytes(row[slot].Bytes))
+        if (!budget.SpendBytes(row[slot].Bytes))
             return;
         foreach (ref readonly Value item in ItemsOf(in row[slot]))
             AddItem(group, item);
@@ -58,7 +58,7 @@ internal sealed class DistinctReducer(int slot, bool isList, Allowance allowance
         var items = new Value[count];
         for (; count > 0; number = _earlier[number])
             items[--count] = _items[number][1];
-        allowance.Count(items.Length);
+        budget.Count(items.Length);
         return Value.Of(items);
     }
 }

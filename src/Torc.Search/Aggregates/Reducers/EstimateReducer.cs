@@ -7,7 +7,7 @@ namespace Torc.Search.Aggregates.Reducers;
 /// <c>COUNT_DISTINCTISH</c>. A group keeps the hashes of its first values, and is exact so far. Then it becomes a HyperLogLog
 /// (Flajolet and others) of 4,096 registers, whose standard error is 1.6%.
 /// </summary>
-internal sealed class EstimateReducer(int slot, Allowance allowance) : Reducer
+internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
 {
     private const int Bits = 12, Registers = 1 << Bits, HashesMax = 256, GroupBytes = 72;
 
@@ -16,12 +16,12 @@ internal sealed class EstimateReducer(int slot, Allowance allowance) : Reducer
     public override void Open()
     {
         _groups.Add(([], null));
-        allowance.Keep(GroupBytes);
+        budget.Keep(GroupBytes);
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
     {
-        if (!allowance.SpendBytes(row[slot].Bytes))
+        if (!budget.SpendBytes(row[slot].Bytes))
             return;
         foreach (ref readonly Value item in ItemsOf(in row[slot]))
             AddHash(group, Values.Hash(item, 0));
@@ -56,7 +56,7 @@ internal sealed class EstimateReducer(int slot, Allowance allowance) : Reducer
     {
         if (_groups[group].Registers is not { } registers)
             return Value.Of(_groups[group].Hashes.Count);
-        allowance.Count(Registers);
+        budget.Count(Registers);
         double estimate = 0.7213 / (1 + 1.079 / Registers) * Registers * Registers / registers.Sum(rank => Math.ScaleB(1, -rank));
         int empty = registers.AsSpan().Count((byte)0);
         return Value.Of(Math.Round(estimate <= 2.5 * Registers && empty > 0 ? Registers * Math.Log((double)Registers / empty) : estimate));
@@ -78,7 +78,7 @@ internal sealed class EstimateReducer(int slot, Allowance allowance) : Reducer
         else if (!hashes.Contains(hash))
         {
             hashes.Add(hash);
-            allowance.Keep(sizeof(ulong));
+            budget.Keep(sizeof(ulong));
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class EstimateReducer(int slot, Allowance allowance) : Reducer
         foreach (ulong hash in hashes)
             Mark(registers, hash);
         _groups[group] = ([], registers);
-        allowance.Keep(Registers - hashes.Count * sizeof(ulong));
+        budget.Keep(Registers - hashes.Count * sizeof(ulong));
         return registers;
     }
 }

@@ -3,7 +3,7 @@ using Torc.Base;
 namespace Torc.Search.Aggregates.Reducers;
 
 /// <summary><c>FIRST_VALUE</c>. A group keeps the keys of its first row and then the value, so that parts agree on which row is first.</summary>
-internal sealed class FirstReducer(int slot, RowOrder order, Allowance allowance) : Reducer
+internal sealed class FirstReducer(int slot, RowOrder order, Budget budget) : Reducer
 {
     private const int GroupBytes = 32;
 
@@ -13,7 +13,7 @@ internal sealed class FirstReducer(int slot, RowOrder order, Allowance allowance
     public override void Open()
     {
         _firsts.Add(null);
-        allowance.Keep(GroupBytes);
+        budget.Keep(GroupBytes);
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
@@ -44,7 +44,7 @@ internal sealed class FirstReducer(int slot, RowOrder order, Allowance allowance
 
     private void Replace(int group)
     {
-        allowance.Keep(Values.BytesOf(_offered) - Values.BytesOf(_firsts[group]));
+        budget.Keep(Values.BytesOf(_offered) - Values.BytesOf(_firsts[group]));
         _offered.CopyTo(_firsts[group] ??= new Value[_offered.Length], 0);
     }
 }

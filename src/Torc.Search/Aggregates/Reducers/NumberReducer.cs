@@ -7,17 +7,17 @@ namespace Torc.Search.Aggregates.Reducers;
 /// <summary>What a reducer of numbers knows of one group. States are structs, so that the loop over a column is compiled for each.</summary>
 internal interface INumberState
 {
-    void Add(double number, Allowance allowance);
+    void Add(double number, Budget budget);
 
     void Encode(ByteWriter to);
 
-    void Merge(ref ByteReader from, Allowance allowance);
+    void Merge(ref ByteReader from, Budget budget);
 
-    double Result(Allowance allowance);
+    double Result(Budget budget);
 }
 
 /// <summary>Takes numbers and the texts that spell them, and passes over all else.</summary>
-internal sealed class NumberReducer<TState>(int slot, TState empty, Allowance allowance) : ColumnReducer
+internal sealed class NumberReducer<TState>(int slot, TState empty, Budget budget) : ColumnReducer
     where TState : struct, INumberState
 {
     private readonly List<TState> _states = [];
@@ -29,17 +29,17 @@ internal sealed class NumberReducer<TState>(int slot, TState empty, Allowance al
     public override void Open()
     {
         _states.Add(empty);
-        allowance.Keep(Unsafe.SizeOf<TState>());
+        budget.Keep(Unsafe.SizeOf<TState>());
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
     {
-        if (!row[slot].IsNumber && !allowance.SpendBytes(row[slot].Bytes))
+        if (!row[slot].IsNumber && !budget.SpendBytes(row[slot].Bytes))
             return;
         foreach (ref readonly Value item in ItemsOf(in row[slot]))
         {
             if (item.TryNumber(out double number))
-                States[group].Add(number, allowance);
+                States[group].Add(number, budget);
         }
     }
 
@@ -49,15 +49,15 @@ internal sealed class NumberReducer<TState>(int slot, TState empty, Allowance al
         for (int at = 0; at < groups.Length; at++)
         {
             if (!double.IsNaN(numbers[at]))
-                states[groups[at]].Add(numbers[at], allowance);
+                states[groups[at]].Add(numbers[at], budget);
         }
     }
 
     public override void Encode(int group, ByteWriter to) => States[group].Encode(to);
 
-    public override void Merge(int group, ref ByteReader from) => States[group].Merge(ref from, allowance);
+    public override void Merge(int group, ref ByteReader from) => States[group].Merge(ref from, budget);
 
-    public override Value Result(int group) => Value.Of(States[group].Result(allowance));
+    public override Value Result(int group) => Value.Of(States[group].Result(budget));
 }
 
 /// <summary>The sum of no numbers is NaN, as in RediSearch.</summary>
@@ -66,7 +66,7 @@ internal struct SumState(bool isAverage) : INumberState
     private double _sum;
     private long _count;
 
-    public void Add(double number, Allowance allowance)
+    public void Add(double number, Budget budget)
     {
         _sum += number;
         _count++;
@@ -78,20 +78,20 @@ internal struct SumState(bool isAverage) : INumberState
         to.WriteInt64(_count);
     }
 
-    public void Merge(ref ByteReader from, Allowance allowance)
+    public void Merge(ref ByteReader from, Budget budget)
     {
         _sum += from.ReadNumber();
         _count += from.ReadInt64();
     }
 
-    public readonly double Result(Allowance allowance) => _count == 0 ? double.NaN : isAverage ? _sum / _count : _sum;
+    public readonly double Result(Budget budget) => _count == 0 ? double.NaN : isAverage ? _sum / _count : _sum;
 }
 
 internal struct ExtremeState(bool isLeast) : INumberState
 {
     private double _best = isLeast ? double.PositiveInfinity : double.NegativeInfinity;
 
-    public void Add(double number, Allowance allowance)
+    public void Add(double number, Budget budget)
     {
         if (isLeast ? number < _best : number > _best)
             _best = number;
@@ -99,9 +99,9 @@ internal struct ExtremeState(bool isLeast) : INumberState
 
     public readonly void Encode(ByteWriter to) => to.WriteNumber(_best);
 
-    public void Merge(ref ByteReader from, Allowance allowance) => Add(from.ReadNumber(), allowance);
+    public void Merge(ref ByteReader from, Budget budget) => Add(from.ReadNumber(), budget);
 
-    public readonly double Result(Allowance allowance) => _best;
+    public readonly double Result(Budget budget) => _best;
 }
 
 /// <summary>The deviation of a sample: by Welford, and merged as Chan, Golub and LeVeque do.</summary>
@@ -109,7 +109,7 @@ internal struct DeviationState : INumberState
 {
     private double _count, _mean, _squares;
 
-    public void Add(double number, Allowance allowance) => Join(1, number, 0);
+    public void Add(double number, Budget budget) => Join(1, number, 0);
 
     public readonly void Encode(ByteWriter to)
     {
@@ -118,9 +118,9 @@ internal struct DeviationState : INumberState
         to.WriteNumber(_squares);
     }
 
-    public void Merge(ref ByteReader from, Allowance allowance) => Join(from.ReadNumber(), from.ReadNumber(), from.ReadNumber());
+    public void Merge(ref ByteReader from, Budget budget) => Join(from.ReadNumber(), from.ReadNumber(), from.ReadNumber());
 
-    public readonly double Result(Allowance allowance) => _count > 1 ? Math.Sqrt(_squares / (_count - 1)) : 0;
+    public readonly double Result(Budget budget) => _count > 1 ? Math.Sqrt(_squares / (_count - 1)) : 0;
 
     private void Join(double count, double mean, double squares)
     {

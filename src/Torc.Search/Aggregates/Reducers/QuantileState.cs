@@ -16,7 +16,7 @@ internal struct QuantileState(double quantile) : INumberState
     /// <summary>A bit for each level: which half moves up next. Taking turns lets the errors cancel.</summary>
     private ulong _turns;
 
-    public void Add(double number, Allowance allowance) => Add(0, number, allowance);
+    public void Add(double number, Budget budget) => Add(0, number, budget);
 
     public readonly void Encode(ByteWriter to)
     {
@@ -29,7 +29,7 @@ internal struct QuantileState(double quantile) : INumberState
         }
     }
 
-    public void Merge(ref ByteReader from, Allowance allowance)
+    public void Merge(ref ByteReader from, Budget budget)
     {
         int levels = from.ReadByte();
         if (levels > LevelsMax)
@@ -37,18 +37,18 @@ internal struct QuantileState(double quantile) : INumberState
         for (int level = 0; level < levels; level++)
         {
             for (int left = from.ReadCount(); left > 0 && !from.Failed; left--)
-                Add(level, from.ReadNumber(), allowance);
+                Add(level, from.ReadNumber(), budget);
         }
     }
 
-    public readonly double Result(Allowance allowance)
+    public readonly double Result(Budget budget)
     {
         if (_levels is null)
             return double.NaN;
         double[] numbers = [.. _levels.SelectMany(level => level)];
         double[] weights = [.. _levels.SelectMany((level, height) => Enumerable.Repeat(Math.ScaleB(1, height), level.Count))];
         Array.Sort(numbers, weights);
-        allowance.Count(20 + numbers.Length * 8L);
+        budget.Count(20 + numbers.Length * 8L);
         double rank = Math.Ceiling(quantile * weights.Sum());
         int at = 0;
         while (at < numbers.Length - 1 && (rank -= weights[at]) > 0)
@@ -56,23 +56,23 @@ internal struct QuantileState(double quantile) : INumberState
         return numbers[at];
     }
 
-    private void Add(int height, double number, Allowance allowance)
+    private void Add(int height, double number, Budget budget)
     {
         _levels ??= [];
-        for (; _levels.Count <= height; allowance.Keep(LevelBytes))
+        for (; _levels.Count <= height; budget.Keep(LevelBytes))
             _levels.Add([]);
         List<double> level = _levels[height];
         int capacity = level.Capacity;
         level.Add(number);
         if (level.Capacity != capacity)
-            allowance.Keep((level.Capacity - capacity) * sizeof(double));
+            budget.Keep((level.Capacity - capacity) * sizeof(double));
         if (level.Count < LevelMax)
             return;
         level.Sort();
-        allowance.Count(LevelMax * 6);
+        budget.Count(LevelMax * 6);
         _turns ^= 1UL << height;
         for (int at = (int)(_turns >> height) & 1; at < LevelMax; at += 2)
-            Add(height + 1, level[at], allowance);
+            Add(height + 1, level[at], budget);
         level.Clear();
     }
 }

@@ -31,7 +31,7 @@ internal abstract class ColumnReducer : Reducer
     public abstract void AddColumn(ReadOnlySpan<int> groups, ReadOnlySpan<double> numbers);
 }
 
-internal sealed class CountReducer(Allowance allowance) : ColumnReducer
+internal sealed class CountReducer(Budget budget) : ColumnReducer
 {
     private readonly List<long> _counts = [];
 
@@ -40,7 +40,7 @@ internal sealed class CountReducer(Allowance allowance) : ColumnReducer
     public override void Open()
     {
         _counts.Add(0);
-        allowance.Keep(sizeof(long));
+        budget.Keep(sizeof(long));
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row) => _counts[group]++;

@@ -3,7 +3,7 @@ using Torc.Base;
 namespace Torc.Search.Aggregates.Reducers;
 
 /// <summary><c>RANDOM_SAMPLE</c>. Each value draws a lot, and a group keeps the highest: such samples merge into a fair one.</summary>
-internal sealed class SampleReducer(int slot, int size, SeededRandom random, Allowance allowance) : Reducer
+internal sealed class SampleReducer(int slot, int size, SeededRandom random, Budget budget) : Reducer
 {
     public const int SizeMax = 1000;
 
@@ -14,7 +14,7 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, All
     public override void Open()
     {
         _samples.Add(new PriorityQueue<Value, ulong>());
-        allowance.Keep(GroupBytes);
+        budget.Keep(GroupBytes);
     }
 
     public override void Add(int group, ReadOnlySpan<Value> row)
@@ -41,7 +41,7 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, All
 
     public override Value Result(int group)
     {
-        allowance.Count(_samples[group].Count);
+        budget.Count(_samples[group].Count);
         return Value.Of([.. _samples[group].UnorderedItems.Select(item => item.Element)]);
     }
 
@@ -50,11 +50,11 @@ internal sealed class SampleReducer(int slot, int size, SeededRandom random, All
         if (sample.Count < size)
         {
             sample.Enqueue(value, lot);
-            allowance.Keep(value.Bytes + sizeof(ulong));
+            budget.Keep(value.Bytes + sizeof(ulong));
         }
         else
         {
-            allowance.Keep(value.Bytes - sample.EnqueueDequeue(value, lot).Bytes);
+            budget.Keep(value.Bytes - sample.EnqueueDequeue(value, lot).Bytes);
         }
     }
 }

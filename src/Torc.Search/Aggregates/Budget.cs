@@ -4,7 +4,7 @@ namespace Torc.Search.Aggregates;
 /// The work and memory of one run or merge, and its first error. Whoever fails returns anything; the driver looks at
 /// <see cref="Error"/> after each row. A unit of work is about 10 ns.
 /// </summary>
-internal sealed class Allowance(AggregateLimits limits)
+internal sealed class Budget(AggregateLimits limits)
 {
     /// <summary>A row is never interrupted, so it has a limit of its own.</summary>
     public const long RowWorkMax = 4_000_000;
@@ -54,10 +54,16 @@ internal sealed class Allowance(AggregateLimits limits)
             Fail($"the aggregate takes more than {limits.MemoryBytesMax} bytes (search-memory-max): narrow the query, or load and group less");
     }
 
-    public void CheckRows(long count, string what)
+    public void CheckRows(long count)
     {
         if (count > limits.RowsMax)
-            Fail($"the aggregate has more than {limits.RowsMax} {what} (search-results-max): narrow the query");
+            Fail($"the aggregate has more than {limits.RowsMax} rows (search-results-max): use LIMIT or WITHCURSOR");
+    }
+
+    public void CheckGroups(long count)
+    {
+        if (count > limits.GroupsMax)
+            Fail($"the aggregate has more than {limits.GroupsMax} groups (search-groups-max): narrow the query, or group by less");
     }
 
     public Value Fail(string message)

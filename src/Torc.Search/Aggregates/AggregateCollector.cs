@@ -1,0 +1,100 @@
+using Torc.Base;
+using Torc.Search.Aggregates.Plans;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Running;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>The first stretch of a pipeline on one part: turns matches into rows, stores them, and in the end encodes the store.</summary>
+internal sealed class AggregateCollector : Collector
+{
+    private readonly Pipeline _pipeline;
+    private readonly Budget _budget;
+    private readonly RowLoader _loader;
+    private readonly AggregatePartial _partial;
+    private readonly Value[] _row;
+
+    /// <summary>The partial keeps its bytes, so it is never given back to the pool.</summary>
+    private readonly ByteWriter _encoded = new();
+
+    private RowStore? _store;
+    private ColumnGroups? _columns;
+    private ulong _seed;
+    private long _workTold;
+
+    public AggregateCollector(AggregateQuestion question)
+    {
+        _pipeline = question.Pipeline;
+        _budget = new Budget(question.Limits);
+        _loader = new RowLoader(_pipeline.Width, question.Dialect, _budget);
+        _partial = new AggregatePartial(question);
+        _row = new Value[_pipeline.Width];
+    }
+
+    public override Partial Result => _partial;
+
+    public override int Take(ReadOnlySpan<int> ids, Matches matches)
+    {
+        if (_store is null)
+        {
+            _seed = StableHash.Hash64(matches.Key(ids[0]), (ulong)matches.NowMs);
+            _store = _pipeline.Stretches[0].NewStore!(_budget, new SeededRandom(_seed));
+            _columns = ColumnGroups.Of(_pipeline, _store);
+        }
+        if (_loader.ForgetsCodes(matches))
+            _columns?.ForgetCodes();
+        if (_columns is not null)
+        {
+            _columns.Add(ids, matches, _loader, _row);
+            _budget.Count(ids.Length * _columns.QuarterWork / 4);
+            Tell(matches);
+            return ids.Length;
+        }
+        int taken = 0;
+        while (taken < ids.Length && (taken == 0 || !matches.IsSpent) && TryTake(ids[taken], matches, _store))
+        {
+            taken++;
+            Tell(matches);
+        }
+        return taken;
+    }
+
+    public override bool Finish(Matches matches)
+    {
+        if (_store is null)
+            return true;
+        for (int before = _encoded.Length; _store.EncodeNext(_encoded); before = _encoded.Length)
+        {
+            _budget.Count(2);
+            _budget.CountBytes(_encoded.Length - before);
+            Tell(matches);
+            if (matches.IsSpent)
+                return false;
+        }
+        _partial.Add(_encoded.WrittenMemory, _seed);
+        return true;
+    }
+
+    /// <summary>False: its row is on disk. Nothing has changed then.</summary>
+    private bool TryTake(int id, Matches matches, RowStore store)
+    {
+        _budget.BeginRow();
+        _budget.Count(_pipeline.Early.Length);
+        DocumentRead read = _loader.Load(_pipeline.Early, id, matches, _row);
+        if (read != DocumentRead.Found || !_pipeline.Stretches[0].Passes(_row, _budget) || (store is TopRows top && top.TryPassOver(_row, _pipeline.EarlyKeys)))
+            return read != DocumentRead.NotNow;
+        read = _loader.Load(_pipeline.Late, id, matches, _row);
+        if (read == DocumentRead.Found)
+            store.Add(_row);
+        return read != DocumentRead.NotNow;
+    }
+
+    private void Tell(Matches matches)
+    {
+        if (_budget.Error is { } error)
+            throw new SearchException(error);
+        matches.Spend((int)Math.Min(_budget.WorkDone - _workTold, 1 << 28));
+        _workTold = _budget.WorkDone;
+    }
+}

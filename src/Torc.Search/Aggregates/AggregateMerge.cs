@@ -1,0 +1,113 @@
+using Torc.Base;
+using Torc.Search.Aggregates.Plans;
+using Torc.Search.Running;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>
+/// The rest of a pipeline, on the node that was asked: merges what the parts stored, then pours each store through the next
+/// stretch into the next store. Call <see cref="Step"/> until it is done or has failed.
+/// </summary>
+public sealed class AggregateMerge
+{
+    private const int RowBytes = 32;
+
+    private readonly Pipeline _pipeline;
+    private readonly Queue<ReadOnlyMemory<byte>> _pieces;
+    private readonly Budget _budget;
+    private readonly SeededRandom _random;
+    private readonly Value[] _row;
+    private readonly Queue<Value[]> _results = [];
+    private ReadOnlyMemory<byte> _unread;
+    private RowStore _from;
+    private RowStore? _to;
+    private long _filtered, _resultBytes;
+
+    /// <summary>The stretch that rows go through; 0 while pieces are merged.</summary>
+    private int _stretch;
+
+    internal AggregateMerge(Pipeline pipeline, IEnumerable<ReadOnlyMemory<byte>> pieces, AggregateLimits limits, ulong seed)
+    {
+        _pipeline = pipeline;
+        _pieces = new Queue<ReadOnlyMemory<byte>>(pieces);
+        _budget = new Budget(limits);
+        _random = new SeededRandom(seed);
+        _row = new Value[pipeline.Width];
+        _from = pipeline.Stretches[0].NewStore!(_budget, _random);
+    }
+
+    /// <summary>The reply for the client after <see cref="StepOutcome.Failed"/>.</summary>
+    public string? Error => _budget.Error;
+
+    /// <summary>Null until it is done.</summary>
+    public AggregateResult? Result { get; private set; }
+
+    public StepOutcome Step(int work = PartRun.StepWork)
+    {
+        _budget.BeginStep(work);
+        while (Result is null && _budget.Lasts)
+        {
+            _budget.BeginRow();
+            if (_stretch == 0)
+                MergeRecord();
+            else if (_from.Settle())
+                PourRow();
+        }
+        return Error is not null ? StepOutcome.Failed : Result is null ? StepOutcome.More : StepOutcome.Done;
+    }
+
+    private void MergeRecord()
+    {
+        bool isFirst = _unread.IsEmpty;
+        if (isFirst && !_pieces.TryDequeue(out _unread))
+            BeginStretch();
+        if (_unread.IsEmpty)
+            return;
+        var reader = new ByteReader(_unread.Span);
+        _from.MergeNext(ref reader, isFirst);
+        _budget.CountBytes(_unread.Length - reader.Remaining);
+        if (reader.Failed || reader.Remaining == _unread.Length)
+            _budget.Fail("another node sent a part of the aggregate that makes no sense: ask again");
+        _unread = _unread[^reader.Remaining..];
+    }
+
+    private void BeginStretch() => _to = _pipeline.Stretches[++_stretch].NewStore?.Invoke(_budget, _random);
+
+    private void PourRow()
+    {
+        if (!_from.TryGive(_row))
+        {
+            if (_to is null)
+            {
+                Result = new AggregateResult(_pipeline.Names, _results, ((TopRows)_from).Seen - _filtered, _resultBytes);
+                return;
+            }
+            _from = _to;
+            BeginStretch();
+        }
+        else if (!_pipeline.Stretches[_stretch].Passes(_row, _budget))
+        {
+            _filtered += _to is null ? 1 : 0;
+        }
+        else if (_to is not null)
+        {
+            _to.Add(_row);
+        }
+        else
+        {
+            KeepResult();
+        }
+    }
+
+    private void KeepResult()
+    {
+        var result = new Value[_pipeline.Outputs.Length];
+        for (int at = 0; at < result.Length; at++)
+            result[at] = _row[_pipeline.Outputs[at]];
+        long bytes = RowBytes + Values.BytesOf(result);
+        _results.Enqueue(result);
+        _resultBytes += bytes;
+        _budget.Keep(bytes);
+        _budget.Count(8 + result.Length);
+    }
+}

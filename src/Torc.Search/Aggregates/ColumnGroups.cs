@@ -1,0 +1,88 @@
+using System.Numerics;
+using Torc.Search.Aggregates.Plans;
+using Torc.Search.Aggregates.Reducers;
+using Torc.Search.Definitions;
+using Torc.Search.Running;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>
+/// A <c>GROUPBY</c> that is the first step, reads only what the part keeps, and reduces only NUMERIC fields: it takes a batch
+/// a column at a time. With one TAG as its property, a document's group is found by the tag's code, without a look at the text.
+/// </summary>
+internal sealed class ColumnGroups
+{
+    private const int CodesMax = 1 << 20;
+
+    private readonly Groups _groups;
+    private readonly Source[] _properties;
+    private readonly (ColumnReducer Reducer, Field? Field)[] _columns;
+
+    /// <summary>The number of a group plus one, by the code of its tag.</summary>
+    private int[] _byCode = [];
+
+    private int[] _ofDocuments = [];
+    private double[] _numbers = [];
+
+    private ColumnGroups(Groups groups, Source[] properties, (ColumnReducer, Field?)[] columns) => (_groups, _properties, _columns) = (groups, properties, columns);
+
+    /// <summary>The work for one document, in units of four.</summary>
+    public int QuarterWork => 1 + _columns.Length + (IsByCode ? 1 : 16 * _properties.Length);
+
+    private bool IsByCode => _properties is [{ Field.Type: FieldType.Tag }];
+
+    /// <summary>Null when the pipeline needs rows.</summary>
+    public static ColumnGroups? Of(Pipeline pipeline, RowStore store)
+    {
+        if (store is not Groups groups || pipeline.Stretches[0].Steps.Length > 0 || Array.Exists(pipeline.Early, source => source.NeedsRow))
+            return null;
+        var columns = new List<(ColumnReducer, Field?)>();
+        foreach (Reducer reducer in groups.Reducers)
+        {
+            if (reducer is not ColumnReducer column || (column.Slot >= 0 && SourceOf(column.Slot).Kind != SourceKind.Number))
+                return null;
+            columns.Add((column, column.Slot < 0 ? null : SourceOf(column.Slot).Field));
+        }
+        return new ColumnGroups(groups, [.. groups.Inputs.ToArray().Select(SourceOf)], [.. columns]);
+
+        Source SourceOf(int slot) => pipeline.Early.First(source => source.Slot == slot);
+    }
+
+    public void ForgetCodes() => _byCode = [];
+
+    public void Add(ReadOnlySpan<int> ids, Matches matches, RowLoader loader, Value[] row)
+    {
+        if (_ofDocuments.Length < ids.Length)
+            (_ofDocuments, _numbers) = (new int[ids.Length], new double[ids.Length]);
+        Span<int> groups = _ofDocuments.AsSpan(0, ids.Length);
+        if (_properties.Length == 0)
+            groups.Fill(_groups.GroupOf(row));
+        else
+            FindGroups(ids, matches, loader, row, groups);
+        Span<double> numbers = _numbers.AsSpan(0, ids.Length);
+        foreach ((ColumnReducer reducer, Field? field) in _columns)
+        {
+            if (field is not null)
+                matches.Numbers(ids, field, numbers);
+            reducer.AddColumn(groups, numbers);
+        }
+    }
+
+    private void FindGroups(ReadOnlySpan<int> ids, Matches matches, RowLoader loader, Value[] row, Span<int> groups)
+    {
+        Field? tag = IsByCode ? _properties[0].Field : null;
+        for (int at = 0; at < ids.Length; at++)
+        {
+            int code = tag is null ? -1 : matches.Code(ids[at], tag);
+            if ((uint)code < (uint)_byCode.Length && (groups[at] = _byCode[code] - 1) >= 0)
+                continue;
+            loader.Load(_properties, ids[at], matches, row);
+            groups[at] = _groups.GroupOf(row);
+            if ((uint)code >= CodesMax)
+                continue;
+            if (code >= _byCode.Length)
+                Array.Resize(ref _byCode, (int)BitOperations.RoundUpToPowerOf2((uint)code + 1));
+            _byCode[code] = groups[at] + 1;
+        }
+    }
+}

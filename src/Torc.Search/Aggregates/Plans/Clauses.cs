@@ -1,0 +1,192 @@
+using Torc.Search.Definitions;
+using Torc.Search.Queries;
+
+namespace Torc.Search.Aggregates.Plans;
+
+internal abstract record Clause;
+
+/// <summary>Without fields it is <c>LOAD *</c>.</summary>
+internal sealed record LoadClause(List<(string Path, string Name)>? Fields) : Clause;
+
+/// <summary>Without a name it is <c>FILTER</c>.</summary>
+internal sealed record ApplyClause(byte[] Expression, string? Name) : Clause;
+
+internal sealed record ReduceClause(string Function, List<string> Arguments, string Name);
+
+internal sealed record GroupClause(List<string> Properties, List<ReduceClause> Reducers) : Clause;
+
+/// <summary>The <c>SORTBY</c> and <c>LIMIT</c> between two <c>GROUPBY</c>. As in RediSearch they are one step, in the place of the first of them.</summary>
+internal sealed record ArrangeClause : Clause
+{
+    public List<(string Name, bool IsDescending)>? Keys { get; set; }
+
+    public long Offset { get; set; }
+
+    public long? Count { get; set; }
+}
+
+/// <summary>The arguments of FT.AGGREGATE after its query, as they were given. Names are looked up later: <c>PARAMS</c> may come last.</summary>
+internal sealed class Clauses
+{
+    private const int CursorCountDefault = 1000;
+
+    private readonly ArgumentReader _arguments;
+    private ArrangeClause? _arrange;
+
+    /// <exception cref="SearchException">An argument is wrong.</exception>
+    public Clauses(ArgumentReader arguments)
+    {
+        _arguments = arguments;
+        while (!arguments.AtEnd)
+        {
+            if (!TryReadStep() && !TryReadOption() && !Options.TryRead(arguments))
+                throw arguments.Unknown();
+            if (Steps.Count > AggregateLimits.StepsMax)
+                throw new SearchException($"ERR the pipeline is too long: the limit is {AggregateLimits.StepsMax} steps");
+        }
+    }
+
+    public List<Clause> Steps { get; } = [];
+
+    public QueryOptions Options { get; } = new();
+
+    public bool AddsScores { get; private set; }
+
+    public int? CursorCount { get; private set; }
+
+    public long? CursorIdleMs { get; private set; }
+
+    private ArrangeClause Arrange
+    {
+        get
+        {
+            if (_arrange is null)
+                Steps.Add(_arrange = new ArrangeClause());
+            return _arrange;
+        }
+    }
+
+    private bool TryReadStep()
+    {
+        if (_arguments.Take("LOAD"))
+            Steps.Add(new LoadClause(_arguments.Take("*") ? null : ReadLoads()));
+        else if (_arguments.Take("APPLY"))
+            ReadApply();
+        else if (_arguments.Take("FILTER"))
+            Steps.Add(new ApplyClause(_arguments.Bytes("FILTER").ToArray(), null));
+        else if (_arguments.Take("GROUPBY"))
+            ReadGroup();
+        else if (_arguments.Take("SORTBY"))
+            ReadSort();
+        else if (_arguments.Take("LIMIT"))
+            ReadLimit();
+        else
+            return false;
+        return true;
+    }
+
+    private bool TryReadOption()
+    {
+        if (_arguments.Take("ADDSCORES"))
+            AddsScores = true;
+        else if (_arguments.Take("WITHCURSOR"))
+            ReadCursor();
+        else
+            return _arguments.Take("WITHCOUNT") || _arguments.Take("WITHOUTCOUNT");
+        return true;
+    }
+
+    private void ReadCursor()
+    {
+        CursorCount ??= CursorCountDefault;
+        while (true)
+        {
+            if (_arguments.Take("COUNT"))
+                CursorCount = (int)_arguments.Integer("COUNT", 1, int.MaxValue);
+            else if (_arguments.Take("MAXIDLE"))
+                CursorIdleMs = _arguments.Integer("MAXIDLE", 1, long.MaxValue);
+            else
+                return;
+        }
+    }
+
+    private List<string> ReadWords(string what, int countMax)
+    {
+        int count = _arguments.Count(what);
+        if (count > countMax)
+            throw new SearchException($"ERR Bad arguments for {what}: the limit is {countMax} of them");
+        var words = new List<string>(count);
+        while (words.Count < count)
+            words.Add(_arguments.Text(what));
+        return words;
+    }
+
+    private List<(string, string)> ReadLoads()
+    {
+        List<string> words = ReadWords("LOAD", AggregateLimits.ColumnsMax);
+        var fields = new List<(string, string)>();
+        for (int at = 0; at < words.Count; at++)
+        {
+            string path = Planner.Bare(words[at]);
+            bool hasName = at + 1 < words.Count && Is(words[at + 1], "AS");
+            if (hasName && (at += 2) >= words.Count)
+                throw new SearchException("ERR LOAD path AS name - must be accompanied with NAME: the count of LOAD includes AS and the name");
+            fields.Add((path, hasName ? words[at] : path));
+        }
+        return fields;
+    }
+
+    private void ReadApply()
+    {
+        byte[] expression = _arguments.Bytes("APPLY").ToArray();
+        Steps.Add(new ApplyClause(expression, _arguments.Take("AS") ? _arguments.Text("AS") : System.Text.Encoding.UTF8.GetString(expression)));
+    }
+
+    private void ReadGroup()
+    {
+        List<string> properties = ReadWords("GROUPBY", AggregateLimits.StepsMax);
+        if (properties.Find(property => !property.StartsWith('@')) is { } bare)
+            throw new SearchException($"ERR Bad arguments for GROUPBY: Unknown property `{bare}`. Did you mean `@{bare}`?");
+        var reducers = new List<ReduceClause>();
+        while (_arguments.Take("REDUCE"))
+        {
+            if (reducers.Count == AggregateLimits.StepsMax)
+                throw new SearchException($"ERR Bad arguments for GROUPBY: the limit is {AggregateLimits.StepsMax} reducers");
+            string function = _arguments.Text("REDUCE");
+            List<string> arguments = ReadWords("REDUCE", AggregateLimits.StepsMax);
+            string name = _arguments.Take("AS") ? _arguments.Text("AS") : $"__generated_alias{function}{string.Join(',', arguments.Select(Planner.Bare))}".ToLowerInvariant();
+            reducers.Add(new ReduceClause(function, arguments, name));
+        }
+        Steps.Add(new GroupClause([.. properties.Select(Planner.Bare)], reducers));
+        _arrange = null;
+    }
+
+    private void ReadSort()
+    {
+        if (Arrange.Keys is not null)
+            throw new SearchException("ERR Multiple SORTBY steps are not allowed. Sort multiple fields in a single step");
+        var keys = new List<(string Name, bool IsDescending)>();
+        foreach (string word in ReadWords("SORTBY", AggregateLimits.StepsMax))
+        {
+            if (word.StartsWith('@'))
+                keys.Add((word[1..], false));
+            else if (keys.Count > 0 && (Is(word, "ASC") || Is(word, "DESC")))
+                keys[^1] = (keys[^1].Name, Is(word, "DESC"));
+            else
+                throw new SearchException($"ERR MISSING ASC or DESC after sort field ({word}): expected a @property, ASC or DESC");
+        }
+        Arrange.Keys = keys.Count > 0 ? keys : null;
+        if (_arguments.Take("MAX") && _arguments.Integer("MAX", 0, long.MaxValue) is > 0 and long count)
+            Arrange.Count = count;
+    }
+
+    private void ReadLimit()
+    {
+        Arrange.Offset = _arguments.Integer("LIMIT", 0, long.MaxValue);
+        Arrange.Count = _arguments.Integer("LIMIT", 0, long.MaxValue);
+        if (Arrange is { Count: 0, Offset: > 0 })
+            throw new SearchException("ERR The `offset` of the LIMIT must be 0 when `num` is 0");
+    }
+
+    private static bool Is(string word, string keyword) => word.Equals(keyword, StringComparison.OrdinalIgnoreCase);
+}

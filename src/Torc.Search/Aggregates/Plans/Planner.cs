@@ -1,0 +1,218 @@
+using System.Text;
+using Torc.Search.Aggregates.Expressions;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Queries;
+
+namespace Torc.Search.Aggregates.Plans;
+
+/// <summary>
+/// Turns clauses into a pipeline: gives each name a slot, cuts the steps into stretches, and notes in which stretch a slot is
+/// written and read. So nothing is loaded or kept that no later step reads.
+/// Rows always have one order, whatever parts they come from: documents that of their versions, groups that of their properties.
+/// </summary>
+internal sealed class Planner : IExpressionScope
+{
+    /// <summary>What RediSearch gives of a <c>SORTBY</c> without <c>MAX</c> or <c>LIMIT</c>.</summary>
+    private const int SortedRowsDefault = 10;
+
+    private readonly IndexDefinition _definition;
+    private readonly QueryOptions _options;
+    private readonly List<SlotUse> _slots = [];
+    private readonly List<Source> _sources = [];
+    private readonly List<Stretch> _stretches = [];
+    private readonly List<RowStep> _steps = [];
+    private readonly int _keySlot;
+
+    /// <summary>The names that rows have now, in the order of the reply.</summary>
+    private OrderedDictionary<string, (int Slot, int Shown)> _columns = [];
+
+    private SortKey[] _order;
+    private int _everything = -1, _earlyKeys;
+    private bool _isGrouped, _isArranged;
+
+    private Planner(IndexDefinition definition, QueryOptions options)
+    {
+        _definition = definition;
+        _options = options;
+        _keySlot = AddSource(SourceKind.Key);
+        _order = [new(AddSource(SourceKind.StampHigh)), new(AddSource(SourceKind.StampLow)), new(_keySlot)];
+    }
+
+    public bool AllowsMissing => false;
+
+    private bool IsJson => _definition.On != DocumentKind.Hash;
+
+    /// <exception cref="SearchException">A clause names what there is not.</exception>
+    public static Pipeline Plan(IndexDefinition definition, Query query, Clauses clauses)
+    {
+        var planner = new Planner(definition, clauses.Options);
+        planner.Begin(query, clauses.AddsScores);
+        foreach (Clause clause in clauses.Steps)
+            planner.Add(clause);
+        return planner.End();
+    }
+
+    public static string Bare(string name) => name.StartsWith('@') ? name[1..] : name;
+
+    public byte[]? Parameter(string name) => _options.Parameters.GetValueOrDefault(name);
+
+    /// <summary>A field of the index is loaded when it is first named, and so is any field of a hash after <c>LOAD *</c>.</summary>
+    public int SlotOf(string name)
+    {
+        if (!_columns.ContainsKey(name))
+        {
+            if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_everything < 0 || IsJson)))
+                return -1;
+            Name(name, Load(name));
+        }
+        return Read(_columns[name].Slot);
+    }
+
+    private void Begin(Query query, bool addsScores)
+    {
+        for (int which = 0; which < query.DistanceNames.Count; which++)
+            Name(query.DistanceNames[which], AddSource(SourceKind.Distance, distance: which));
+        if (addsScores)
+            Name("__score", AddSource(SourceKind.Score));
+        if (query.NearestCount is { } count)
+            Arrange([new SortKey(Read(AddSource(SourceKind.Distance)))], 0, count);
+        _isArranged = false; // the total counts the nearest of all, not those of each part
+    }
+
+    private void Add(Clause clause)
+    {
+        switch (clause)
+        {
+            case LoadClause when _isGrouped:
+                throw new SearchException("ERR LOAD cannot be applied after projectors or reducers: put it before GROUPBY");
+            case LoadClause { Fields: null }:
+                _everything = AddSource(SourceKind.Everything);
+                break;
+            case LoadClause load:
+                foreach ((string path, string name) in load.Fields.Where(field => !_columns.ContainsKey(field.Name)))
+                    _columns[name] = (Load(path), IsJson && path != "__key" ? AddSource(SourceKind.Shown, path: PathOf(path)) : _slots.Count - 1);
+                break;
+            case ApplyClause apply:
+                Expression expression = ExpressionParser.Parse(apply.Expression, this, out int nodes);
+                _steps.Add(new RowStep(expression, apply.Name is null ? -1 : Name(apply.Name, NewSlot(_stretches.Count)), nodes));
+                break;
+            case GroupClause group:
+                Group(group);
+                break;
+            case ArrangeClause arrange:
+                SortKey[] keys = [.. (arrange.Keys ?? []).Select(key => new SortKey(Need(key.Name), key.IsDescending))];
+                Arrange(keys, arrange.Offset, arrange.Count ?? (keys.Length > 0 ? SortedRowsDefault : long.MaxValue));
+                break;
+        }
+    }
+
+    private Pipeline End()
+    {
+        if (!_isArranged)
+            Arrange([], 0, long.MaxValue);
+        int[] outputs = [.. _columns.Values.Select(column => Read(column.Shown)), .. _everything < 0 ? [] : new[] { Read(_everything) }];
+        EndStretch(null);
+        return new Pipeline(
+            _slots.Count,
+            [.. _sources.Where(source => _slots[source.Slot].IsReadEarly)],
+            [.. _sources.Where(source => _slots[source.Slot] is { IsReadEarly: false, LastRead: >= 0 })],
+            _earlyKeys,
+            [.. _stretches],
+            [.. _columns.Keys.Select(Encoding.UTF8.GetBytes)],
+            outputs);
+    }
+
+    private void Group(GroupClause group)
+    {
+        int[] inputs = [.. group.Properties.Select(Need)];
+        ReducerMaker[] reducers = [.. group.Reducers.Select(reduce => ReducerTable.Parse(reduce, Need, TakeOrder))];
+        int first = _slots.Count;
+        _columns = [];
+        foreach (string name in group.Properties.Concat(group.Reducers.Select(reduce => reduce.Name)))
+        {
+            if (_columns.ContainsKey(name))
+                throw new SearchException($"ERR Property `{name}` specified more than once: give it another name with AS");
+            Name(name, NewSlot(_stretches.Count + 1));
+        }
+        EndStretch((budget, random) => new Groups(inputs, first, [.. reducers.Select(make => make(budget, random))], budget));
+        _order = [.. Enumerable.Range(first, inputs.Length).Select(slot => new SortKey(slot))];
+        (_isGrouped, _isArranged, _everything) = (true, false, -1);
+    }
+
+    /// <summary>The present order, without the key: it would cost a copy for each document, and stamps seldom tie.</summary>
+    private SortKey[] TakeOrder() => [.. _order.Where(key => key.Slot != _keySlot).Select(key => key with { Slot = Read(key.Slot) })];
+
+    private void Arrange(SortKey[] keys, long offset, long count)
+    {
+        int stretch = _stretches.Count, known = keys.Length + TakeOrder().Length;
+        if (stretch == 0)
+            _earlyKeys = known;
+        _slots[_keySlot].LastRead = _isGrouped ? _slots[_keySlot].LastRead : stretch;
+        var order = new RowOrder(_order = [.. keys, .. _order]);
+        List<SlotUse> slots = _slots;
+
+        // Which slots later steps read is known only when the store is made.
+        EndStretch((budget, _) => new TopRows(order, KeptSlots(order, slots, stretch), offset, count, budget));
+        _isArranged = true;
+    }
+
+    private static int[] KeptSlots(RowOrder order, List<SlotUse> slots, int stretch) =>
+        [.. order.Slots, .. Enumerable.Range(0, slots.Count).Where(slot => slots[slot].Written <= stretch && slots[slot].LastRead > stretch).Except(order.Slots)];
+
+    private void EndStretch(StoreMaker? store)
+    {
+        _stretches.Add(new Stretch([.. _steps], store));
+        _steps.Clear();
+    }
+
+    private int Load(string name) => _definition.Find(name) switch
+    {
+        null when name == "__key" => AddSource(SourceKind.Key),
+        { IsKept: true } field => AddSource(field.Type == FieldType.Numeric ? SourceKind.Number : SourceKind.Text, field),
+        _ => AddSource(SourceKind.Path, path: PathOf(name)),
+    };
+
+    private FieldPath PathOf(string name) => _definition.Find(name)?.Path ?? FieldPath.Parse(name, IsJson);
+
+    private int Need(string name) => SlotOf(name) is >= 0 and int slot
+        ? slot
+        : throw new SearchException($"ERR Property `{name}` not loaded nor in schema: {(_isGrouped ? "after GROUPBY there are only its properties and reducers" : "LOAD it first")}");
+
+    private int Read(int slot)
+    {
+        _slots[slot].LastRead = _stretches.Count;
+        _slots[slot].IsReadEarly |= _stretches.Count == 0;
+        return slot;
+    }
+
+    private int Name(string name, int slot)
+    {
+        _columns[name] = (slot, slot);
+        return slot;
+    }
+
+    private int AddSource(SourceKind kind, Field? field = null, FieldPath? path = null, int distance = 0)
+    {
+        _sources.Add(new Source(NewSlot(0), kind, field, path, distance));
+        return _sources[^1].Slot;
+    }
+
+    private int NewSlot(int written)
+    {
+        if (_slots.Count == AggregateLimits.ColumnsMax)
+            throw new SearchException($"ERR the pipeline has too many properties: the limit is {AggregateLimits.ColumnsMax}");
+        _slots.Add(new SlotUse(written));
+        return _slots.Count - 1;
+    }
+
+    /// <summary>The numbers are those of stretches.</summary>
+    private sealed class SlotUse(int written)
+    {
+        public int Written => written;
+
+        public int LastRead { get; set; } = -1;
+
+        public bool IsReadEarly { get; set; }
+    }
+}

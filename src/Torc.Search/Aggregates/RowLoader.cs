@@ -1,0 +1,96 @@
+using System.Numerics;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Aggregates.Plans;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Running;
+
+namespace Torc.Search.Aggregates;
+
+/// <summary>Fills the slots of a row from a document. What the part keeps costs no row, and a tag that was seen before no allocation.</summary>
+internal sealed class RowLoader(int width, int dialect, Budget budget)
+{
+    private const int TagsMax = 1 << 16;
+
+    /// <summary>For each slot the tags that were seen, by their codes.</summary>
+    private readonly byte[]?[]?[] _tags = new byte[]?[]?[width];
+
+    private long _codesEpoch;
+
+    /// <summary>Call before each batch. True: codes mean other tags from now on.</summary>
+    public bool ForgetsCodes(Matches matches)
+    {
+        if (_codesEpoch == matches.CodesEpoch)
+            return false;
+        _codesEpoch = matches.CodesEpoch;
+        Array.Clear(_tags);
+        return true;
+    }
+
+    public DocumentRead Load(Source[] sources, int id, Matches matches, Value[] row)
+    {
+        Document document = default;
+        bool isRead = false;
+        foreach (Source source in sources)
+        {
+            if (source.NeedsRow && !isRead)
+            {
+                if (matches.Read(id, out document) is not DocumentRead.Found and var outcome)
+                    return outcome;
+                isRead = true;
+            }
+            row[source.Slot] = source.NeedsRow ? FromDocument(source, document) : FromPart(source, id, matches);
+        }
+        return DocumentRead.Found;
+    }
+
+    public Value FromPart(Source source, int id, Matches matches) => source.Kind switch
+    {
+        SourceKind.Number => matches.Number(id, source.Field!) is var number && double.IsNaN(number) ? Value.Missing : Value.Of(number),
+        SourceKind.Text => TextOf(source, id, matches),
+        SourceKind.Key => Value.Of(matches.Key(id).ToArray()),
+        SourceKind.Score => Value.Of(matches.Score(id)),
+        SourceKind.Distance => Value.Of(matches.Distance(id, source.Distance)),
+        SourceKind.StampHigh => Value.Of((uint)(matches.Version(id).High >> 32)),
+        _ => Value.Of((uint)matches.Version(id).High),
+    };
+
+    private Value TextOf(Source source, int id, Matches matches)
+    {
+        Field field = source.Field!;
+        int code = field.Type == FieldType.Tag ? matches.Code(id, field) : -1;
+        if ((uint)code >= TagsMax)
+        {
+            ReadOnlySpan<byte> text = matches.Text(id, field);
+            budget.CountBytes(text.Length + 32);
+            return text.IsEmpty && matches.Count(id, field) == 0 ? Value.Missing : Value.Of(text.ToArray());
+        }
+        ref byte[]?[]? tags = ref _tags[source.Slot];
+        if (tags is null || code >= tags.Length)
+            Array.Resize(ref tags, (int)BitOperations.RoundUpToPowerOf2((uint)code + 1));
+        return Value.Of(tags[code] ??= matches.Text(id, field).ToArray());
+    }
+
+    private Value FromDocument(Source source, Document document)
+    {
+        budget.CountBytes(document.Bytes.Length + 64);
+        if (source.Kind == SourceKind.Everything)
+        {
+            var pairs = new List<Value>();
+            foreach (Document.Pair pair in document)
+            {
+                pairs.Add(Value.Of(pair.Name.ToArray()));
+                pairs.Add(Value.Of(pair.Value.ToArray()));
+            }
+            return Value.Of([.. pairs]);
+        }
+        if (!document.IsJson)
+            return document.TryFind(source.Path!.Name, out ReadOnlySpan<byte> value) ? Value.Of(value.ToArray()) : Value.Missing;
+        using var text = new ByteWriter();
+        if (source.Kind == SourceKind.Path && source.Path!.TrySelect(document.Bytes, text) && new ByteReader(text.Written).ReadBlob() is var first and not [(byte)'"', ..])
+            return first.IsEmpty ? Value.Missing : first[0] == 'n' ? Value.Null : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
+        text.Clear();
+        return document.TryWrite(source.Path!, source.Kind == SourceKind.Shown ? dialect : 2, text) ? Value.Of(text.Written.ToArray()) : Value.Missing;
+    }
+}

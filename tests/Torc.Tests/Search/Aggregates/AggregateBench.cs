@@ -1,0 +1,128 @@
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Aggregates;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Running;
+
+namespace Torc.Tests.Search.Aggregates;
+
+/// <summary>An index in several parts, asked as a cluster asks: in small steps, with rows that are on disk at times, and through the bytes of the partials.</summary>
+internal sealed class AggregateBench : IDocumentSource
+{
+    private readonly IndexDefinition _definition;
+    private readonly Dictionary<string, byte[]> _documents = [];
+    private readonly SeededRandom _random = new(1);
+    private string? _fetched;
+    private ulong _stamp = 1UL << 60;
+
+    public AggregateBench(string schema, int parts = 3)
+    {
+        IndexDefinition.TryParse(Command(["FT.CREATE", "i", .. schema.Split(' ')]), out IndexDefinition? definition, out string? error).ShouldBeTrue(error);
+        _definition = definition!;
+        Parts = [.. Enumerable.Range(0, parts).Select(part => new IndexPart(_definition, (ulong)part))];
+    }
+
+    public IndexPart[] Parts { get; }
+
+    public SearchLimits Limits { get; set; } = SearchLimits.Default;
+
+    public int Work { get; set; } = 200;
+
+    public int RowsRead { get; private set; }
+
+    /// <summary>Steps of the last merge.</summary>
+    public int MergeSteps { get; private set; }
+
+    /// <summary>Words are split at spaces; a tilde within one stands for a space.</summary>
+    public static string[] Words(string line) => [.. line.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(word => word.Replace('~', ' '))];
+
+    public static RespValue Parse(ReadOnlySpan<byte> bytes)
+    {
+        new RespReplyReader().Read(ref bytes, out RespValue? reply, out _);
+        bytes.IsEmpty.ShouldBeTrue("one reply");
+        return reply.ShouldNotBeNull();
+    }
+
+    /// <summary>Names and values in turn, or one JSON text.</summary>
+    public void Put(string key, params string[] content)
+    {
+        using var pairs = new ByteWriter();
+        foreach (string word in content)
+            pairs.WriteBlob(Encoding.UTF8.GetBytes(word));
+        byte[] name = Encoding.UTF8.GetBytes(key), bytes = _documents[key] = _definition.On == DocumentKind.Hash ? pairs.Written.ToArray() : Encoding.UTF8.GetBytes(content[0]);
+        int part = (int)(StableHash.Hash64(name) % (ulong)Parts.Length);
+        Parts[part].Put(part, name, new DocumentVersion(++_stamp, 1), 0, View(bytes)).ShouldBeTrue();
+    }
+
+    public DocumentRead Read(ReadOnlySpan<byte> key, out Document document)
+    {
+        string name = Encoding.UTF8.GetString(key);
+        document = View(_documents[name]);
+        bool isOnDisk = name != _fetched && _random.Chance(0.1);
+        _fetched = name;
+        RowsRead += isOnDisk ? 0 : 1;
+        return isOnDisk ? DocumentRead.NotNow : DocumentRead.Found;
+    }
+
+    /// <summary>The reply as redis-cli would show it, without quotes.</summary>
+    public string Ask(string line, RespProtocol protocol = RespProtocol.Resp2) => Reply(Words(line), protocol).ToString().Replace("\"", "").Replace("(integer) ", "");
+
+    public RespValue Reply(string[] words, RespProtocol protocol = RespProtocol.Resp2)
+    {
+        using var reply = new ByteWriter();
+        if (Run(words, out string? error) is { } result)
+            result.Write(reply, protocol);
+        else
+            reply.Error(error!);
+        return Parse(reply.Written);
+    }
+
+    public Question Question(string line)
+    {
+        AggregateQuestion.TryParse(_definition, Command(["FT.AGGREGATE", "i", .. Words(line)]), Limits, out Question? question, out string? error).ShouldBeTrue(error);
+        return question!;
+    }
+
+    public PartRun RunOn(Question question, IndexPart part)
+    {
+        PartRun run = question.Start(part, new RunScope(PartitionSet.All, 1, Limits));
+        while (run.Step(this, Work) is StepOutcome.More or StepOutcome.Waiting)
+        {
+        }
+        return run;
+    }
+
+    public AggregateResult? Run(string[] words, out string? error)
+    {
+        if (!AggregateQuestion.TryParse(_definition, Command(["FT.AGGREGATE", "i", .. words]), Limits, out Question? question, out error))
+            return null;
+        var merged = (AggregatePartial)question.NewPartial();
+        foreach (IndexPart part in Parts.OrderBy(_ => _random.Next()))
+        {
+            PartRun run = RunOn(question, part);
+            if ((error = run.Error) is not null)
+                return null;
+            using var bytes = new ByteWriter();
+            run.Result.Encode(bytes);
+            merged.Merge(question.Decode(bytes.Written)!);
+        }
+        AggregateMerge merge = merged.Finish();
+        for (MergeSteps = 1; merge.Step(Work) == StepOutcome.More;)
+            MergeSteps++;
+        error = merge.Error;
+        return merge.Result;
+    }
+
+    private static CommandBuffer Command(string[] words)
+    {
+        var command = new CommandBuffer();
+        foreach (string word in words)
+            command.Add(Encoding.UTF8.GetBytes(word));
+        return command;
+    }
+
+    private Document View(byte[] bytes) => _definition.On == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
+}
