@@ -43,11 +43,15 @@ public static class AppendChecker
         int holders = history.Holders(append, observed.Read);
         if (key.Mutations.Any(other => MayHaveMissed(history, other, append, observed.Read) && other.InvokedMicros < observed.Read.CompletedMicros))
             return false;
-        if (history.LossExcuses(holders, append, observed.Read))
+        if (history.LossExcuses(holders, append, observed.Read) || MayBeAttempt(history, last, holders, observed.Read))
             return false;
         return !key.Mutations.Any(other => IsReset(other) && other.InvokedMicros < observed.Read.CompletedMicros
             && (!other.Precedes(append) || MayOutrank(history, other, observed)));
     }
+
+    /// <summary>A last writer makes a change on its own row, which may be old, before the others refuse it. A read that asks too few may see that.</summary>
+    private static bool MayBeAttempt(History history, Operation last, int holders, Operation read) =>
+        !last.Precedes(read) && holders + history.Meets(read) <= history.Copies(read);
 
     /// <summary>
     /// A change whose level does not overlap the append's need not have read it, and makes a value with the later stamp that later appends,

@@ -60,6 +60,18 @@ public class AppendCheckerTests
         Broken.ShouldBe(isLost ? [1] : []);
     }
 
+    [Theory]
+    [InlineData(ConsistencyLevel.One, OperationOutcome.Unknown, false)]
+    [InlineData(ConsistencyLevel.One, OperationOutcome.Done, true)]
+    [InlineData(ConsistencyLevel.Quorum, OperationOutcome.Unknown, true)]
+    public void A_read_of_one_copy_may_show_an_attempt_on_an_old_value(ConsistencyLevel level, OperationOutcome outcome, bool isLost)
+    {
+        _scenario.Do(OperationKind.Append, 0, 1);
+        Operation second = _scenario.Do(OperationKind.Append, 2, 3, outcome);
+        _scenario.ReadAt(level, 6, 7, second);
+        Broken.ShouldBe(isLost ? [1] : []);
+    }
+
     [Fact]
     public void A_write_or_delete_resets_what_was_appended()
     {
