@@ -54,6 +54,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--cache-mb", type=int, default=1024, help="cache: maxmemory for hits and memory (default 1024)")
     parser.add_argument("--cache-value-bytes", type=int, default=16000, help="cache: length of values for hits (default 16000)")
     parser.add_argument("--cache-minutes", type=float, default=2, help="cache: how long memory is watched under load (default 2)")
+    parser.add_argument("--cache-rest", type=float, default=0, help="cache: that load rests so many times as long as it writes (default 0)")
     parser.add_argument("--cache-storage", choices=("memory", "log"), default="memory", help="cache: Torc's storage (default memory)")
     parser.add_argument("--cache-nodes", type=int, default=1, help="cache: Torc's nodes for memory (default 1)")
 
@@ -156,7 +157,7 @@ def measure_memory(options: argparse.Namespace, settings: Settings) -> Figures:
         watcher = threading.Thread(target=watch)
         watcher.start()
         try:
-            commands = write_in_phases(server, options.cache_mb << 20, time.monotonic() + 60 * options.cache_minutes)
+            commands = write_in_phases(server, options.cache_mb << 20, time.monotonic() + 60 * options.cache_minutes, options.cache_rest)
         finally:
             stop.set()
             watcher.join()
@@ -168,7 +169,7 @@ def measure_memory(options: argparse.Namespace, settings: Settings) -> Figures:
             "within": sum(abs(sample - 1) <= RESIDENT_TOLERANCE for sample in samples) / len(samples)}
 
 
-def write_in_phases(server: Contender, memory_bytes: int, end: float) -> int:
+def write_in_phases(server: Contender, memory_bytes: int, end: float, rest: float) -> int:
     """Half of the keys are new, the others come again. Hashes grow field by field, to twice the size from which they leave the log."""
     draw = random.Random(1)
     commands = phase = 0
@@ -183,8 +184,10 @@ def write_in_phases(server: Contender, memory_bytes: int, end: float) -> int:
             while time.monotonic() < phase_end:
                 keys = [draw.randrange(memory_bytes // key_bytes if index % 2 else 1 << 48) for index in range(count)]
                 batch = [b"%b$16\r\n%d:%014x\r\n%b%b" % (head, phase % len(PHASES), key, field, value) for field in fields for key in keys]
+                sent = time.monotonic()
                 call(connection, batch)
                 commands += len(batch)
+                time.sleep(rest * (time.monotonic() - sent))
         tell(f"cache: {name} of {length} bytes: {', '.join(f'{process.resident_bytes() >> 20} MB' for process in server.processes)}")
         phase += 1
     return commands
