@@ -19,6 +19,7 @@ public sealed record CommandLine
           --changes           change the cluster's members in every run, not only with some seeds
           --units             send units of commands, and wait for elements of lists, in every run
           --cache             give the nodes little memory, and fill them with keys that they evict
+          --indexes           keep indexes, and have clients query them while they change their documents
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
           --verbose           say what each run exercised
@@ -51,6 +52,9 @@ public sealed record CommandLine
 
     /// <summary>The nodes of every run evict keys.</summary>
     public bool Cache { get; init; }
+
+    /// <summary>Every run has indexes, and clients that query them.</summary>
+    public bool Indexes { get; init; }
 
     /// <summary>What clients send for keys that are held to one order.</summary>
     public OrderedCommands? Ordered { get; init; }
@@ -85,6 +89,7 @@ public sealed record CommandLine
         "--verbose" => this with { Verbose = true },
         "--changes" => this with { Changes = true },
         "--cache" => this with { Cache = true },
+        "--indexes" => this with { Indexes = true },
         "--units" => this with { Units = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },
         _ => null,

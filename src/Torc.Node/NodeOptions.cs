@@ -1,4 +1,5 @@
 using Torc.Core.Membership;
+using Torc.Node.Indexes;
 using Torc.Node.Subscriptions;
 
 namespace Torc.Node;
@@ -71,6 +72,8 @@ public sealed record NodeOptions
 
     /// <summary>What the whole process may take, as INFO tells it; 0: no limit. The host gives each shard its part (<see cref="Node.Eviction.ShardEviction.BytesMax"/>).</summary>
     public long ProcessBytesMax { get; init; }
+
+    public SearchOptions Search { get; init; } = new();
 
     /// <summary>An attempt to raise a garbage floor that has not succeeded by then is given up; another follows.</summary>
     public int FloorTimeoutMs { get; init; } = 60_000;

@@ -18,6 +18,7 @@ using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Control;
+using Torc.Node.Indexes;
 using Torc.Node.Jobs;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Links;
@@ -65,6 +66,7 @@ public sealed class TorcNode
         Access = new AccessControl(this);
         Topology = new TopologyWatch(this);
         Broker = new Broker(this);
+        Indexes = new NodeIndexes(this);
     }
 
     public NodeIdentity Identity { get; private set; }
@@ -115,6 +117,8 @@ public sealed class TorcNode
 
     /// <summary>Publish and subscribe.</summary>
     public Broker Broker { get; }
+
+    public NodeIndexes Indexes { get; }
 
     public ClusterView View => Control.View;
 

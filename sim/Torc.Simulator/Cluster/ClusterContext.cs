@@ -66,8 +66,6 @@ internal sealed record ClusterContext(
     /// <summary>Addresses of the members by the newest map; empty before the first.</summary>
     public Func<IReadOnlyList<string>> Members { get; init; } = static () => [];
 
-    public SimulatedSurroundings Surroundings { get; } = new();
-
     /// <summary>The same on every node; null when the run goes without.</summary>
     public ClusterSecret? Secret { get; } = Settings.HasClusterSecret ? new ClusterSecret("the simulated cluster's secret") : null;
 

@@ -41,7 +41,7 @@ internal sealed class NodeHost
         _machine = machine;
         _context = context;
         Random = machine.Random;
-        Node = new TorcNode(identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node, Protocols.Resp.RespLimits.Default, context.Surroundings, context.Commands);
+        Node = new TorcNode(identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node, Protocols.Resp.RespLimits.Default, new SimulatedSurroundings(this), context.Commands);
         _links = new PeerLinks(this);
         _door = new ClientDoor(this);
         _tampering = FrameTampering.For(context.Defect, this);

@@ -5,7 +5,7 @@ using Torc.Node.Sessions;
 namespace Torc.Simulator.Cluster;
 
 /// <summary>A process that has nothing to tell: the simulator checks data, not INFO.</summary>
-internal sealed class SimulatedSurroundings : INodeSurroundings
+internal sealed class SimulatedSurroundings(NodeHost host) : INodeSurroundings
 {
     public ProcessDescription Process { get; } = new("simulated", 1, 6379, 0, 0, 0, 1, 0, 0, "simulated", "", "torc");
 
@@ -29,10 +29,15 @@ internal sealed class SimulatedSurroundings : INodeSurroundings
 
     public bool Kill(long clientId) => false;
 
-    public long LastChangeAskedFor => 0;
+    /// <summary>Above the numbers of the operator, who asks the control plane itself.</summary>
+    public long LastChangeAskedFor { get; private set; } = 1L << 32;
 
-    /// <summary>Operators of simulated clusters ask the control plane itself.</summary>
-    public long AskForChange(ClusterWish wish) => throw new NotSupportedException("simulated clients ask for no changes");
+    public long AskForChange(ClusterWish wish)
+    {
+        var request = new ClusterRequest(++LastChangeAskedFor, wish);
+        host.After(1, () => host.ControlTurn((control, outbox) => control.Ask(request, host.Now, outbox)));
+        return request.Number;
+    }
 
     public void Stop(string why) => throw new NotSupportedException("simulated clients stop no nodes");
 

@@ -33,6 +33,8 @@ internal abstract class FrameTampering
         Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.ScoreKept or Defect.FieldKept => new WrongElements(defect),
         Defect.EntryLost or Defect.DeliveryForgotten => new WrongStreams(defect),
         Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenHolds(defect),
+        Defect.IndexEntryKept => new KeptEntries(host),
+        Defect.QueryMarksAlwaysMatch => new EchoedMarks(host),
         Defect.SetTorn => new TornSets(),
         _ => null,
     };

@@ -142,4 +142,10 @@ public enum Defect
 
     /// <summary>Replicas store a number that several data centres count as its sum.</summary>
     SumStored,
+
+    /// <summary>A replica stores a document, and its index keeps the entry of before.</summary>
+    IndexEntryKept,
+
+    /// <summary>The copies that a query compares always seem to agree.</summary>
+    QueryMarksAlwaysMatch,
 }

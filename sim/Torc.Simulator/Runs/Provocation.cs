@@ -3,6 +3,7 @@ using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Indexes;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
 using Torc.Storage;
@@ -53,6 +54,8 @@ internal static class Provocation
         Defect.SetTorn => Units(drawn, FaultKind.Kill, FaultKind.Isolate),
         Defect.WakeUpForgotten => Waits(drawn),
         Defect.SumStored => Counts(drawn),
+        Defect.IndexEntryKept => Queries(drawn, FaultKind.Pause),
+        Defect.QueryMarksAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
         _ => Strict(drawn, FaultKind.Kill),
     };
 
@@ -83,6 +86,9 @@ internal static class Provocation
         RunSettings alone = Alone(Strict(drawn, FaultKind.Kill));
         return alone with { Storage = alone.Storage with { Durability = Durability.OperatingSystem } };
     }
+
+    private static RunSettings Queries(RunSettings drawn, params FaultKind[] kinds) =>
+        Strict(drawn, kinds) with { IsUpgraded = false, Workload = drawn.Workload with { Clients = 1 }, Indexes = new IndexWorkload { Clients = 6, PauseMeanMicros = 20_000 } };
 
     private static RunSettings Alone(RunSettings settings) => settings with { Nodes = 1, Copies = 1 };
 

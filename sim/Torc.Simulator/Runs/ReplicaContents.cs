@@ -12,6 +12,8 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Runs;
 
+internal delegate void RowLook(ReadOnlySpan<byte> key, in RowView row);
+
 /// <summary>
 /// Reads what a node holds, straight from its stores, to compare replicas after healing. Rows of deleted keys count too. What it holds of partitions of
 /// which it is no replica it should have dropped: <paramref name="former"/> takes those.
@@ -26,6 +28,9 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
     private Version _floor;
     private readonly ByteWriter _joined = new();
 
+    /// <summary>Looks at each row of keyspace 0 that is above its floor.</summary>
+    public RowLook? OnRow { get; init; }
+
     public void Visit(in RecordView record)
     {
         bool decodes = RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row);
@@ -34,6 +39,8 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
         if (decodes && row.MaxVersion <= _floor)
             return; // it is gone for everybody, and will be here
         JoinFloor(ref row);
+        if (decodes && _keyspace == 0)
+            OnRow?.Invoke(record.Key, row);
         _root ^= decodes ? RowHash.Of(record.Hash, row, Version.None) : 0;
         into.Add(new ReplicaRow(node, _partition, key, decodes ? row.Digest : ulong.MaxValue));
     }

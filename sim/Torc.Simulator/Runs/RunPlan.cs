@@ -46,13 +46,15 @@ public sealed record RunPlan
 
     public Defect Defect { get; init; }
 
-    public static RunPlan Draw(ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false)
+    public static RunPlan Draw(ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false)
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units));
         if (ordered is { } commands)
             settings = settings with { Ordered = commands };
         if (cache)
             settings = Caches.CacheWorkload.Into(settings, new SeededRandom(seed).Fork("cache"));
+        if (indexes)
+            settings = Indexes.IndexWorkload.Into(settings, new SeededRandom(seed).Fork("indexes"));
         return Of(seed, settings, durationMicros) with { Defect = defect };
     }
 

@@ -40,6 +40,9 @@ public sealed record RunResult(
     /// <summary>Keys that clients of a cache wrote, and found gone.</summary>
     public long FoundEvicted { get; init; }
 
+    /// <summary>Queries of indexes that were answered, and judged.</summary>
+    public long Queries { get; init; }
+
     /// <summary>FLUSHDBs that were acknowledged.</summary>
     public int Flushes { get; init; }
 

@@ -10,6 +10,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Indexes;
 using Torc.Simulator.Network;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
@@ -78,6 +79,9 @@ public sealed record RunSettings
 
     /// <summary>What clients do whose keys are evicted; see <see cref="CacheWorkload.Into"/>.</summary>
     public CacheWorkload Cache { get; init; } = CacheWorkload.None;
+
+    /// <summary>What clients do that query indexes; see <see cref="IndexWorkload.Into"/>.</summary>
+    public IndexWorkload Indexes { get; init; } = IndexWorkload.None;
 
     public FaultOptions Faults { get; init; } = new();
 

@@ -12,6 +12,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Indexes;
 using Torc.Simulator.Network;
 using Torc.Simulator.Time;
 using Torc.Simulator.Units;
@@ -50,6 +51,7 @@ public sealed class SimulationRun
     private readonly ListClients _lists;
     private readonly CountClients _counts;
     private readonly CacheClients _caches;
+    private readonly IndexClients _indexes;
     private readonly List<Violation> _violations = [];
 
     private SimulationRun(RunPlan plan)
@@ -83,6 +85,7 @@ public sealed class SimulationRun
         _lists = new ListClients(plan, callers, random.Fork("lists"));
         _counts = new CountClients(plan, callers, random.Fork("counts"));
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
+        _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
         _unitChecker = new UnitChecker((group, since) => UnitPlan.KeysOf(group).Min(key => HoldsUntil(key, since)), plan.MayLoseNode);
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
         {
@@ -128,6 +131,7 @@ public sealed class SimulationRun
         _lists.Start();
         _counts.Start();
         _caches.Start();
+        _indexes.Start();
         _injector.Schedule(_plan.Faults);
         _operator.Schedule(_plan.Changes);
         while (_queue.NowMicros < _plan.DurationMicros)
@@ -138,6 +142,7 @@ public sealed class SimulationRun
         _lists.Stop();
         _counts.Stop();
         _caches.Stop();
+        _indexes.Stop();
         _injector.HealAll();
         _operator.Heal();
         if (Converge("changes of the cluster did not end", () => _operator.IsDone) && Converge("the cluster did not become whole", IsWhole) && Converge("not every hint was delivered", HasNoHints))
@@ -201,8 +206,16 @@ public sealed class SimulationRun
             return;
         _lists.Finish([.. _machines.Members], _injector.ClockErrorMsMax);
         _counts.Read();
-        if (Converge("lists or numbers could not be read, or clients that wait were not served", () => _lists.IsDone && _counts.IsRead))
-            Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any());
+        if (Converge("lists or numbers could not be read, or clients that wait were not served", () => _lists.IsDone && _counts.IsRead)
+            && Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
+            CheckIndexes();
+    }
+
+    /// <summary>Once all is built, entries have to agree with their rows at once.</summary>
+    private void CheckIndexes()
+    {
+        if (Converge("indexes were not built", () => _indexes.IsQuiet && IsWhole() && _machines.Members.All(IndexChecker.IsAtRest)))
+            _violations.AddRange(_machines.Members.SelectMany(IndexChecker.Check).Take(ViolationsPerCheckerMax));
     }
 
     /// <summary>One after the other, as a unit may take a tenth of a second where the network or the disks are slow.</summary>
@@ -254,6 +267,7 @@ public sealed class SimulationRun
             _lists.Check(list => HoldsUntil(list, 0) != long.MaxValue - 1),
             _counts.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
             _caches.Check(key => _observer.Counts.ContainsKey(nameof(NodeEventKind.HintStored)) && _plan.Settings.Sloppy ? -1 : HoldsUntil(key, 0)),
+            _indexes.Check(key => HoldsUntil(key, 0)),
             _observer.Stamps.Violations,
             _observer.Quorums.Violations,
             _observer.Arrivals.Violations,
@@ -346,6 +360,7 @@ public sealed class SimulationRun
         Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.MadeInPart} had one made in part, {_unitChecker.SeenInPart} one seen in part, {_unitChecker.TooHard} too many to judge",
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,
+        Queries = _indexes.Answered,
         Flushes = _history.Flushes.Count(static flush => flush.Outcome == OperationOutcome.Done),
         BytesAcross = _network.BytesSent.Where(link => IsAcross(link.Key.From, link.Key.To)).Sum(link => link.Value),
         KeyTrace = TraceOf(_violations.Find(violation => violation.Key.Length > 0)?.Key),

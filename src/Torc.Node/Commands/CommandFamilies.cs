@@ -10,6 +10,7 @@ using Torc.Node.Commands.Keys;
 using Torc.Node.Commands.Lists;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Scripts;
+using Torc.Node.Commands.Search;
 using Torc.Node.Commands.Server;
 using Torc.Node.Commands.Sets;
 using Torc.Node.Commands.SortedSets;
@@ -75,6 +76,7 @@ public static class CommandFamilies
         .. ClaimCommands.Specs,
         .. InfoCommands.Specs,
         .. SortCommand.Specs,
+        .. SearchCommands.Specs,
         .. ExistenceCommands.Specs,
         .. ExpiryCommands.Specs,
         .. RenameCommands.Specs,

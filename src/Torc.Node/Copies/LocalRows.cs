@@ -3,7 +3,7 @@
 // Invariant: what a caller sees of a (keyspace, partition) is every row joined with the partition's floor (a delete of
 // everything older; see Floors), so that a FLUSHDB needs no visit to each key. Rows that the floor covers are never stored.
 //
-// Invariant: the row and its hash in the Merkle tree change in one step. Nothing else writes replicated rows.
+// Invariant: the row, its hash in the Merkle tree and its entries in indexes change in one step. Nothing else writes replicated rows.
 //
 // Invariant: a change of a key without a record is joined with a delete at the partition's garbage floor: so the tombstones that were collected below it go on
 // covering what they covered. Reads see no record there, which to them is the same.
@@ -13,6 +13,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Node.Indexes;
 using Torc.Node.Parts;
 using Torc.Node.Repair;
 using Torc.Storage;
@@ -36,6 +37,8 @@ internal sealed class LocalRows(
 
     /// <summary>Hears of each tombstone of users.</summary>
     public required YoungTombstones Young { private get; init; }
+
+    public required ShardIndexes Indexes { get; init; }
 
     /// <summary>The client of this node whose change is being stored; 0: another one's.</summary>
     public long Author { get; set; }
@@ -63,6 +66,7 @@ internal sealed class LocalRows(
             if (store.DropPartition(keyspace, partition) != PutOutcome.Done)
                 return false;
             trees.OnDropped(keyspace, partition);
+            Indexes.OnEmptied(keyspace, partition);
         }
         parted.OnEmptied(partition);
         return true;
@@ -265,6 +269,7 @@ internal sealed class LocalRows(
             return false;
         outbox.Observe(store.AppendedOffset);
         trees.Removed(key, before);
+        Indexes.OnForgotten(key);
         return true;
     }
 
@@ -372,7 +377,11 @@ internal sealed class LocalRows(
     }
 
     /// <summary>An exchange completed the partition, and no damage was met while it ran.</summary>
-    public void OnComplete(ushort partition) => _damaged.OnComplete(partition);
+    public void OnComplete(ushort partition)
+    {
+        _damaged.OnComplete(partition);
+        Indexes.OnComplete(partition);
+    }
 
     /// <summary>A scan reads a record. False: it is no row. Then, as when the record could not be read at all, see <see cref="OnUnreadable"/>.</summary>
     public bool TryDecodeScanned(byte keyspace, ushort partition, in RecordView record, out RowView row)
@@ -390,8 +399,10 @@ internal sealed class LocalRows(
     /// <summary>A tree that was built while the record could not be read lacks it.</summary>
     private void OnRead(in RecordKey key, in RecordView record)
     {
-        if (_damaged.OnRead(key, record.Offset))
-            trees.OnReadable(key.Keyspace, key.Partition);
+        if (!_damaged.OnRead(key, record.Offset))
+            return;
+        trees.OnReadable(key.Keyspace, key.Partition);
+        Indexes.OnReadable(key.Keyspace, key.Partition);
     }
 
     private FindOutcome OnDamaged(in RecordKey key)
@@ -411,6 +422,7 @@ internal sealed class LocalRows(
         if (floors.Of(keyspace, partition).Version == before)
             return;
         trees.OnFloorRaised(keyspace, partition);
+        Indexes.OnEmptied(keyspace, partition);
         parted.OnEmptied(partition);
     }
 
@@ -419,6 +431,7 @@ internal sealed class LocalRows(
         (ulong before, ulong after) = trees.HashesOf(key, current, row);
         bool isOfUsers = IsOfUsers(key.Keyspace), isTombstone = IsTombstone(row);
         bool forgets = _isOnlyCopy || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
+        bool hasSameContent = Indexes.Follow(key.Keyspace) && current.ContentVersion == row.ContentVersion;
         if (current.NamesChanges && !row.NamesChanges)
             replaced.Add(key, current.Changes);
         if (forgets)
@@ -428,6 +441,7 @@ internal sealed class LocalRows(
         if (outcome == ApplyOutcome.Applied)
         {
             trees.Changed(key, before, after);
+            Indexes.OnStored(key, row, hasSameContent);
             if (row.Large is not LargeEdit)
                 parted.OnReplaced(key);
             promises.OnWritten(key, row.MaxVersion);

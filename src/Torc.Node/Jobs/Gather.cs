@@ -47,6 +47,7 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
 
     public void Start()
     {
+        Session.GathersSinceMicros = Session.Now.MonotonicMicros;
         Take(Session.Node.JobLayouts.First(Session.Node, _level, terms));
         GoOn();
     }
@@ -75,7 +76,7 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
     /// <summary>Ends it, and what replicas do for it.</summary>
     public void Cancel()
     {
-        IsOver = true;
+        (IsOver, Session.GathersSinceMicros) = (true, 0);
         while (_shares.Count > 0)
             GiveUp(_shares[^1]);
     }
@@ -181,7 +182,8 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
 
     private void GoOn()
     {
-        IsOver |= _shares.Count == 0 && _waiting.Count == 0 && _left.Count == 0;
+        if (_shares.Count == 0 && _waiting.Count == 0 && _left.Count == 0)
+            (IsOver, Session.GathersSinceMicros) = (true, 0);
         if (!IsOver && MsLeft <= 0)
             Fail(TimeoutError(terms.TimeoutMs, terms.TimeLimit) + (_why is null ? "" : $": {_why[(_why.IndexOf(' ', StringComparison.Ordinal) + 1)..]}"));
         if (IsOver)
@@ -206,7 +208,7 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
     private void GiveUp(JobShare share)
     {
         _shares.Remove(share);
-        foreach (Asked asked in _asked.Where(asked => asked.Share == share))
+        foreach (Asked asked in _asked.FindAll(asked => asked.Share == share))
             JobCommand.Issue(context, new JobOrder(JobPurpose.Cancel, asked.Place.Node, asked.Place.Partitions[..1]) { Id = asked.Id });
         _asked.RemoveAll(asked => asked.Share == share);
     }

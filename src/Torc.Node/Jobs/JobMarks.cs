@@ -54,11 +54,10 @@ internal sealed class JobMarks
     {
         to.WriteByte(job is null ? (byte)0 : (byte)1);
         int countAt = BeginPairs(to);
-        ReadOnlySpan<ulong> digests = job is null ? default : job.Digests;
         foreach (ushort partition in job?.Partitions ?? [])
         {
-            if (partition < digests.Length && digests[partition] != 0)
-                WritePair(to, countAt, partition, digests[partition]);
+            if (job!.DigestOf(partition) is not 0 and ulong digest)
+                WritePair(to, countAt, partition, digest);
         }
     }
 

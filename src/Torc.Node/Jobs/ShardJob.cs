@@ -34,11 +34,11 @@ internal abstract class ShardJob
     /// <summary>What the client is told.</summary>
     public string? Error { get; private set; }
 
-    /// <summary>Whether it has <see cref="Digests"/>, when its work is over.</summary>
+    /// <summary>Whether <see cref="DigestOf"/> tells anything, when its work is over.</summary>
     public virtual bool HasDigests => false;
 
-    /// <summary>By partition: the sum of a hash of key and version of the rows that it matched. Partitions beyond the end had none.</summary>
-    public virtual ReadOnlySpan<ulong> Digests => default;
+    /// <summary>The sum of a hash of key and version of the rows that it matched in a partition.</summary>
+    public virtual ulong DigestOf(ushort partition) => 0;
 
     public void Bind(Shard shard, CommandBuffer arguments, byte keyspace, in JobOrder order) => (Shard, Arguments, Keyspace, Order) = (shard, arguments, keyspace, order);
 
@@ -54,7 +54,7 @@ internal abstract class ShardJob
     /// <summary>Writes the partial result of all <see cref="Partitions"/>.</summary>
     public abstract IEnumerable<Wait> Compute(ByteWriter partial);
 
-    /// <summary>Works out <see cref="Digests"/> alone, if that takes one step.</summary>
+    /// <summary>Works out the digests alone, if that takes one step.</summary>
     public virtual void TryDigest()
     {
     }

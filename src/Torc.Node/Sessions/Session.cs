@@ -306,6 +306,9 @@ public sealed class Session
     /// <summary>There was nothing, and now it waits; or CLIENT PAUSE holds a command.</summary>
     public bool IsWaiting => _turns.Blocking is { IsWaiting: true } || _turns.IsPaused;
 
+    /// <summary>Since when its command has replicas work for it (<c>Jobs/Gather</c>); 0: none does. Any thread may look.</summary>
+    public long GathersSinceMicros { get; internal set; }
+
     /// <summary>CLIENT UNBLOCK.</summary>
     public void Unblock(bool withError, Instant now)
     {

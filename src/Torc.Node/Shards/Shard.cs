@@ -14,6 +14,7 @@ using Torc.Node.Control;
 using Torc.Node.Copies;
 using Torc.Node.Eviction;
 using Torc.Node.Hints;
+using Torc.Node.Indexes;
 using Torc.Node.Monitoring;
 using Torc.Node.Parts;
 using Torc.Node.Peers.Links;
@@ -28,7 +29,6 @@ namespace Torc.Node.Shards;
 
 public sealed class Shard
 {
-    private readonly TorcNode _node;
     private readonly StorageOptions _storage;
     private readonly Completeness _completeness;
     private readonly bool[] _behind;
@@ -46,10 +46,8 @@ public sealed class Shard
 
     internal Shard(TorcNode node, int index, ShardStore store, RecoveryReport report, IDisk disk, StorageOptions storage)
     {
-        (_node, _storage) = (node, storage);
-        Index = index;
+        (Node, _storage, Index, Store) = (node, storage, index, store);
         RecordBytesMax = storage.RecordBytesMax;
-        Store = store;
         View = node.View;
         Clock = new HybridClock(node.Actor);
         Floors = new Floors(store);
@@ -62,7 +60,7 @@ public sealed class Shard
         Promises = new Promises(store, disk, node.Options);
         Clock.Observe(Promises.Floor);
         Replaced = new ReplacedChanges(node.Options.ChangeLifeMs * Instant.MicrosPerMs, UnsettledChanges.ClientsLifeMs * Instant.MicrosPerMs);
-        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this)) { Young = Tombstones.Young };
+        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this)) { Young = Tombstones.Young, Indexes = new ShardIndexes(this) };
         Eviction = new ShardEviction(this);
         _told = new ToldKeys(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);
@@ -94,19 +92,21 @@ public sealed class Shard
         Sets.Load(disk);
     }
 
+    internal TorcNode Node { get; }
+
     public int Index { get; }
 
     public ShardStore Store { get; }
 
-    internal int PartitionsOfCluster => _node.PartitionCount;
+    internal int PartitionsOfCluster => Node.PartitionCount;
 
     public int RecordBytesMax { get; }
 
     internal bool KeepsFiles => _storage.Mode == StorageMode.Log;
 
-    public NodeOptions Options => _node.Options;
+    public NodeOptions Options => Node.Options;
 
-    public CommandTable Commands => _node.Commands;
+    public CommandTable Commands => Node.Commands;
 
     /// <summary>
     /// Of the map by which this shard answers requests, and by which <see cref="CompletePartitions"/> speaks; 0 before there is one. It acts on no request for a
@@ -150,6 +150,8 @@ public sealed class Shard
 
     public ShardEviction Eviction { get; }
 
+    public ShardIndexes Indexes => Rows.Indexes;
+
     /// <summary>What happened to keys whose requests this shard coordinated. Read from anywhere.</summary>
     public KeyCounters Keys { get; } = new();
 
@@ -185,7 +187,7 @@ public sealed class Shard
     /// <summary>For what this shard pulls from others.</summary>
     internal RepairBudget RepairBudget { get; }
 
-    private long RepairBytesPerSecond => Math.Max(Options.RepairBytesPerSecondMax / _node.Identity.ShardCount, 1);
+    private long RepairBytesPerSecond => Math.Max(Options.RepairBytesPerSecondMax / Node.Identity.ShardCount, 1);
 
     internal KeyGate Gate { get; }
 
@@ -221,7 +223,7 @@ public sealed class Shard
 
     internal Relays Relays { get; }
 
-    internal int ShardCount => _node.Shards.Count;
+    internal int ShardCount => Node.Shards.Count;
 
     /// <summary>For a delta that is applied before the turn goes on.</summary>
     internal ByteWriter Delta { get; } = new();
@@ -241,7 +243,7 @@ public sealed class Shard
         _routing.OnTurn(Now, now);
         Now = View.Clock.Correct(now);
         Uses.BeginTurn(now);
-        WantedEvents = _node.Broker.WantedEvents;
+        WantedEvents = Node.Broker.WantedEvents;
         Rows.Listener = (WantedEvents & KeyEventKinds.Stored) != 0 ? _told : null;
         Outbox = outbox;
         outbox.Map = View.Map;
@@ -301,11 +303,7 @@ public sealed class Shard
         if (!view.IsFormed)
             return;
         Hints.OnView(view);
-        foreach (PeerState peer in previous.Peers)
-        {
-            if (peer.IsUp && !view.IsUp(peer.Node.Id))
-                this.OnPeerDown(peer.Node.Id);
-        }
+        this.OnPeersDown(previous);
         foreach (PeerState peer in view.Peers)
         {
             if (peer.IsUp && previous.IsFormed && !previous.IsUp(peer.Node.Id))
@@ -323,7 +321,7 @@ public sealed class Shard
     /// <summary>Looks at some keys, and has those deleted whose time has come. By itself, so that a host can tell how long it takes.</summary>
     public void SweepExpired()
     {
-        if (View.Refusal is null && _node.DeletesExpired)
+        if (View.Refusal is null && Node.DeletesExpired)
             _expiry.Run();
     }
 
@@ -350,6 +348,7 @@ public sealed class Shard
         _former.Run();
         Sets.OnTick();
         Parted.OnTick();
+        Indexes.OnTick();
         HintReplay.Run();
         Relays.Run();
         if (!RemoteWrites.IsEmpty)
@@ -360,7 +359,7 @@ public sealed class Shard
     public bool IsFor(in PeerMessage message) => PeerFrame.IsForShard(message.Partition) && IsHere(message.Partition);
 
     /// <summary>This shard holds the node's copy of a partition, if the node has one.</summary>
-    internal bool IsHere(int partition) => partition % _node.Shards.Count == Index;
+    internal bool IsHere(int partition) => partition % Node.Shards.Count == Index;
 
     internal bool Owns(int partition) => IsHere(partition) && View.Map!.IsReplica(partition, View.Self);
 
@@ -394,7 +393,7 @@ public sealed class Shard
     /// <summary>Up to where a keyspace was flushed. For checkers.</summary>
     public Version FloorOf(byte keyspace, int partition) => Floors.Of(keyspace, (ushort)partition).Version;
 
-    /// <summary>The root of a Merkle tree, 0 without rows; false while it is not built. For checkers.</summary>
+    /// <summary>The root of a Merkle tree, 0 without rows; false while it is not built.</summary>
     public bool TryGetTreeRoot(byte keyspace, int partition, out ulong root)
     {
         bool isBuilt = Trees.TryGetTree(keyspace, (ushort)partition, out Core.Repair.MerkleTree? tree);
@@ -431,12 +430,12 @@ public sealed class Shard
     /// <summary>The same, met by the scan that builds a tree, which leaves the record out.</summary>
     internal void OnDamageScanned(ushort partition)
     {
-        string where = Store.LastDamage is { } damage ? $"damage in {damage.File} at {damage.Offset}: {damage.What}" : "damage";
-        Emit(new NodeEvent(NodeEventKind.DamagedRead, partition, Detail: where));
+        this.TellOfDamage(partition);
         if (View.Map!.MembersOf(partition).Length == 1)
             return;
         SetComplete(partition, false);
         Garbage.OnUnknown(partition);
+        Indexes.OnDamaged(partition);
         _repair.CatchUp.OnDamaged(partition);
     }
 
@@ -486,11 +485,12 @@ public sealed class Shard
         Outbox.Map = map;
         bool isFirst = _mapChange.Epoch == 0;
         if (isFirst)
-            Clock.Assume(_node.Actor);
+            Clock.Assume(Node.Actor);
         Rows.ForgetsDeletes = !KeepsFiles && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
+        Indexes.OnMap(map);
         _mapChange.Take(isFirst ? null : previous, map);
         if (isFirst)
-            _repair.CatchUp.OnFormed(_node.Control.WasBornWithMap);
+            _repair.CatchUp.OnFormed(Node.Control.WasBornWithMap);
         else
             _repair.CatchUp.OnMapChanged(previous!);
         OnStorageProgress();

@@ -23,6 +23,13 @@ internal static class ShardReports
             shard.Emit(new NodeEvent(NodeEventKind.LevelMet, request.Partition, written, Replicas: counted.Bits, Count: required, Level: request.WriteLevel, Hinted: hinted.Bits, Epoch: map.Epoch) { AgeMicros = ageMicros });
     }
 
+    /// <summary>A record of a partition cannot be read.</summary>
+    public static void TellOfDamage(this Shard shard, ushort partition)
+    {
+        string where = shard.Store.LastDamage is { } damage ? $"damage in {damage.File} at {damage.Offset}: {damage.What}" : "damage";
+        shard.Emit(new NodeEvent(NodeEventKind.DamagedRead, partition, Detail: where));
+    }
+
     /// <summary>Subscribers are told of an acknowledged change.</summary>
     public static void Tell(this Shard shard, Request request, KeyEventList events)
     {

@@ -29,6 +29,7 @@ internal static class NodeConfiguration
         TombstoneAgeMs = settings.Get(SettingTable.TombstoneAgeMinutes) * 60_000L,
         Eviction = settings.Get(CacheSettings.Policy),
         ProcessBytesMax = settings.Get(CacheSettings.MaxMemory),
+        Search = SearchSettings.Options(settings),
         SlowLogFromMicros = settings.Get(SettingTable.SlowLogSlowerThan),
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),

@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Commands.Server;
 using Torc.Node.Control;
+using Torc.Node.Indexes;
 using Torc.Node.Peers.Messages;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
@@ -22,6 +23,7 @@ internal static class NodeMetricsPage
         WriteFlushes(to, host);
         WriteCluster(to, host);
         WriteRepair(to, RepairFigures.Of(host.Parts.Node));
+        WriteIndexes(to, host.Parts.Node.Indexes);
         to.Family("torc_events_total", MetricType.Counter, "What happened in the node, by kind: repairs, restamps, timeouts, expiries, speculative reads.");
         foreach ((NodeEventKind kind, long count) in host.Parts.Events.Counts)
             to.Sample(count, ("event", Snake(kind.ToString())));
@@ -43,6 +45,17 @@ internal static class NodeMetricsPage
         to.Family("torc_command_seconds", MetricType.Histogram, "Time from a command's arrival to its reply.");
         foreach (CommandCounter command in used.Where(static command => command.Calls > 0))
             to.Powers(NodeMetrics.LatencyBuckets, command.InBucket, command.Micros, ("command", command.Name));
+    }
+
+    private static void WriteIndexes(PrometheusWriter to, NodeIndexes indexes)
+    {
+        IndexFigures figures = indexes.Figures;
+        to.Single("torc_indexes", MetricType.Gauge, "Indexes of the cluster.", indexes.Count);
+        to.Single("torc_index_bytes", MetricType.Gauge, "Memory of this node's indexes.", figures.Bytes);
+        to.Single("torc_index_documents", MetricType.Gauge, "Documents in this node's indexes.", figures.Documents);
+        to.Single("torc_index_partitions_unbuilt", MetricType.Gauge, "Partitions that are still to be built here, counted for each index.", figures.Unbuilt);
+        to.Single("torc_index_parts_given_up", MetricType.Gauge, "Indexes that did not fit index-memory-max, counted for each shard.", figures.GivenUp);
+        to.Single("torc_cursors", MetricType.Gauge, "Cursors of FT.AGGREGATE that this node keeps.", indexes.Cursors.Count);
     }
 
     private static void WriteClients(PrometheusWriter to, NodeHost host)

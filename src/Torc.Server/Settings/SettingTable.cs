@@ -114,6 +114,7 @@ public static class SettingTable
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
         CacheSettings.MaxMemory, CacheSettings.Policy,
+        .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,

@@ -68,17 +68,18 @@ public sealed class LayerTests
         ["Peers"] = ["ChangeSets", "Commands", "Control"],
         ["Control"] = ["Peers"],
         ["Monitoring"] = ["Commands"],
-        ["Commands"] = ["Access", "ChangeSets", "Control", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
+        ["Commands"] = ["Access", "ChangeSets", "Control", "Indexes", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
         ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
         ["Memcached"] = ["Commands", "Sessions"],
         ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],
-        ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Parts", "Peers", "Repair", "Shards"],
+        ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Indexes", "Parts", "Peers", "Repair", "Shards"],
         ["Eviction"] = ["Commands", "Copies", "Peers", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
+        ["Indexes"] = ["Jobs", "Parts", "Requests", "Shards", "Subscriptions"],
         ["Jobs"] = ["Commands", "Control", "Parts", "Peers", "Shards"],
         ["Repair"] = ["Control", "Copies", "Peers", "Shards"],
         ["Requests"] = ["ChangeSets", "Commands", "Copies", "Jobs", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
-        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
+        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Indexes", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
     };
 
     private const int FilesInRoomMax = 25;

@@ -1,5 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Repair;
+using Torc.Node.Commands;
+using Torc.Node.Jobs;
 using Torc.Node.Peers.Links;
 using Torc.Node.Peers.Messages;
 
@@ -32,6 +34,14 @@ public class FrozenNumbersTests
         Enum.GetValues<FloorStep>().Select(step => $"{(byte)step} {step}").ShouldBe(["1 Close", "2 Hold", "3 Raise"]);
         Enum.GetValues<FloorAnswer>().Select(answer => $"{(byte)answer} {answer}").ShouldBe(["1 Done", "2 NotYet", "3 Refused"]);
         Enum.GetValues<ReadStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Answered", "1 Damaged", "2 Refused", "3 Outbid", "4 Made"]);
+    }
+
+    [Fact]
+    public void Jobs()
+    {
+        ((int)CommandKind.Job).ShouldBe(12);
+        Enum.GetValues<JobPurpose>().Select(purpose => $"{(byte)purpose} {purpose}").ShouldBe(["1 Compute", "2 ComputeAndMark", "3 Mark", "4 Roots", "5 List", "6 Mend", "7 Confirm", "8 Cancel", "9 Pause"]);
+        Enum.GetValues<JobStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["1 Done", "2 Refused", "3 Failed", "4 Misdirected"]);
     }
 
     [Fact]

@@ -75,7 +75,8 @@ internal sealed class LoopCluster
     public CommandTable Commands { get; }
     public INodeSurroundings Surroundings { get; }
     public int Partitions { get; }
-    public int ShardCount { get; }
+    /// <summary>Of nodes that start from now on.</summary>
+    public int ShardCount { get; set; }
     public int DataCentres { get; }
     public bool Sloppy { get; }
     public NodeOptions Options { get; }

@@ -397,9 +397,20 @@ internal sealed class LoopNode
         Dispatch();
         foreach (ColdRead read in reads)
         {
-            read.Run(Disks[shard!.Index]);
-            ShardTurn(shard.Index, turn => turn.OnColdRead(read));
+            if (HeldReads is not null)
+                HeldReads.Enqueue((shard!.Index, read));
+            else
+                Read(shard!.Index, read);
         }
+    }
+
+    /// <summary>While there is one, reads from disk and the pauses of long work wait in it.</summary>
+    public Queue<(int Shard, ColdRead Read)>? HeldReads { get; set; }
+
+    public void Read(int shard, ColdRead read)
+    {
+        read.Run(Disks[shard]);
+        ShardTurn(shard, turn => turn.OnColdRead(read));
     }
 
     internal sealed class NoDisk : IDisk

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Control;
+using Torc.Node.Indexes;
 using Torc.Node.Sessions;
 
 namespace Torc.Node.Commands.Server;
@@ -24,6 +25,7 @@ internal static class InfoSections
         new("stats", "Stats", InfoCounts.Statistics),
         new("replication", "Replication", Replication),
         new("repair", "Repair", Repair),
+        new("search", "Search", Search),
         new("cpu", "CPU", Cpu),
         new("commandstats", "Commandstats", InfoCounts.Commands),
         new("errorstats", "Errorstats", InfoCounts.Errors),
@@ -103,6 +105,19 @@ internal static class InfoSections
         Line(text, "torc_managed_bytes", process.ManagedBytes);
         Line(text, "torc_directory_bytes", storage.DirectoryBytes);
         Line(text, "torc_resident_bytes", storage.ResidentBytes);
+    }
+
+    private static void Search(Session session, StringBuilder text)
+    {
+        NodeIndexes indexes = session.Node.Indexes;
+        IndexFigures figures = indexes.Figures;
+        Line(text, "search_number_of_indexes", indexes.Count);
+        Size(text, "search_used_memory_indexes", figures.Bytes);
+        Line(text, "search_global_total_user", indexes.Cursors.Count);
+        Line(text, "torc_index_documents", figures.Documents);
+        Line(text, "torc_index_partitions_unbuilt", figures.Unbuilt);
+        Line(text, "torc_index_parts_given_up", figures.GivenUp);
+        Line(text, "torc_cursor_bytes", indexes.Cursors.Bytes);
     }
 
     private static void Persistence(Session session, StringBuilder text)

@@ -29,5 +29,7 @@ internal sealed class BesideUnit : IPlanParts, IDisposable
         _plan.Plan.OnReply(_plan, part - _first, reply);
     }
 
+    public void Close() => _plan.Plan.OnClosed(_plan);
+
     public void Dispose() => _plan.Reply.Dispose();
 }

@@ -17,6 +17,7 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
     private Dictionary<int, int>? _published; // requests to the broker, and where their replies belong
     private SortedDictionary<(int At, int Part), byte[]>? _answers; // several may belong to one place
     private int _next, _end, _start;
+    private int _afterBeside; // what was issued before was for a command that has finished
     private bool _isAborted;
 
     public override void Start(PlanContext context)
@@ -49,6 +50,8 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
             GoOn();
             return;
         }
+        if (part < _afterBeside)
+            return;
         if (_beside is null)
         {
             _unit?.OnReply(part, reply);
@@ -58,7 +61,11 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
         EndBesideIfDone();
     }
 
-    public override void OnClosed(PlanContext context) => _unit?.Close();
+    public override void OnClosed(PlanContext context)
+    {
+        _unit?.Close();
+        _beside?.Close();
+    }
 
     UnitOutcome IUnitBody.Run(Unit unit)
     {
@@ -183,7 +190,7 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
             return;
         _context.Reply.Write(_beside.Reply);
         _beside.Dispose();
-        _beside = null;
+        (_beside, _afterBeside) = (null, _context.Issued);
         GoOn();
     }
 

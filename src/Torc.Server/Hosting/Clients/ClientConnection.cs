@@ -267,6 +267,8 @@ internal sealed class ClientConnection
         long idleSince = IdleSinceMicros;
         if (idleSecondsMax > 0 && idleSince > 0 && nowMicros - idleSince > idleSecondsMax * MicrosPerSecond)
             End("idle for longer than the setting timeout allows");
+        if (_waitsForAll && !_isFinishing && _session.GathersSinceMicros is > 0 and long since && nowMicros - since > MicrosPerSecond)
+            End("it closed its side while a long query ran");
         if (IsSubscriber)
         {
             if (_patience.HasEnded(_limits, WaitingBytes, nowMicros))

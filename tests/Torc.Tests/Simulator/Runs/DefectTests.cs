@@ -61,6 +61,8 @@ public class DefectTests
         [Defect.SetTorn] = ([12], 1),
         [Defect.WakeUpForgotten] = ([14], 1),
         [Defect.SumStored] = ([15], 1),
+        [Defect.IndexEntryKept] = ([17], 1),
+        [Defect.QueryMarksAlwaysMatch] = ([18], 1),
     };
 
     public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(defect => defect != Defect.None)];

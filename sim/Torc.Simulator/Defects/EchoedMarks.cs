@@ -1,0 +1,54 @@
+using Torc.Base;
+using Torc.Node.Commands;
+using Torc.Node.Jobs;
+using Torc.Node.Peers.Messages;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Cluster;
+
+namespace Torc.Simulator.Defects;
+
+/// <summary>The copies that a query compares always agree: a node takes the roots of another replica for its own, so that no key is mended.</summary>
+internal sealed class EchoedMarks(NodeHost host) : FrameTampering
+{
+    private readonly HashSet<(ushort Partition, ulong Operation)> _asked = [];
+
+    protected override void OnSent(in PeerMessage message)
+    {
+        var request = new Request();
+        if (message.Kind == PeerMessageKind.Forward && ForwardMessage.TryRead(message, host.Node.Commands, host.Node.View.Map!, request)
+            && request.Kind == CommandKind.Job && (JobPurpose)request.Arguments[1][0] == JobPurpose.Roots)
+            _asked.Add((message.Partition, request.OriginOperation));
+    }
+
+    protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
+    {
+        if (message.Kind != PeerMessageKind.ForwardReply || !ForwardReply.TryRead(message.Body, out ForwardReply reply) || !_asked.Remove((message.Partition, reply.Operation)))
+        {
+            Write(to, message, message.Body);
+            return;
+        }
+        using var answer = new ByteWriter();
+        answer.WriteByte((byte)JobStatus.Done);
+        answer.WriteBlob(OwnMarks());
+        using var bulk = new ByteWriter();
+        bulk.Bulk(answer.Written);
+        var anew = new PeerBuffer();
+        ForwardReply.Write(anew, message.Partition, reply.Operation, refused: false, bulk.Written);
+        Write(to, message, anew);
+    }
+
+    /// <summary>The roots of all partitions, and no digests.</summary>
+    private byte[] OwnMarks()
+    {
+        using var marks = new ByteWriter();
+        marks.WriteUInt16((ushort)host.Node.PartitionCount);
+        for (ushort partition = 0; partition < host.Node.PartitionCount; partition++)
+        {
+            host.Shards[host.Node.ShardOf(partition)].Shard.TryGetTreeRoot(0, partition, out ulong root);
+            marks.WriteUInt16(partition);
+            marks.WriteUInt64(root);
+        }
+        marks.Write([0, 0, 0]);
+        return marks.Written.ToArray();
+    }
+}

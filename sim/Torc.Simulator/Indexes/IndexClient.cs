@@ -1,0 +1,112 @@
+using System.Globalization;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Clients;
+
+namespace Torc.Simulator.Indexes;
+
+/// <summary>
+/// Writes documents that nobody else writes, and asks for those of all clients. It creates the indexes when it misses them, and now and then drops or alters one of them.
+/// A write has a number, and the tag of its group follows from that.
+/// </summary>
+internal sealed class IndexClient(CallerContext context, IndexWorkload workload, int index, SeededRandom random, DocumentHistory[] documents, IndexClients all)
+{
+    public const string Prefix = "doc:";
+    public const int Groups = 3;
+
+    /// <summary>Two indexes of the documents, of which the second comes and goes.</summary>
+    public const string Lasting = "lasting", Passing = "passing";
+
+    /// <summary>Of all hashes, those of other clients too. Nobody queries it: it has to agree with its rows.</summary>
+    private const string OfAll = "hashes";
+
+    private const long PatienceMicros = 8_000_000;
+
+    private static readonly string[] Errors = ["TIMEOUT", "UNAVAILABLE", "LOADING", "BUSY", "DAMAGED", "No such index", "ERR 'ft."];
+
+    private readonly Caller _caller = new(context, index, random.Fork("connections"));
+    private string? _missing;
+    private bool _stopped;
+
+    public bool IsBusy => _caller.IsBusy;
+
+    public void Start() => _caller.After(1 + (long)random.Exponential(workload.PauseMeanMicros), () =>
+    {
+        if (!_stopped)
+            _caller.Connect(PatienceMicros, Begin);
+    });
+
+    public void Stop() => _stopped = true;
+
+    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+
+    private void Begin()
+    {
+        if (_stopped)
+            return;
+        double draw = random.Unit();
+        if (_missing is { } name)
+            Administer(["FT.CREATE", name, "PREFIX", "1", Prefix, "SCHEMA", "group", "TAG", "n", "NUMERIC", "SORTABLE"], ["FT.CREATE", OfAll, "SCHEMA", "n", "TEXT"]);
+        else if (draw < 0.005)
+            Administer(["FT.DROPINDEX", Passing]);
+        else if (draw < 0.01)
+            Administer(["FT.ALTER", Passing, "SCHEMA", "ADD", $"more{all.LastNumber}", "TAG"]);
+        else if (draw < 0.4)
+            Query(random.Chance(0.7) ? Lasting : Passing, random.Below(Groups + 1));
+        else
+            Write(documents[random.Below(documents.Length)]);
+    }
+
+    private void Administer(params string[][] commands)
+    {
+        _missing = null;
+        _caller.Call(commands, PatienceMicros, _ => Start());
+    }
+
+    /// <summary>All are changes of a hash, which no hint counts for.</summary>
+    private void Write(DocumentHistory document)
+    {
+        long number = random.Chance(0.2) ? DocumentHistory.Absent : ++all.LastNumber;
+        string[] command = number == DocumentHistory.Absent
+            ? ["HDEL", document.Key, "n", "group", "padding"]
+            : ["HSET", document.Key, "n", Text(number), "group", $"g{number % Groups}", "padding", new string('.', random.Below(workload.PaddingBytesMax))];
+        document.Begin(number);
+        _caller.Call([command], PatienceMicros, replies =>
+        {
+            if (replies is [{ IsError: false }])
+                document.OnAcknowledged(context.Queue.NowMicros);
+            else if (replies is not null && ReplyReading.IsRefused(replies[0]))
+                document.OnRefused();
+            Start();
+        });
+    }
+
+    /// <param name="name">Of the index.</param>
+    /// <param name="group">That is asked for; one beyond the last: all.</param>
+    private void Query(string name, int group)
+    {
+        string query = group == Groups ? "*" : $"@group:{{g{group}}}";
+        bool isSearch = random.Chance(0.6);
+        string[] command = isSearch ? ["FT.SEARCH", name, query, "LIMIT", "0", "1000"] : ["FT.AGGREGATE", name, query, "LOAD", "2", "@__key", "@n"];
+        long beganMicros = context.Queue.NowMicros;
+        _caller.Call([command], PatienceMicros, replies =>
+        {
+            if (replies is [{ IsError: false } reply])
+                all.Judge(string.Join(' ', command), beganMicros, number => group == Groups || number % Groups == group, isSearch ? Hits(reply) : Rows(reply));
+            else if (replies is not null && !Array.Exists(Errors, start => replies[0].Text.StartsWith(start, StringComparison.Ordinal)))
+                context.ReportNonsense($"client {index} got {replies[0]} for {command[0]}");
+            _missing = replies is [{ IsError: true } error] && error.Text.StartsWith("No such index", StringComparison.Ordinal) ? name : null;
+            Start();
+        });
+    }
+
+    /// <summary>A hit without fields was deleted after it had matched.</summary>
+    private static List<(string, long)> Hits(RespValue reply) =>
+        [.. reply.Items.Skip(1).Chunk(2).Where(static hit => hit[1].Items.Count > 0).Select(static hit => (hit[0].Text, NumberIn(hit[1])))];
+
+    private static List<(string, long)> Rows(RespValue reply) => [.. reply.Items.Skip(1).Select(static row => (ValueIn(row, "__key"), NumberIn(row)))];
+
+    private static long NumberIn(RespValue pairs) => long.Parse(ValueIn(pairs, "n"), CultureInfo.InvariantCulture);
+
+    private static string ValueIn(RespValue pairs, string name) => pairs.Items.Chunk(2).First(pair => pair[0].Text == name)[1].Text;
+}

@@ -1,0 +1,68 @@
+using Torc.Base;
+using Torc.Simulator.Checkers;
+using Torc.Simulator.Clients;
+
+namespace Torc.Simulator.Indexes;
+
+/// <summary>
+/// All clients of a run that use indexes, and their documents. Invariant 18: a query at QUORUM shows no document twice, and each as a read of its key might have. So it misses none that stood still.
+/// </summary>
+internal sealed class IndexClients
+{
+    private const int Invariant = 18, FirstClient = 700;
+
+    private readonly CallerContext _context;
+    private readonly List<IndexClient> _clients = [];
+    private readonly SortedDictionary<string, DocumentHistory> _documents = new(StringComparer.Ordinal);
+    private readonly List<(long AtMicros, Violation Violation)> _wrong = [];
+
+    public IndexClients(IndexWorkload workload, CallerContext context, SeededRandom random)
+    {
+        _context = context;
+        for (int client = FirstClient; client < FirstClient + workload.Clients; client++)
+        {
+            DocumentHistory[] own = [.. Enumerable.Range(0, workload.Documents).Select(number => new DocumentHistory($"{IndexClient.Prefix}{client}:{number}"))];
+            Array.ForEach(own, document => _documents.Add(document.Key, document));
+            _clients.Add(new IndexClient(context, workload, client, random.Fork($"client {client}"), own, this));
+        }
+    }
+
+    public long Answered { get; private set; }
+
+    /// <summary>Of the last write of any document.</summary>
+    public long LastNumber { get; set; }
+
+    public bool IsQuiet => !_clients.Exists(static client => client.IsBusy);
+
+    public void Start() => _clients.ForEach(static client => client.Start());
+
+    public void Stop() => _clients.ForEach(static client => client.Stop());
+
+    /// <param name="holdsUntilMicros">By key: from then on acknowledged data of it may be lost.</param>
+    public IEnumerable<Violation> Check(Func<string, long> holdsUntilMicros) =>
+        _wrong.Where(wrong => wrong.Violation.Key.Length == 0 || wrong.AtMicros <= holdsUntilMicros(wrong.Violation.Key)).Select(static wrong => wrong.Violation);
+
+    /// <param name="query">For people.</param>
+    /// <param name="beganMicros">When it was sent.</param>
+    /// <param name="matches">Whether it asks for a document with that number.</param>
+    /// <param name="found">Keys, each with its number.</param>
+    public void Judge(string query, long beganMicros, Predicate<long> matches, List<(string Key, long Number)> found)
+    {
+        Answered++;
+        ILookup<string, long> shown = found.ToLookup(static one => one.Key, static one => one.Number, StringComparer.Ordinal);
+        foreach (IGrouping<string, long> twice in shown.Where(numbers => numbers.Count() > 1 || !_documents.ContainsKey(numbers.Key)))
+            Report("", $"{query} shows {twice.Key} {twice.Count()} times");
+        foreach (DocumentHistory document in _documents.Values)
+        {
+            HashSet<long> possible = document.PossibleSince(beganMicros);
+            long number = shown[document.Key].FirstOrDefault(DocumentHistory.Absent);
+            bool isRight = number == DocumentHistory.Absent
+                ? possible.Any(one => one == DocumentHistory.Absent || !matches(one))
+                : possible.Contains(number) && (matches(number) || possible.Count > 1); // it may have changed between the match and the read of its fields
+            if (!isRight)
+                Report(document.Key, $"{query}, sent at {beganMicros} us, shows write {number} of {document.Key}, and not one of {string.Join(' ', possible.Order())} (0: none)");
+        }
+    }
+
+    private void Report(string key, string what) => _wrong.Add((_context.Queue.NowMicros, new Violation(Invariant, $"at {_context.Queue.NowMicros} us {what}", key)));
+}
