@@ -9,7 +9,7 @@ namespace Torc.Node.Indexes;
 internal sealed class RowDocuments
 {
     /// <summary>Longer JSON is in no index: it is parsed in one step.</summary>
-    public const int JsonBytesMax = 16 << 20;
+    public const int JsonBytesMax = IndexPart.DocumentBytesMax;
 
     private const int KeptBytesMax = 64 << 10;
 

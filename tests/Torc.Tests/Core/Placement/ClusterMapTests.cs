@@ -75,6 +75,19 @@ public sealed class ClusterMapTests
     }
 
     [Fact]
+    public void Encoding_of_indexes_is_frozen()
+    {
+        ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 4, 3, [], out _);
+        byte[] bytes = ChangeSteps.SetIndexes(map, "i"u8.ToArray()).Bytes();
+
+        bytes[map.Bytes().Length..].ShouldBe([.. KeyspacePlaces.Own.All, 0, 0, 0, 0, 1, 0, 0, 0, .. "i"u8]);
+        ClusterMap.TryDecode(bytes, out ClusterMap? read).ShouldBeTrue();
+        ClusterMap.TryDecode(ChangeSteps.SetUsers(read!, "ada"u8.ToArray()).Bytes(), out read).ShouldBeTrue();
+        read!.Indexes.ToArray().ShouldBe("i"u8.ToArray());
+        ClusterMap.TryDecode([.. map.Bytes(), .. KeyspacePlaces.Own.All, 1, 0, 0, 0, 7, 0, 0, 0, 0], out _).ShouldBeFalse("one map has one encoding");
+    }
+
+    [Fact]
     public void Encoding_of_places_of_keyspaces_is_frozen()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 2, 3, SampleCluster.Keyspaces, out _);
