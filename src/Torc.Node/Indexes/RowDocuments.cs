@@ -33,10 +33,10 @@ internal sealed class RowDocuments
     }
 
     /// <summary>All of a loaded row that <see cref="Fits"/>.</summary>
-    public Document Whole(in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
+    public Document Whole(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
 
     /// <summary>What an index reads of it. Of a large hash no other field is looked at.</summary>
-    public Document Indexed(IndexDefinition definition, in RowView row, long wallMs)
+    public Document Indexed(IndexDefinition definition, scoped in RowView row, long wallMs)
     {
         if (row.Kind != RowKind.Hash)
             return Document.OfJson(row.Value);

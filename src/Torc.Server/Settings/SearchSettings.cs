@@ -23,11 +23,13 @@ public static class SearchSettings
 
     public static readonly Setting<int> ResultsMax = Number(Group, "search-results-max", Standard.Limits.ResultsMax, 1, 100_000_000, "", "Results that a query may ask for, those that LIMIT skips included.") with { IsLive = true };
 
+    public static readonly Setting<int> GroupsMax = Number(Group, "search-groups-max", Standard.Limits.GroupsMax, 1, 100_000_000, "", "Groups that a GROUPBY may make.") with { IsLive = true };
+
     public static readonly Setting<int> CursorsMax = Number(Group, "search-cursors-max", Standard.CursorsMax, 0, 100_000, "", "Cursors of FT.AGGREGATE that this node keeps.") with { IsLive = true };
 
     public static readonly Setting<int> CursorIdleMax = Number(Group, "search-cursor-max-idle", Standard.CursorIdleMsMax, 1, int.MaxValue, " ms", "A cursor that nobody reads for so long is freed.") with { IsLive = true };
 
-    public static IEnumerable<Setting> All => [IndexMemoryMax, IndexRowsPerSecondMax, Timeout, DocumentsMax, MemoryMax, ResultsMax, CursorsMax, CursorIdleMax];
+    public static IEnumerable<Setting> All => [IndexMemoryMax, IndexRowsPerSecondMax, Timeout, DocumentsMax, MemoryMax, ResultsMax, GroupsMax, CursorsMax, CursorIdleMax];
 
     internal static SearchOptions Options(SettingValues settings) => new()
     {
@@ -36,7 +38,7 @@ public static class SearchSettings
             : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4,
         BuildRowsPerSecondMax = settings.Get(IndexRowsPerSecondMax),
         TimeoutMs = settings.Get(Timeout),
-        Limits = SearchLimits.Default with { DocumentsReadMax = settings.Get(DocumentsMax), MemoryBytesMax = settings.Get(MemoryMax), ResultsMax = settings.Get(ResultsMax) },
+        Limits = SearchLimits.Default with { DocumentsReadMax = settings.Get(DocumentsMax), MemoryBytesMax = settings.Get(MemoryMax), ResultsMax = settings.Get(ResultsMax), GroupsMax = settings.Get(GroupsMax) },
         CursorsMax = settings.Get(CursorsMax),
         CursorIdleMsMax = settings.Get(CursorIdleMax),
     };

@@ -397,14 +397,14 @@ internal sealed class LoopNode
         Dispatch();
         foreach (ColdRead read in reads)
         {
-            if (HeldReads is not null)
-                HeldReads.Enqueue((shard!.Index, read));
-            else
+            if (HeldReads is null)
                 Read(shard!.Index, read);
+            else
+                HeldReads.Enqueue((shard!.Index, read));
         }
     }
 
-    /// <summary>While there is one, reads from disk and the pauses of long work wait in it.</summary>
+    /// <summary>Not null: reads from disk, and other work outside of turns, wait here until a test runs them with <see cref="Read"/>.</summary>
     public Queue<(int Shard, ColdRead Read)>? HeldReads { get; set; }
 
     public void Read(int shard, ColdRead read)

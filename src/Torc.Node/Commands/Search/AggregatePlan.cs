@@ -35,7 +35,7 @@ internal sealed class AggregatePlan() : QuestionPlan(AggregateQuestion.TryParse)
         if (outcome == StepOutcome.Failed)
             Fail(context, _merge!.Error!);
         else if (outcome == StepOutcome.Done && _rows is null)
-            BeginReply(context, _merge!.Result);
+            BeginReply(context, _merge!.Result!);
         if (!context.Finished && _rows?.TryWrite(context) != true)
             _pausePart = JobCommand.Pause(context);
     }
