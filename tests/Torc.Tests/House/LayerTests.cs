@@ -76,7 +76,7 @@ public sealed class LayerTests
         ["Eviction"] = ["Commands", "Copies", "Peers", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
         ["Indexes"] = ["Jobs", "Parts", "Requests", "Shards", "Subscriptions"],
-        ["Jobs"] = ["Commands", "Control", "Parts", "Peers", "Shards"],
+        ["Jobs"] = ["Commands", "Control", "Parts", "Peers", "Sessions", "Shards"],
         ["Repair"] = ["Control", "Copies", "Peers", "Shards"],
         ["Requests"] = ["ChangeSets", "Commands", "Copies", "Jobs", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
         ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Indexes", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
