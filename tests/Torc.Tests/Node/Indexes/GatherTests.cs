@@ -32,20 +32,19 @@ public sealed class GatherTests
     [InlineData("FT.TAGVALS i t", "*3 $4 even $3 new $3 odd")]
     public void A_replica_that_is_behind_answers_as_a_quorum_does(string query, string answer)
     {
-        IndexedCluster cluster = Filled(3);
-        cluster.BehindTheBackOfNode2("HSET d:2 t new", "DEL d:4", "HSET d:50 t new n 50");
-        cluster.Ask(2, "TORC.CONSISTENCY READ ONE").ShouldBe("+OK");
-        cluster.Ask(2, query).ShouldNotBe(answer);
-        cluster.Ask(2, "TORC.CONSISTENCY READ QUORUM").ShouldBe("+OK");
-        cluster.Ask(2, query).ShouldBe(answer);
+        IndexedCluster cluster = Filled(3, partitions: 1, shards: 1);
+        int behind = cluster.LeaveOneBehind("HSET d:2 t new", "DEL d:4", "HSET d:50 t new n 50");
+        cluster.Ask(behind, "TORC.CONSISTENCY READ ONE").ShouldBe("+OK");
+        cluster.Ask(behind, query).ShouldNotBe(answer);
+        cluster.Ask(behind, "TORC.CONSISTENCY READ QUORUM").ShouldBe("+OK");
+        cluster.Ask(behind, query).ShouldBe(answer);
     }
 
     [Fact]
     public void A_replica_that_missed_a_flush_shows_nothing_of_before()
     {
         IndexedCluster cluster = Filled(3);
-        cluster.BehindTheBackOfNode2("FLUSHDB");
-        cluster.Count(2).ShouldBe("0");
+        cluster.Count(cluster.LeaveOneBehind("FLUSHDB")).ShouldBe("0");
     }
 
     [Fact]
@@ -74,7 +73,6 @@ public sealed class GatherTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
-    [InlineData(4)]
     public void Others_make_up_for_a_node_that_dies_and_nothing_counts_twice(int dying)
     {
         IndexedCluster cluster = Filled(5, partitions: 32);

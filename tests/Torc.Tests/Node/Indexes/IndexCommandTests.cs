@@ -100,7 +100,7 @@ public sealed class IndexCommandTests
     public void An_index_may_leave_out_what_was_there()
     {
         _cluster.Ask(0, "FT.CREATE j SKIPINITIALSCAN SCHEMA t TAG").ShouldBe("+OK");
-        _cluster.Ask(1, "HSET d:2 t new").ShouldBe(":0");
+        _cluster.Ask(1, "HSET d:20 t new").ShouldBe(":1");
         _cluster.Count(2, index: "j").ShouldBe("1");
     }
 

@@ -70,13 +70,16 @@ internal sealed class IndexedCluster
     public void Configure(int node, Func<SearchOptions, SearchOptions> change) =>
         this[node].Node.Configure(this[node].Node.Options with { Search = change(this[node].Node.Options.Search) }, RespLimits.Default);
 
-    /// <summary>Runs commands at node 0 that never reach node 2. Nobody keeps hints for it.</summary>
-    public void BehindTheBackOfNode2(params string[] commands)
+    /// <summary>Runs commands at the first replica of partition 0 that never reach its last, and gives that one. Nobody keeps hints for it.</summary>
+    public int LeaveOneBehind(params string[] commands)
     {
-        Loop.Cut(0, 2);
+        ReadOnlySpan<ushort> replicas = this[0].Node.View.Map!.ReplicasOf(0);
+        (int first, int last) = (replicas[0], replicas[^1]);
+        Loop.Cut(first, last);
         foreach (string command in commands)
-            Ask(0, command).ShouldNotStartWith("-");
-        Loop.Lose(0, 2);
-        Loop.Heal(0, 2);
+            Ask(first, command).ShouldNotStartWith("-");
+        Loop.Lose(first, last);
+        Loop.Heal(first, last);
+        return last;
     }
 }
