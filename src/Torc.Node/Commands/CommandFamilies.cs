@@ -6,6 +6,7 @@ using Torc.Node.Commands.Geo;
 using Torc.Node.Commands.Hashes;
 using Torc.Node.Commands.HyperLogLogs;
 using Torc.Node.Commands.Items;
+using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Keys;
 using Torc.Node.Commands.Lists;
 using Torc.Node.Commands.PubSub;
@@ -18,6 +19,7 @@ using Torc.Node.Commands.Sorting;
 using Torc.Node.Commands.Streams;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Bits;
+using Torc.Node.Commands.Suggestions;
 using Torc.Node.Commands.Units;
 using Torc.Node.Commands.Users;
 using Torc.Node.Jobs;
@@ -75,6 +77,11 @@ public static class CommandFamilies
         .. PendingCommands.Specs,
         .. ClaimCommands.Specs,
         .. InfoCommands.Specs,
+        .. JsonReadCommands.Specs,
+        .. JsonWriteCommands.Specs,
+        .. JsonArrayCommands.Specs,
+        .. JsonManyCommands.Specs,
+        .. SuggestionCommands.Specs,
         .. SortCommand.Specs,
         .. SearchCommands.Specs,
         .. ExistenceCommands.Specs,

@@ -154,6 +154,6 @@ internal static class AuthenticationCommands
         reply.Bulk("role"u8);
         reply.Bulk("master"u8);
         reply.Bulk("modules"u8);
-        reply.ArrayHeader(0);
+        Modules.Write(reply, protocol);
     }
 }

@@ -11,6 +11,7 @@ internal enum DumpType : byte
     OldSortedSet = 3,
     Hash = 4,
     SortedSet = 5,
+    Module = 7,
     ZipList = 10,
     IntegerSet = 11,
     ZipListSortedSet = 12,

@@ -17,6 +17,8 @@ internal static class ValueDump
             DumpWriter.Text(to, value);
         else if (row.Kind == RowKind.Stream)
             StreamDump.Write(to, value);
+        else if (TypeOf(row.Kind) == DumpType.Module)
+            ModuleDump.Write(to, row.Kind, value);
         else
             ElementDump.Write(to, row.Kind, value, wallMs);
         DumpWriter.End(to, hasDeadlines ? DeadlineVersion : row.Kind == RowKind.Stream ? StreamVersion : PlainVersion);
@@ -26,6 +28,8 @@ internal static class ValueDump
     public static bool TryRead(ref DumpReader parts, ByteWriter value, out RowKind kind)
     {
         var type = (DumpType)parts.Byte();
+        if (type == DumpType.Module)
+            return ModuleDump.TryRead(ref parts, value, out kind);
         kind = KindOf(type);
         if (kind == RowKind.String)
             value.Write(parts.Text());
@@ -47,6 +51,7 @@ internal static class ValueDump
         RowKind.Hash => DumpType.Hash,
         RowKind.SortedSet => DumpType.SortedSet,
         RowKind.Stream => DumpType.Stream,
+        RowKind.Json or RowKind.Suggestions => DumpType.Module,
         _ => throw new InvariantException($"no dump of {kind}"),
     };
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Core.Cells;
+using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Subscriptions;
@@ -78,6 +79,22 @@ internal static class KeyEvents
         (KeyEventKinds.Stream, "xgroup-destroy", "xgroup|destroy"),
         (KeyEventKinds.Stream, "xgroup-createconsumer", "xgroup|createconsumer"),
         (KeyEventKinds.Stream, "xgroup-delconsumer", "xgroup|delconsumer"),
+        (KeyEventKinds.Module, "json.set", "json.set"),
+        (KeyEventKinds.Module, "json.merge", "json.merge"),
+        (KeyEventKinds.Module, "json.clear", "json.clear"),
+        (KeyEventKinds.Module, "json.toggle", "json.toggle"),
+        (KeyEventKinds.Module, "json.strappend", "json.strappend"),
+        (KeyEventKinds.Module, "json.numincrby", "json.numincrby"),
+        (KeyEventKinds.Module, "json.nummultby", "json.nummultby"),
+        (KeyEventKinds.Module, "json.numpowby", "json.numpowby"),
+        (KeyEventKinds.Module, "json.arrappend", "json.arrappend"),
+        (KeyEventKinds.Module, "json.arrinsert", "json.arrinsert"),
+        (KeyEventKinds.Module, "json.arrpop", "json.arrpop"),
+        (KeyEventKinds.Module, "json.arrtrim", "json.arrtrim"),
+        (KeyEventKinds.Module, "json.del", "json.del json.forget"),
+        (KeyEventKinds.Module, "json.mset", JsonManyCommands.SetOne),
+        (KeyEventKinds.Module, "ft.sugadd", "ft.sugadd"),
+        (KeyEventKinds.Module, "ft.sugdel", "ft.sugdel"),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];

@@ -8,7 +8,7 @@ internal static class AdministrationCommands
     private const CommandFlags Flags = CommandFlags.Admin | CommandFlags.NoScript;
     private const CommandFlags Saving = Flags | CommandFlags.NoAsyncLoading;
     private static readonly IReadOnlyList<string> Fast = ["admin", "fast", "dangerous"];
-    private static readonly string[] ModuleHelp = ["LIST", "    Return a list of loaded modules: there are none."];
+    private static readonly string[] ModuleHelp = ["LIST", "    Return the modules of Redis whose commands are built in."];
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -32,7 +32,7 @@ internal static class AdministrationCommands
             Syntax = "<subcommand>", Summary = "A container for module commands.",
             Subcommands =
             [
-                Make("module|list", "4.0.0", static (in context) => context.Reply.ArrayHeader(0), "Returns the modules: there are none.") with { Arity = 2, Tips = CommandTips.AnyOrder },
+                Make("module|list", "4.0.0", static (in context) => Modules.Write(context.Reply, context.Session.Protocol), "Returns ReJSON and search, whose commands are built in.") with { Arity = 2, Tips = CommandTips.AnyOrder },
                 HelpCommand.Make("module", "5.0.0", CategoryNames.Slow, ModuleHelp, "server"),
             ],
         },

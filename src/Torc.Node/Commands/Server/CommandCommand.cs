@@ -116,7 +116,7 @@ internal static class CommandCommand
             byte[] value = arguments[4].ToArray();
             if (filter.Is("MODULE"u8))
             {
-                specs = [];
+                specs = Modules.CategoryOf(arguments[4].Text()) is { } category ? [.. specs.Where(spec => spec.Categories.Contains(category))] : [];
             }
             else if (filter.Is("ACLCAT"u8))
             {

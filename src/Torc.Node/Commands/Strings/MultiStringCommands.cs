@@ -33,7 +33,7 @@ internal static class MultiStringCommands
         return false;
     }
 
-    private sealed class ManyGets : KeysPlan
+    internal class ManyGets : KeysPlan
     {
         private PartReplies _values = null!;
 

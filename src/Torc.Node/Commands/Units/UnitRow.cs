@@ -204,7 +204,7 @@ internal sealed class UnitRow : ITurnRow
 
     /// <summary>The log would refuse it, in parts too, while other keys of the unit are changed.</summary>
     public bool IsTooLongFor(Shard limits) =>
-        NeedsParts(limits) && (_isPatch || Head.HasFieldDeadlines || (Head.IsInParts && IsBeyondRecord(limits)) || Head.Length + Key.Length + LongSet.HeadBytes > limits.Parted.BytesMaxOf(Key));
+        NeedsParts(limits) && (_isPatch || Head.HasFieldDeadlines || Head.Kind == RowKind.Json || (Head.IsInParts && IsBeyondRecord(limits)) || Head.Length + Key.Length + LongSet.HeadBytes > limits.Parted.BytesMaxOf(Key));
 
     /// <summary>Makes the row a stub.</summary>
     /// <param name="parts">Of its <see cref="Content"/>.</param>

@@ -67,10 +67,13 @@ public sealed class RowDecodeHostileTests
     [InlineData("8A0112016100", "base version although it is max")]
     [InlineData("8A0101016100", "a string cell with a sub-key")]
     [InlineData("8A010900", "a string cell that is a tombstone")]
-    [InlineData("0E0100000000000000FFFFFFFF3F76", "valid: a string with attributes", true)]
-    [InlineData("0E0100000000000000808080804076", "flags beyond 32 bits")]
+    [InlineData("0EFEFFFFFF7F010000000000000076", "valid: a string with attributes", true)]
+    [InlineData("0E808080808001010000000000000076", "flags beyond 32 bits")]
     [InlineData("0E00000000000000000076", "attributes without a CAS")]
-    [InlineData("0E01000000", "attributes that are cut off")]
+    [InlineData("0E00010000", "attributes that are cut off")]
+    [InlineData("0E1131", "valid: a JSON document", true)]
+    [InlineData("0E0F31", "an early kind in the extension")]
+    [InlineData("0E1531", "a kind that nobody knows")]
     [InlineData("8A010001610000", "changes with a sub-key")]
     public void Shapes_that_are_refused(string hex, string why, bool valid = false) =>
         RowView.TryDecode(new Version(7, 3), Convert.FromHexString(hex), out _).ShouldBe(valid, why);

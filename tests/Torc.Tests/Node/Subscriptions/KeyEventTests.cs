@@ -40,6 +40,7 @@ public sealed class KeyEventTests
     [InlineData("PFADD k a|PFADD k a|PFADD x b|PFMERGE k x", "pfadd pfadd")]
     [InlineData("GEOADD k 1 2 incr|GEOSEARCHSTORE k k FROMLONLAT 1 2 BYRADIUS 1 km", "zadd geosearchstore")]
     [InlineData("GEOADD x 1 2 a|GEORADIUS x 1 2 1 km STORE k|GEORADIUSBYMEMBER x a 1 km", "georadiusstore")]
+    [InlineData("JSON.SET k $ [1]|JSON.SET k $ 2 NX|JSON.ARRAPPEND k $ 2|JSON.MSET k $ 1 x $ 2|JSON.DEL k", "json.set json.arrappend json.mset json.del del")]
     public void Changes_are_told_once_at_another_node(string commands, string events)
     {
         Ask(_cluster[0], "KA");

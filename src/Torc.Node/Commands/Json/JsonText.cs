@@ -1,0 +1,210 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Unicode;
+
+namespace Torc.Node.Commands.Json;
+
+internal enum JsonType
+{
+    Null,
+    Boolean,
+    Number,
+    String,
+    Array,
+    Object,
+}
+
+/// <summary>
+/// The compact text that rows hold and that RedisJSON answers: no spaces, no name twice in an object, one spelling of each number, and only the escapes that must be.
+/// So equal strings are equal bytes, and any part of a document is a reply as it stands.
+/// </summary>
+internal static class JsonText
+{
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create([.. Enumerable.Range(0, ' ').Select(static control => (byte)control), (byte)'"', (byte)'\\']);
+
+    public static JsonType TypeOf(ReadOnlySpan<byte> value) => value[0] switch
+    {
+        (byte)'{' => JsonType.Object,
+        (byte)'[' => JsonType.Array,
+        (byte)'"' => JsonType.String,
+        (byte)'t' or (byte)'f' => JsonType.Boolean,
+        (byte)'n' => JsonType.Null,
+        _ => JsonType.Number,
+    };
+
+    /// <summary>As JSON.TYPE has it.</summary>
+    public static string NameOfType(ReadOnlySpan<byte> value) => TypeOf(value) switch
+    {
+        JsonType.Object => "object",
+        JsonType.Array => "array",
+        JsonType.String => "string",
+        JsonType.Boolean => "boolean",
+        JsonType.Null => "null",
+        _ => value.ContainsAny(".e"u8) ? "number" : "integer",
+    };
+
+    /// <summary>Appends the compact text of what a client sent, and returns how deep it is nested.</summary>
+    /// <exception cref="JsonRefusal">It is no JSON, or over a limit.</exception>
+    public static int Compact(ReadOnlySpan<byte> sent, ByteWriter to)
+    {
+        if (!Utf8.IsValid(sent))
+            throw new JsonRefusal("ERR invalid JSON: the text is not UTF-8");
+        int start = to.Length, depth;
+        bool mayRepeatNames;
+        try
+        {
+            (depth, mayRepeatNames) = CopyTokens(sent, to);
+        }
+        catch (JsonException mistake)
+        {
+            throw new JsonRefusal($"ERR invalid JSON at line {mistake.LineNumber + 1} column {mistake.BytePositionInLine + 1}: expected a value like 1, \"text\", [1,2] or {{\"name\":true}}");
+        }
+        if (mayRepeatNames)
+        {
+            using var tree = new JsonTree(to.Written[start..], new JsonLimits());
+            to.Truncate(start);
+            WriteWithoutRepeats(tree, JsonTree.Root, to);
+        }
+        return depth;
+    }
+
+    /// <summary>Appends a string with its quotes.</summary>
+    public static void Quote(ReadOnlySpan<byte> text, ByteWriter to)
+    {
+        to.WriteByte((byte)'"');
+        for (int at; (at = text.IndexOfAny(Escaped)) >= 0; text = text[(at + 1)..])
+        {
+            to.Write(text[..at]);
+            int letter = "\"\\\b\f\n\r\t"u8.IndexOf(text[at]);
+            if (letter >= 0)
+                to.Write([(byte)'\\', "\"\\bfnrt"u8[letter]]);
+            else
+                to.Write([.. "\\u00"u8, "01"u8[text[at] >> 4], "0123456789abcdef"u8[text[at] & 15]]);
+        }
+        to.Write(text);
+        to.WriteByte((byte)'"');
+    }
+
+    public static byte[] Quote(string text)
+    {
+        using var quoted = new ByteWriter();
+        Quote(Encoding.UTF8.GetBytes(text), quoted);
+        return quoted.Written.ToArray();
+    }
+
+    /// <summary>The bytes that a compact string stands for.</summary>
+    public static ReadOnlySpan<byte> Unquote(ReadOnlySpan<byte> quoted)
+    {
+        if (!quoted.Contains((byte)'\\'))
+            return quoted[1..^1];
+        var reader = new Utf8JsonReader(quoted);
+        reader.Read();
+        var text = new byte[quoted.Length];
+        return text.AsSpan(0, reader.CopyString(text));
+    }
+
+    /// <summary>A comma, unless an array or an object has just begun.</summary>
+    public static void Separate(ByteWriter to)
+    {
+        if (to.Written[^1] is not ((byte)'[' or (byte)'{'))
+            to.WriteByte((byte)',');
+    }
+
+    private static (int Depth, bool MayRepeatNames) CopyTokens(ReadOnlySpan<byte> sent, ByteWriter to)
+    {
+        var reader = new Utf8JsonReader(sent, new JsonReaderOptions { MaxDepth = JsonLimits.DepthMax + 1 });
+        Span<int> firstNames = stackalloc int[JsonLimits.DepthMax];
+        List<ulong> names = []; // hashes, of the objects that are open
+        (int start, int depth, bool mayRepeat, bool isAfterName) = (to.Length, 0, false, false);
+        while (reader.Read())
+        {
+            JsonTokenType token = reader.TokenType;
+            if (reader.CurrentDepth > 0 && !isAfterName && token is not (JsonTokenType.EndArray or JsonTokenType.EndObject))
+                Separate(to);
+            int tokenAt = to.Length;
+            CopyToken(ref reader, to);
+            isAfterName = token == JsonTokenType.PropertyName;
+            if (isAfterName)
+            {
+                names.Add(StableHash.Hash64(to.Written[tokenAt..]));
+                to.WriteByte((byte)':');
+            }
+            else if (token is JsonTokenType.StartArray or JsonTokenType.StartObject)
+            {
+                depth = reader.CurrentDepth < JsonLimits.DepthMax ? Math.Max(depth, reader.CurrentDepth + 1) : throw JsonLimits.TooDeep;
+                firstNames[reader.CurrentDepth] = names.Count;
+            }
+            else if (token == JsonTokenType.EndObject)
+            {
+                mayRepeat |= HasRepeats(CollectionsMarshal.AsSpan(names)[firstNames[reader.CurrentDepth]..]);
+                CollectionsMarshal.SetCount(names, firstNames[reader.CurrentDepth]);
+            }
+            if (to.Length - start > JsonLimits.DocumentBytesMax)
+                throw JsonLimits.TooLong(JsonLimits.DocumentBytesMax);
+        }
+        return (depth, mayRepeat);
+    }
+
+    private static void CopyToken(ref Utf8JsonReader reader, ByteWriter to)
+    {
+        ReadOnlySpan<byte> token = reader.ValueSpan;
+        if (reader.TokenType == JsonTokenType.Number)
+        {
+            JsonNumber.Compact(token, to);
+        }
+        else if (reader.TokenType is not (JsonTokenType.String or JsonTokenType.PropertyName))
+        {
+            to.Write(token);
+        }
+        else if (!reader.ValueIsEscaped)
+        {
+            Quote(token, to);
+        }
+        else
+        {
+            using var text = new ByteWriter(token.Length);
+            try
+            {
+                text.Advance(reader.CopyString(text.GetSpan(token.Length)));
+            }
+            catch (InvalidOperationException)
+            {
+                throw new JsonRefusal($"ERR invalid JSON at byte {reader.TokenStartIndex + 1}: the string has half of a surrogate pair");
+            }
+            Quote(text.Written, to);
+        }
+    }
+
+    private static bool HasRepeats(Span<ulong> hashes)
+    {
+        hashes.Sort();
+        for (int i = 1; i < hashes.Length; i++)
+        {
+            if (hashes[i] == hashes[i - 1])
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>A name keeps its first place and its last value.</summary>
+    private static void WriteWithoutRepeats(JsonTree tree, int value, ByteWriter to)
+    {
+        ReadOnlySpan<byte> text = tree.Text(value);
+        if (tree.Behind(value) == value + 1)
+        {
+            to.Write(text);
+            return;
+        }
+        OrderedDictionary<string, int>? members = tree.TypeOf(value) == JsonType.Object ? tree.MembersByName(value) : null;
+        to.WriteByte(text[0]);
+        foreach (int child in members?.Values ?? (IEnumerable<int>)tree.ListChildren(value))
+        {
+            Separate(to);
+            to.Write(tree.Label(child));
+            WriteWithoutRepeats(tree, child, to);
+        }
+        to.WriteByte(text[^1]);
+    }
+}

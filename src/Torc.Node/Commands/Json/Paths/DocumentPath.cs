@@ -1,0 +1,52 @@
+using System.Text.Unicode;
+
+namespace Torc.Node.Commands.Json.Paths;
+
+/// <summary>
+/// A path as a client wrote it. One that begins with <c>$</c> is a JSONPath, and a command answers for each value that it finds. Any other is a legacy path:
+/// the same without the <c>$</c>, with one answer.
+/// </summary>
+internal sealed class DocumentPath
+{
+    private const int BytesMax = 4096;
+
+    private DocumentPath(string written)
+    {
+        Written = written;
+        IsLegacy = written is not ("$" or ['$', '.' or '[', ..]);
+        Text = !IsLegacy ? written : written == "." ? "$" : written.StartsWith('.') ? "$" + written : "$." + written;
+        Steps = PathParser.Parse(Text, Text.Length - written.Length);
+    }
+
+    /// <summary>What a command without a path goes by.</summary>
+    public static DocumentPath LegacyRoot { get; } = new(".");
+
+    private static DocumentPath Root { get; } = new("$");
+
+    public string Written { get; }
+
+    /// <summary>As a JSONPath.</summary>
+    public string Text { get; }
+
+    public bool IsLegacy { get; }
+
+    public PathStep[] Steps { get; }
+
+    public bool IsRoot => Steps.Length == 0;
+
+    /// <exception cref="JsonRefusal">It is no path.</exception>
+    public static DocumentPath Parse(ReadOnlySpan<byte> text) => text switch
+    {
+        [(byte)'$'] => Root,
+        [(byte)'.'] => LegacyRoot,
+        { Length: > BytesMax } => throw new JsonRefusal($"ERR the path is over the limit of {BytesMax} bytes"),
+        _ => Utf8.IsValid(text) ? new DocumentPath(text.Text()) : throw new JsonRefusal("ERR invalid path: the text is not UTF-8"),
+    };
+
+    public List<int> Find(JsonTree tree) => PathStep.Follow(Steps, tree, JsonTree.Root);
+
+    /// <summary>The one value that a legacy path reads.</summary>
+    public int FindFirst(JsonTree tree) => Find(tree) is [int first, ..] ? first : throw Missing(Text);
+
+    public static JsonRefusal Missing(string path, string? or = null) => new($"ERR Path '{path}' does not exist{(or is null ? "" : " or " + or)}");
+}

@@ -1,0 +1,99 @@
+namespace Torc.Node.Commands.Json.Paths;
+
+/// <summary>One step of a path: what its selectors choose among the children of a value. After <c>..</c> also among those of all values inside it.</summary>
+internal sealed record PathStep(Selector[] Selectors, bool Descends = false)
+{
+    /// <summary>It chooses one child at most.</summary>
+    public bool IsStatic => this is { Descends: false, Selectors: [Selector.Member or Selector.Element] };
+
+    public static List<int> Follow(ReadOnlySpan<PathStep> steps, JsonTree tree, int from)
+    {
+        List<int> values = [from];
+        foreach (PathStep step in steps)
+        {
+            List<int> found = [];
+            tree.Limits.Spend(4);
+            foreach (int value in values)
+                step.Select(tree, value, found);
+            values = found;
+        }
+        return values;
+    }
+
+    private void Select(JsonTree tree, int value, List<int> found)
+    {
+        for (int end = Descends ? tree.Behind(value) : value + 1; value < end; value++)
+        {
+            tree.Limits.Spend(Selectors.Length);
+            foreach (Selector selector in Selectors)
+                selector.Select(tree, value, found);
+        }
+    }
+}
+
+internal abstract record Selector
+{
+    /// <summary>Adds the chosen children of a value.</summary>
+    public abstract void Select(JsonTree tree, int value, List<int> found);
+
+    /// <param name="Name">With its quotes, as a document has it.</param>
+    public sealed record Member(byte[] Name) : Selector
+    {
+        public override void Select(JsonTree tree, int value, List<int> found)
+        {
+            if (tree.Member(value, Name) is not JsonTree.None and int member)
+                found.Add(member);
+        }
+    }
+
+    /// <param name="Index">Negative: from the end.</param>
+    public sealed record Element(int Index) : Selector
+    {
+        public override void Select(JsonTree tree, int value, List<int> found)
+        {
+            if (tree.TypeOf(value) != JsonType.Array)
+                return;
+            long before = Index < 0 ? (long)Index + tree.CountChildren(value) : Index;
+            foreach (int element in tree.Children(value))
+            {
+                if (before-- > 0)
+                    continue;
+                if (before == -1)
+                    found.Add(element);
+                return;
+            }
+        }
+    }
+
+    /// <summary>RFC 9535, section 2.3.4.</summary>
+    public sealed record Slice(int? Start, int? End, int Stride) : Selector
+    {
+        public override void Select(JsonTree tree, int value, List<int> found)
+        {
+            if (tree.TypeOf(value) != JsonType.Array || Stride == 0)
+                return;
+            List<int> elements = tree.ListChildren(value);
+            int low = Stride > 0 ? 0 : -1, high = elements.Count + low;
+            long end = Place(End, Stride > 0 ? high : low);
+            for (long at = Place(Start, Stride > 0 ? low : high); Stride > 0 ? at < end : at > end; at += Stride)
+                found.Add(elements[(int)at]);
+
+            long Place(int? index, int otherwise) => index is { } given ? Math.Clamp(given < 0 ? (long)given + elements.Count : given, low, high) : otherwise;
+        }
+    }
+
+    /// <param name="Filter">Null: all of them. As in RedisJSON, a value that can have no children is itself put to a filter.</param>
+    public sealed record Children(PathFilter? Filter) : Selector
+    {
+        public override void Select(JsonTree tree, int value, List<int> found)
+        {
+            if (Filter is not null && tree.TypeOf(value) < JsonType.Array && Filter.Accepts(tree, value))
+                found.Add(value);
+            foreach (int child in tree.Children(value))
+            {
+                if (Filter is null || Filter.Accepts(tree, child))
+                    found.Add(child);
+            }
+        }
+    }
+}
