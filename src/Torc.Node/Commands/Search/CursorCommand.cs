@@ -1,4 +1,3 @@
-using Torc.Node.Indexes;
 using Torc.Node.Jobs;
 using Torc.Protocols.Resp;
 
