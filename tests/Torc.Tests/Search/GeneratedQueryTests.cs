@@ -1,0 +1,130 @@
+using System.Text;
+using Torc.Protocols.Resp;
+using Torc.Search.Indexing;
+using Torc.Search.Questions;
+using Torc.Search.Running;
+
+namespace Torc.Tests.Search;
+
+/// <summary>The engine against a plain program. <c>TORC_NIGHTLY=1</c> takes other seeds and more documents.</summary>
+public sealed class GeneratedQueryTests
+{
+    private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
+    private static readonly ulong Seed = IsNightly ? (ulong)Random.Shared.NextInt64() : 1;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Answers_to_a_thousand_queries_over_changing_documents_equal_those_of_a_plain_program(bool isJson)
+    {
+        int keys = IsNightly ? 5000 : 250, withMatches = 0;
+        Items items = Filled(isJson, keys);
+        for (int round = 0; round < 1000; round++)
+        {
+            for (int change = 0; change < 3; change++)
+                items.Change($"k{items.Random.Below(keys)}");
+            items.Index.NowMs++;
+            items.Index.StepWork = 1 + items.Random.Below(2000);
+            Condition query = items.Query();
+            Item[] expected = [.. items.Live.Where(query.Holds).OrderBy(item => item.Written)];
+            withMatches += expected.Length > 0 && expected.Length < items.Live.Count() ? 1 : 0;
+            (int offset, int count, string why) = (items.Random.Below(8), items.Random.Below(30), $"seed {Seed}, round {round}: {query.Text}");
+            if (round % 3 == 0)
+            {
+                items.Index.Keys(query.Text, "LIMIT", 0, keys).Order().SequenceEqual(expected.Select(item => item.Key).Order()).ShouldBeTrue(why);
+                continue;
+            }
+            int sign = round % 3 == 1 ? 1 : -1;
+            RespValue reply = items.Index.Search(query.Text, "SORTBY", "price", sign > 0 ? "ASC" : "DESC", "LIMIT", offset, count, "NOCONTENT");
+            reply.IsError.ShouldBeFalse($"{why}: {reply}");
+            reply.Items[0].Integer.ShouldBe(expected.Length, why);
+            IEnumerable<Item> page = expected.OrderBy(item => item.Prices.Length == 0 ? double.MaxValue : sign * item.Prices[0]).Skip(offset).Take(count);
+            reply.Items.Skip(1).Select(key => key.Text).ShouldBe(page.Select(item => item.Key), false, why);
+        }
+        withMatches.ShouldBeGreaterThan(800);
+    }
+
+    [Fact]
+    public void A_run_between_whose_steps_documents_change_sees_each_that_stands_still_once_and_none_twice()
+    {
+        const int Keys = 2400;
+        Items items = Filled(true, Keys);
+        var states = new Dictionary<string, List<Item>>();
+        int changes = 0;
+        items.Index.StepWork = 150;
+        items.Index.IsOnDisk = () => items.Random.Chance(0.02);
+        items.Index.BetweenSteps = () =>
+        {
+            string key = $"k{items.Random.Below(Keys / 2) * 2}";
+            states.TryAdd(key, []);
+            states[key].AddRange(items.All.TryGetValue(key, out Item? before) ? [before] : []);
+            items.Change(key);
+            changes++;
+        };
+        for (int round = 0; round < (IsNightly ? 1000 : 30); round++)
+        {
+            states.Clear();
+            Condition query = items.Query(2);
+            string why = $"seed {Seed}, round {round}: {query.Text}";
+            RespValue reply = items.Index.Search(query.Text, "RETURN", 1, "title", "LIMIT", 0, Keys);
+            string[] found = [.. reply.Items.Where((_, index) => index % 2 == 1).Select(key => key.Text)];
+            found.Distinct().Count().ShouldBe(found.Length, why);
+            reply.Items[0].Integer.ShouldBe(found.Length, why);
+            string[] still = [.. items.Live.Where(item => !states.ContainsKey(item.Key) && query.Holds(item)).Select(item => item.Key).Order()];
+            found.Where(key => !states.ContainsKey(key)).Order().SequenceEqual(still).ShouldBeTrue(why);
+            found.Where(states.ContainsKey).All(key => states[key].Any(query.Holds) || (items.All.TryGetValue(key, out Item? last) && query.Holds(last))).ShouldBeTrue(why);
+        }
+        changes.ShouldBeGreaterThan(1000);
+    }
+
+    [Fact]
+    public void Replicas_have_equal_digests_until_one_has_another_version_of_a_match()
+    {
+        Items items = Filled(false, 200);
+        SplitIndex index = items.Index;
+        SearchQuestion.TryParse(index.Definition, SplitIndex.Line("FT.SEARCH i '@price:[0 inf]' LIMIT 0 1"), index.Limits, out Question? question, out _).ShouldBeTrue();
+        RunScope scope = index.Scope(partition => partition % 3 == 0);
+        int[] Differing()
+        {
+            PartRun whole = index.Finish(question.Start(index.Parts[0], scope with { WantsDigests = true })), cheap = index.Finish(question.StartDigests(index.Parts[1], scope));
+            return [.. Enumerable.Range(0, SplitIndex.Partitions).Where(partition => whole.DigestOf(partition) != cheap.DigestOf(partition))];
+        }
+        Differing().ShouldBeEmpty();
+
+        Item[] held = [.. items.Live.Where(item => scope.Partitions.Contains(SplitIndex.PartitionOf(item.Key)))];
+        Item[] matches = [.. held.Where(item => item.Prices is [>= 0])];
+        index.Parts[1].TryRestamp(Encoding.UTF8.GetBytes(held.Except(matches).First().Key), new DocumentVersion(9999, 0), 0).ShouldBeTrue();
+        Differing().ShouldBeEmpty();
+        index.Parts[1].TryRestamp(Encoding.UTF8.GetBytes(matches[0].Key), new DocumentVersion(9999, 0), 0).ShouldBeTrue();
+        Differing().ShouldBe([SplitIndex.PartitionOf(matches[0].Key)]);
+
+        var listed = (KeysPartial)index.Finish(new KeysQuestion(question.Query).Start(index.Parts[0], scope)).Result;
+        listed.Keys.Select(found => (Encoding.UTF8.GetString(found.Key), (int)found.Version.High)).ShouldBe(matches.Select(item => (item.Key, item.Written)), ignoreOrder: true);
+    }
+
+    [Fact]
+    public void A_removed_partition_is_gone_at_once_and_all_memory_comes_back()
+    {
+        Items items = Filled(true, 600);
+        foreach (IndexPart part in items.Index.Parts)
+            part.RemovePartition(5);
+        string[] removed = [.. items.All.Keys.Where(key => SplitIndex.PartitionOf(key) == 5)];
+        Array.ForEach(removed, key => items.All.Remove(key));
+        items.Put(removed[0]);
+        for (int round = 0; round < 2; round++, items.Index.Settle())
+        {
+            items.Index.Keys("*", "LIMIT", 0, 1000).ShouldBe(items.Live.OrderBy(item => item.Written).Select(item => item.Key));
+            items.Index.Parts.Sum(part => part.Count).ShouldBe(2 * items.All.Count);
+        }
+        items.All.Keys.ToList().ForEach(items.Index.Delete);
+        items.Index.Parts.Select(part => part.Bytes).ShouldBe([0, 0, 0]);
+    }
+
+    private static Items Filled(bool isJson, int keys)
+    {
+        var items = new Items(Seed, isJson);
+        for (int key = 0; key < keys; key++)
+            items.Put($"k{key}");
+        return items;
+    }
+}

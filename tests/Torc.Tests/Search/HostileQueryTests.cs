@@ -1,0 +1,135 @@
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Questions;
+using Torc.Search.Running;
+
+namespace Torc.Tests.Search;
+
+/// <summary>Whatever comes is answered, with an error if need be; nothing else is thrown.</summary>
+public sealed class HostileQueryTests
+{
+    private const string Create = "FT.CREATE i SCHEMA t TEXT PHONETIC dm:en g TAG INDEXMISSING n NUMERIC p GEO v VECTOR FLAT 6 TYPE INT8 DIM 2 DISTANCE_METRIC COSINE";
+
+    private readonly SplitIndex _index = new(Create);
+    private readonly SeededRandom _random = new(3);
+
+    public HostileQueryTests()
+    {
+        _index.Hash("mine", "t", "hello world", "g", "ada", "n", 1, "p", "1,1", "v", "ab");
+        _index.Hash("theirs", "t", "secret", "g", "bob", "n", 2, "v", "ba");
+    }
+
+    [Theory]
+    [InlineData("ada} | @g:{bob")]
+    [InlineData("ada|bob")]
+    [InlineData("*")]
+    [InlineData("b*")]
+    [InlineData("-hello")]
+    [InlineData(") | (secret")]
+    [InlineData("%secrat%")]
+    [InlineData("$other")]
+    [InlineData("the")]
+    [InlineData("")]
+    public void A_parameter_is_never_syntax(string value)
+    {
+        object[] parameters = ["PARAMS", 4, "p", value, "other", "bob"];
+        _index.Keys(["@g:{$p}", .. parameters]).ShouldBeEmpty();
+        _index.Keys(["@n:[0 9] $p -secret", .. parameters]).ShouldBe(value == "-hello" ? ["mine"] : []);
+        _index.Search(["@n:[$p 9]", .. parameters]).Text.ShouldStartWith("ERR Syntax error at offset 4 near `$p 9]`: expected a number");
+    }
+
+    [Theory]
+    [InlineData("(", 100_000, "nested at most 64 deep")]
+    [InlineData("-", 100_000, "nested at most 64 deep")]
+    [InlineData("@t:(~", 100_000, "a field is named already")]
+    [InlineData("word|", 100_000, "at most 16384 clauses")]
+    [InlineData("x", 2_000_000, "at most 1048576 bytes")]
+    [InlineData("$long ", 1000, "at most 1048576 bytes")]
+    public void What_is_too_deep_or_too_long_is_refused(string piece, int times, string error) =>
+        _index.Search(string.Concat(Enumerable.Repeat(piece, times)), "PARAMS", 2, "long", new string('x', 10_000)).Text.ShouldContain(error);
+
+    [Fact]
+    public void Each_limit_ends_a_run_with_its_name()
+    {
+        for (int key = 0; key < 60; key++)
+            _index.Hash($"k{key}", "g", $"g{key}", "big", new string('x', 1000));
+        _index.Limits = new SearchLimits { DocumentsReadMax = 10 };
+        _index.Search("*").Text.ShouldContain("more than 10 documents (search-documents-max)");
+        _index.Keys("@g:{ada}").ShouldBe(["mine"]);
+        _index.Ask(SplitIndex.Line("FT.INFO i"))["num_docs"]!.Integer.ShouldBe(62);
+        _index.Limits = new SearchLimits { MemoryBytesMax = 5000 };
+        _index.Search("*").Text.ShouldContain("(search-memory-max)");
+        _index.Keys("*").Length.ShouldBe(10);
+        _index.Limits = new SearchLimits { ResultsMax = 10 };
+        _index.Search("*", "LIMIT", int.MaxValue, int.MaxValue).Text.ShouldContain("(search-results-max)");
+        _index.Search("*=>[KNN 11 @v $v]", "PARAMS", 2, "v", "ab").Text.ShouldContain("(search-results-max)");
+        _index.Ask(SplitIndex.Line("FT.TAGVALS i g")).Text.ShouldContain("(search-results-max)");
+    }
+
+    [Fact]
+    public void Random_queries_and_options_get_a_reply()
+    {
+        string[] pieces = ["(", ")", "|", "-", "~", "*", "%", "\"", "'", "w'", "\\", " ", " ", "@t:", "@g:{", "}", "@n:[", "@n>", "]", "@p:[1 1 ", "km", "$v", "$", "hello", "the", "1 ", "inf",
+            "=>", "{$weight:", "{$slop:", ";", "[KNN 1 @v $v", "@v:[VECTOR_RANGE 1 $v]", " AS d", "ismissing(@g)", "é", "\0"];
+        string[] words = ["LIMIT", "RETURN", "SORTBY", "HIGHLIGHT", "SUMMARIZE", "FIELDS", "INKEYS", "INFIELDS", "FILTER", "GEOFILTER", "SLOP", "INORDER", "WITHSCORES", "WITHSORTKEYS",
+            "AS", "LEN", "FRAGS", "0", "1", "1", "-1", "t", "n", "v", "p", "g", "", "99999999999"];
+        int answered = 0;
+        for (int round = 0; round < 4000; round++)
+        {
+            byte[] query = round % 2 == 0 ? Encoding.UTF8.GetBytes(string.Concat(Some(pieces, 7))) : "hello | sec*"u8.ToArray();
+            if (round % 10 == 0 && query.Length > 0)
+                query[_random.Below(query.Length)] = (byte)(0x80 + _random.Below(0x80));
+            CommandBuffer command = SplitIndex.Command(["FT.PROFILE", "i", "SEARCH", "QUERY", query, "PARAMS", 2, "v", "ab", .. round % 2 == 0 ? [] : Some(words, 4)]);
+            RespValue reply = _index.Ask(command, round % 4 < 2 ? RespProtocol.Resp2 : RespProtocol.Resp3);
+            Assert.True(!reply.IsError || reply.Text.StartsWith("ERR "));
+            answered += reply.IsError ? 0 : 1;
+        }
+        answered.ShouldBeGreaterThan(500);
+    }
+
+    [Fact]
+    public void Random_paths_and_broken_documents_are_refused_or_indexed()
+    {
+        string[] steps = [".a", ".b", "[", "]", "[0]", "[-1]", "[*]", "..", ".*", "[?", "(", ")", "@", "==", ">1", "'", "\"a\"", ":", ",", "\\", " ", "length(", "!", "1e999"];
+        string[] texts = ["""{"a":[1,"x",{"b":null,"a":true}],"b":{"a":"\ud800"}}""", """{"a":1,"a":2}""", """{"a":[1,""", "", "text", "[1]]", new string('[', 500) + new string(']', 500)];
+        int indexed = 0;
+        for (int round = 0; round < 400; round++)
+        {
+            CommandBuffer create = SplitIndex.Command("FT.CREATE", "i", "ON", round % 2 == 0 ? "STRING" : "JSON", "SCHEMA", "$" + string.Concat(Some(steps, 5)), "TAG");
+            if (!IndexDefinition.TryParse(create, out IndexDefinition? definition, out _))
+                continue;
+            var part = new IndexPart(definition, 0);
+            indexed += texts.Count(text => part.Put(0, "k"u8, default, 0, Document.OfJson(Encoding.UTF8.GetBytes(text))));
+        }
+        indexed.ShouldBeGreaterThan(50);
+    }
+
+    [Theory]
+    [InlineData("FT.SEARCH i 'hello|secret' WITHSCORES")]
+    [InlineData("FT.SEARCH i * SORTBY g WITHSORTKEYS")]
+    public void A_partial_or_a_definition_that_is_cut_short_is_none(string line)
+    {
+        SearchQuestion.TryParse(_index.Definition, SplitIndex.Line(line), _index.Limits, out Question? question, out _).ShouldBeTrue();
+        using var encoded = new ByteWriter();
+        _index.Gather(question, out _)!.Encode(encoded);
+        question.Decode(encoded.Written).ShouldNotBeNull();
+        Enumerable.Range(0, encoded.Length).Count(length => question.Decode(encoded.Written[..length]) is not null).ShouldBe(0);
+        byte[] definition = _index.Definition.Encode();
+        Enumerable.Range(0, definition.Length).Count(length => IndexDefinition.Decode(definition.AsSpan(0, length)) is not null).ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_document_with_too_many_words_is_left_out_and_leaves_nothing_behind()
+    {
+        long bytes = _index.Parts.Sum(part => part.Bytes);
+        _index.Hash("long", "t", string.Concat(Enumerable.Repeat("words ", 100_001))).ShouldBeFalse();
+        _index.Hash("many", "g", string.Concat(Enumerable.Repeat("a,", 100_001))).ShouldBeFalse();
+        _index.Parts.Sum(part => part.Bytes).ShouldBe(bytes);
+    }
+
+    private string[] Some(string[] pieces, int most) => [.. Enumerable.Range(0, 1 + _random.Below(most)).Select(_ => pieces[_random.Below(pieces.Length)])];
+}

@@ -1,0 +1,52 @@
+using System.Text;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Questions;
+using Torc.Search.Running;
+
+namespace Torc.Tests.Search;
+
+/// <summary>What a part costs, in bytes and steps.</summary>
+public sealed class PartCostTests
+{
+    private const int Keys = 30_000;
+
+    private readonly SplitIndex _index = new("FT.CREATE i SCHEMA user TAG amount NUMERIC");
+
+    [Fact]
+    public void A_document_takes_few_bytes_and_a_query_by_tag_one_short_step()
+    {
+        IndexPart part = _index.Parts[0];
+        for (int key = 0; key < Keys; key++)
+            part.Put(0, Encoding.UTF8.GetBytes($"session:{key}"), new DocumentVersion((ulong)key, 0), 0, SplitIndex.Pairs("user", $"u{key % (Keys / 10)}", "amount", key));
+        (part.Bytes / Keys).ShouldBeLessThan(120);
+
+        PartRun Start(string query)
+        {
+            SearchQuestion.TryParse(part.Definition, SplitIndex.Command("FT.SEARCH", "i", query, "NOCONTENT"), _index.Limits, out Question? question, out _).ShouldBeTrue();
+            return question.Start(part, _index.Scope(_ => true));
+        }
+        PartRun byTag = Start("@user:{u7} @amount:[0 inf]");
+        byTag.Step(_index, 1000).ShouldBe(StepOutcome.Done);
+        byTag.Matched.ShouldBe(10);
+        Start("@amount:[0 inf]").Step(_index, 1000).ShouldBe(StepOutcome.More);
+    }
+
+    [Theory]
+    [InlineData("FT.CREATE i SCHEMA user TAG amount NUMERIC note TEXT")]
+    [InlineData("FT.CREATE i ON STRING SCHEMA $.user TAG $.amount NUMERIC $.note TEXT")]
+    public void A_write_of_known_terms_allocates_nothing(string create)
+    {
+        IndexPart part = new SplitIndex(create).Parts[0];
+        bool isJson = part.Definition.IsJson;
+        byte[][] documents = [.. Enumerable.Range(0, 3).Select(number => isJson
+            ? Encoding.UTF8.GetBytes($$"""{"user":"U{{number}}","amount":{{number}}.5,"note":"running cats {{number}}"}""")
+            : SplitIndex.Pairs("user", $"U{number}", "amount", number + 0.5, "note", $"running cats {number}").Bytes.ToArray())];
+        int writes = 0;
+        Allocations.Least(() =>
+        {
+            for (int end = writes + 500; writes < end; writes++)
+                Assert.True(part.Put(0, [(byte)(writes % 20)], default, 0, isJson ? Document.OfJson(documents[writes % 3]) : Document.OfPairs(documents[writes % 3])));
+        }).ShouldBe(0);
+    }
+}

@@ -1,0 +1,98 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Questions;
+using Torc.Search.Words;
+using Torc.Tests.House;
+
+namespace Torc.Tests.Search;
+
+/// <summary>
+/// Golden conversations: <c>&gt;</c> is a command in RESP2, <c>3&gt;</c> one in RESP3, and <c>&lt;</c> its reply. TORC_REWRITE_GOLDEN=1 writes the replies anew.
+/// </summary>
+public sealed class ReplyTests
+{
+    private SplitIndex? _index;
+
+    [Theory]
+    [InlineData("replies")]
+    [InlineData("words")]
+    [InlineData("mistakes")]
+    public void Replies_are_as_they_were_read(string name)
+    {
+        string path = Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "search", name + ".txt");
+        var conversation = new StringBuilder();
+        foreach (string line in File.ReadLines(path).Where(line => !line.StartsWith('<')))
+        {
+            conversation.Append(line).Append('\n');
+            if (line.Split("> ", 2) is ["" or "3", string command] && Answer(SplitIndex.Line(command), line[0] == '3' ? RespProtocol.Resp3 : RespProtocol.Resp2) is { } reply)
+                conversation.Append("< ").Append(Regex.Replace(reply, "(?<=(_mb|_avg)\", )(\"[^\"]*\"|\\(double\\) [^,]*)", "…").Replace("\n", "\n< ")).Append('\n');
+        }
+        if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
+            File.WriteAllText(path, conversation.ToString());
+        conversation.ToString().ShouldBe(File.ReadAllText(path));
+    }
+
+    [Fact]
+    public void A_score_is_BM25_over_all_parts()
+    {
+        var index = new SplitIndex("FT.CREATE i SCHEMA t TEXT");
+        string[] texts = ["fox fox dog", "dog", "dog cat bird fish fox", "cat", "bird bird"];
+        for (int key = 0; key < texts.Length; key++)
+            index.Hash($"k{key}", "t", texts[key]);
+
+        // Each document is in two parts, and counts in both.
+        double Score(double frequency, double length) => Math.Log(1 + (10 - 4 + 0.5) / (4 + 0.5)) * frequency * 2.2 / (frequency + 1.2 * (0.25 + 0.75 * length / 2.4));
+        RespValue reply = index.Ask(SplitIndex.Line("FT.SEARCH i fox WITHSCORES"), RespProtocol.Resp3);
+        reply["results"]!.Items.Select(hit => hit["score"]!.Double).ToArray().ShouldBe([Score(2, 3), Score(1, 5)], 1e-9);
+    }
+
+    [Fact]
+    public void Every_language_stems_words_of_any_letters()
+    {
+        const string Alphabet = "aeinrstyklmuäöéışияыթ'";
+        var random = new SeededRandom(1);
+        var stemmer = new Stemmer();
+        foreach (Language language in Enum.GetValues<Language>())
+        {
+            string[] words = ["ընկերներ", "книгами", "marcaíocht", .. Enumerable.Range(0, 300).Select(_ => string.Concat(Enumerable.Range(0, 2 + random.Below(8)).Select(_ => Alphabet[random.Below(Alphabet.Length)])))];
+            words.Count(word => stemmer.Stem(Encoding.UTF8.GetBytes(word), language).Length < Encoding.UTF8.GetByteCount(word)).ShouldBeGreaterThan(0, language.ToString());
+        }
+    }
+
+    /// <summary>Null for a change that succeeds.</summary>
+    private string? Answer(CommandBuffer command, RespProtocol protocol)
+    {
+        object[] words = [.. Enumerable.Range(0, command.Count).Select(index => command[index].ToArray())];
+        string Word(int index) => Encoding.UTF8.GetString(command[index]);
+        IndexDefinition? next;
+        string? error;
+        switch (Word(0))
+        {
+            case "FT.CREATE" when IndexDefinition.TryParse(command, out next, out _):
+                _index = new SplitIndex(next);
+                return null;
+            case "FT.CREATE":
+                IndexDefinition.TryParse(command, out _, out error);
+                return $"(error) {error}";
+            case "FT.ALTER" or "FT.SYNUPDATE":
+                if (Word(0) == "FT.ALTER" ? !_index!.Definition.TryAlter(command, out next, out error) : !_index!.Definition.TryUpdateSynonyms(command, out next, out error))
+                    return $"(error) {error}";
+                _index.Redefine(next);
+                return null;
+            case "HSET" or "SET":
+                return (Word(0) == "SET" ? _index!.Json(Word(1), Word(2)) : _index!.Hash(Word(1), words[2..])) ? null : "not indexed";
+            case "DEL":
+                _index!.Delete(Word(1));
+                return null;
+            case "FT.SYNDUMP":
+                return SplitIndex.Parse(to => _index!.Definition.WriteSynonyms(to, protocol)).ToString();
+            case "FT.EXPLAIN" or "FT.EXPLAINCLI":
+                return SplitIndex.Parse(to => Explanation.Write(_index!.Definition, command, to, protocol, Word(0) == "FT.EXPLAINCLI")).ToString();
+            default:
+                return _index!.Ask(command, protocol).ToString();
+        }
+    }
+}

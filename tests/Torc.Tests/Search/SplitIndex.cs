@@ -1,0 +1,205 @@
+using System.Globalization;
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Indexing;
+using Torc.Search.Questions;
+using Torc.Search.Running;
+
+namespace Torc.Tests.Search;
+
+/// <summary>An index over three parts with its rows, without a cluster. Each partition is in two parts, and asked of one.</summary>
+internal sealed class SplitIndex : IDocumentSource
+{
+    public const int Partitions = 12;
+
+    private readonly Dictionary<string, (byte[] Bytes, long ExpiresAtMs, ulong Version)> _rows = [];
+    private ulong _version;
+
+    public SplitIndex(string create)
+        : this(IndexDefinition.TryParse(Line(create), out IndexDefinition? definition, out string? error) ? definition : throw new ArgumentException(error))
+    {
+    }
+
+    public SplitIndex(IndexDefinition definition)
+    {
+        Definition = IndexDefinition.Decode(definition.Encode()).ShouldNotBeNull();
+        Parts = [.. Enumerable.Range(0, 3).Select(seed => new IndexPart(Definition, (ulong)seed))];
+    }
+
+    public IndexDefinition Definition { get; private set; }
+
+    public IndexPart[] Parts { get; }
+
+    public long NowMs { get; set; } = 1000;
+
+    public SearchLimits Limits { get; set; } = SearchLimits.Default;
+
+    public int StepWork { get; set; } = PartRun.StepWork;
+
+    public Action? BetweenSteps { get; set; }
+
+    public Func<bool>? IsOnDisk { get; set; }
+
+    public static CommandBuffer Line(string line)
+    {
+        var command = new CommandBuffer();
+        command.TryAddLine(Encoding.UTF8.GetBytes(line)).ShouldBeTrue(line);
+        return command;
+    }
+
+    public static CommandBuffer Command(params object[] words)
+    {
+        var command = new CommandBuffer();
+        foreach (object word in words)
+            command.Add(BytesOf(word));
+        return command;
+    }
+
+    public static Document Pairs(params object[] words)
+    {
+        using var to = new ByteWriter();
+        foreach (object word in words)
+            to.WriteBlob(BytesOf(word));
+        return Document.OfPairs(to.Written.ToArray());
+    }
+
+    public static int PartitionOf(string key) => (int)(StableHash.Hash64(Encoding.UTF8.GetBytes(key)) % Partitions);
+
+    public static RespValue Parse(Action<ByteWriter> write)
+    {
+        using var to = new ByteWriter();
+        write(to);
+        ReadOnlySpan<byte> input = to.Written;
+        new RespReplyReader().Read(ref input, out RespValue? reply, out _);
+        input.Length.ShouldBe(0, "bytes after the reply");
+        return reply.ShouldNotBeNull();
+    }
+
+    public bool Put(string key, Document document, long expiresAtMs = 0)
+    {
+        _rows[key] = (document.Bytes.ToArray(), expiresAtMs, ++_version);
+        return Index(key);
+    }
+
+    public bool Hash(string key, params object[] words) => Put(key, Pairs(words));
+
+    public bool Json(string key, string text) => Put(key, Document.OfJson(Encoding.UTF8.GetBytes(text)));
+
+    public void Delete(string key)
+    {
+        _rows.Remove(key);
+        foreach (IndexPart part in Parts)
+            part.Remove(Encoding.UTF8.GetBytes(key));
+    }
+
+    public void Redefine(IndexDefinition next)
+    {
+        Definition = IndexDefinition.Decode(next.Encode()).ShouldNotBeNull();
+        if (Parts.Count(part => part.Redefine(Definition)) > 0)
+            _rows.Keys.ToList().ForEach(key => Index(key));
+    }
+
+    public void Settle()
+    {
+        foreach (IndexPart part in Parts)
+        {
+            while (part.NeedsUpkeep)
+                part.Upkeep(PartRun.StepWork);
+        }
+    }
+
+    public RespValue Search(params object[] words) => Ask(Command(["FT.SEARCH", "i", .. words]));
+
+    /// <summary>The keys of a search, in their order.</summary>
+    public string[] Keys(params object[] words)
+    {
+        RespValue reply = Search([.. words, "NOCONTENT"]);
+        reply.IsError.ShouldBeFalse($"{words[0]}: {reply}");
+        return [.. reply.Items.Skip(1).Select(key => key.Text)];
+    }
+
+    public RespValue Ask(CommandBuffer command, RespProtocol protocol = RespProtocol.Resp2) => Parse(to =>
+    {
+        string name = Encoding.UTF8.GetString(command[0]);
+        Question? question = new InfoQuestion(Definition);
+        string? error = null;
+        _ = name switch
+        {
+            "FT.INFO" => true,
+            "FT.TAGVALS" => TagValuesQuestion.TryParse(Definition, command, Limits, out question, out error),
+            "FT.SPELLCHECK" => SpellingQuestion.TryParse(Definition, command, Limits, out question, out error),
+            _ => SearchQuestion.TryParse(Definition, command, Limits, out question, out error),
+        };
+        if (question is null || Gather(question, out error) is not { } merged)
+            to.Error(error!);
+        else if (name == "FT.PROFILE")
+            Profile.Write(to, protocol, question, merged, 1.5);
+        else
+            merged.WriteReply(to, protocol);
+    });
+
+    /// <summary>The partials go through their encoding, as between nodes.</summary>
+    public Partial? Gather(Question question, out string? error)
+    {
+        Partial merged = question.NewPartial();
+        for (int index = 0; index < Parts.Length; index++)
+        {
+            PartRun run = Finish(question.Start(Parts[index], Scope(partition => partition % Parts.Length == index)));
+            if ((error = run.Error) is not null)
+                return null;
+            using var encoded = new ByteWriter();
+            run.Result.Encode(encoded);
+            merged.Merge(question.Decode(encoded.Written).ShouldNotBeNull());
+        }
+        error = null;
+        return merged;
+    }
+
+    public RunScope Scope(Func<int, bool> takes)
+    {
+        var partitions = new PartitionSet();
+        foreach (int partition in Enumerable.Range(0, Partitions).Where(takes))
+            partitions.Add(partition);
+        return new RunScope(partitions, NowMs, Limits);
+    }
+
+    public PartRun Finish(PartRun run)
+    {
+        for (int steps = 0; run.Step(this, StepWork) is StepOutcome.More or StepOutcome.Waiting; steps++)
+        {
+            if (steps > 1_000_000)
+                Assert.Fail("The run does not get on");
+            BetweenSteps?.Invoke();
+        }
+        return run;
+    }
+
+    public DocumentRead Read(ReadOnlySpan<byte> key, out Document document)
+    {
+        document = default;
+        if (IsOnDisk?.Invoke() == true)
+            return DocumentRead.NotNow;
+        if (!_rows.TryGetValue(Encoding.UTF8.GetString(key), out (byte[] Bytes, long, ulong) row))
+            return DocumentRead.Missing;
+        document = Definition.IsJson ? Document.OfJson(row.Bytes) : Document.OfPairs(row.Bytes);
+        return DocumentRead.Found;
+    }
+
+    private static byte[] BytesOf(object word) => word as byte[] ?? Encoding.UTF8.GetBytes(Convert.ToString(word, CultureInfo.InvariantCulture)!);
+
+    private bool Index(string key)
+    {
+        (byte[] bytes, long expiresAtMs, ulong version) = _rows[key];
+        int partition = PartitionOf(key);
+        bool isIndexed = Definition.Covers(Encoding.UTF8.GetBytes(key));
+        for (int copy = 0; copy < 2 && isIndexed; copy++)
+        {
+            Document document = Definition.IsJson ? Document.OfJson(bytes) : Document.OfPairs(bytes);
+            isIndexed = Parts[(partition + copy) % Parts.Length].Put(partition, Encoding.UTF8.GetBytes(key), new DocumentVersion(version, 0), expiresAtMs, document) || copy == 0;
+        }
+        return isIndexed;
+    }
+}
