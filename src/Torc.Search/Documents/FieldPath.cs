@@ -19,6 +19,8 @@ public sealed class FieldPath
 
     /// <summary>Each descent and each filter multiplies the work by the size of the document.</summary>
     private const int DescentsAndFiltersMax = 2;
+    private const int CommasMax = 8;
+    private const int ParenthesesMax = 16;
     private const int TreeValuesMax = 65_536;
     private const int SelectedBytesMax = 64 * 1024 * 1024;
 
@@ -50,9 +52,11 @@ public sealed class FieldPath
         };
         if (ReadSteps(rooted) is { } steps)
             return new FieldPath(text, steps, null);
-        ReadOnlySpan<char> span = rooted;
-        if (span.Count("..") + span.Count('?') > DescentsAndFiltersMax || span.Count('(') > 16 || rooted.Contains("match(") || rooted.Contains("search("))
-            throw new SearchException($"ERR The JSONPath `{text}` may take too long: use at most {DescentsAndFiltersMax} of `..` and `?`, and no regular expression");
+        if (MayTakeLong(rooted))
+        {
+            throw new SearchException(
+                $"ERR The JSONPath `{text}` may take too long: use at most {DescentsAndFiltersMax} of `..` and `?` and {CommasMax} commas, and neither `$` nor a regular expression in a filter");
+        }
         return new FieldPath(text, null, ParseWhole(rooted) ?? throw new SearchException($"ERR Invalid JSONPath `{text}`"));
     }
 
@@ -72,6 +76,13 @@ public sealed class FieldPath
         {
             return false;
         }
+    }
+
+    private static bool MayTakeLong(ReadOnlySpan<char> path)
+    {
+        string filters = string.Concat(path.ToString().SkipWhile(letter => letter != '?').Where(letter => !char.IsWhiteSpace(letter)));
+        return path.Count("..") + path.Count('?') > DescentsAndFiltersMax || path.Count(',') > CommasMax || path.Count('(') > ParenthesesMax
+            || Array.Exists(["$.", "$[", "match(", "search("], (string costly) => filters.Contains(costly));
     }
 
     private static JsonPath? ParseWhole(string text)

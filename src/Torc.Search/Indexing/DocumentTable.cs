@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Base;
 using Torc.Search.Tables;
 
@@ -15,7 +16,7 @@ public readonly record struct DocumentVersion(ulong High, ulong Low)
 /// </summary>
 internal sealed class DocumentTable(ulong seed)
 {
-    private const int BytesPerDocument = 43;
+    private const int BytesPerDocument = 47;
 
     private readonly Column<Stamp> _stamps = new();
     private readonly Column<ushort> _partitions = new();
@@ -52,6 +53,9 @@ internal sealed class DocumentTable(ulong seed)
     public ulong Mark(int id) => _stamps[id].Mark;
 
     public int Partition(int id) => _partitions[id];
+
+    /// <summary>The low bits of the count of changes when it last got values.</summary>
+    public ref uint Change(int id) => ref _stamps.At(id).Change;
 
     public bool IsDoomed(int id) => HasDoomed && _stamps[id].Born <= _byPartition[_partitions[id]].Floor;
 
@@ -124,10 +128,12 @@ internal sealed class DocumentTable(ulong seed)
         return seen / 3;
     }
 
+    [StructLayout(LayoutKind.Sequential, Pack = 4)]
     private struct Stamp
     {
         public DocumentVersion Version;
         public ulong Mark;
         public long Born;
+        public uint Change;
     }
 }

@@ -53,6 +53,9 @@ internal sealed class PartContents
 
     public Language LanguageOf(int id) => Definition.LanguagePath is null ? Definition.Language : _languages[id];
 
+    /// <summary>True if it got values after <see cref="Changes"/> was this; once in four billion changes also if it did not.</summary>
+    public bool HasChanged(int id, long since) => Changes != since && Documents.Change(id) - (uint)since - 1 < Changes - since;
+
     public void Extend(IndexDefinition definition)
     {
         Definition = definition;
@@ -69,7 +72,7 @@ internal sealed class PartContents
     /// <summary>Gives the document these values. Returns the field that could not take its own, if any; the caller then removes the document.</summary>
     public FieldIndex? Set(int id, Document document, Intake intake)
     {
-        Changes++;
+        Documents.Change(id) = (uint)++Changes;
         ReadTraits(id, document, intake);
         double length = 0;
         foreach (FieldIndex index in _fields)

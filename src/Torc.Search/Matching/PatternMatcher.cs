@@ -6,11 +6,11 @@ namespace Torc.Search.Matching;
 
 /// <summary>
 /// The terms that fit a pattern, however many. It first goes through all terms of its fields, in steps, and marks the documents of those that fit.
-/// If the part has changed since, a marked document is looked at again.
+/// A document that has changed since is judged by its own terms.
 /// </summary>
 internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, PartContents contents, Allowance allowance) : TermsMatcher(fields, allowance)
 {
-    /// <summary>What a page of bits takes, for so many numbers.</summary>
+    /// <summary>The least that a set of bits takes.</summary>
     private const int PageBytes = Paging.Size * 8;
 
     private readonly Bits _documents = new();
@@ -52,13 +52,21 @@ internal sealed class PatternMatcher(TermField[] fields, TermPattern pattern, Pa
 
     public override void Keep(Window window)
     {
-        _documents.Keep(window);
-        if (contents.Changes != _changes)
-            Verify(window);
+        if (contents.Changes == _changes)
+        {
+            _documents.Keep(window);
+            return;
+        }
+        foreach (int id in window)
+        {
+            if (contents.HasChanged(id, _changes) ? !Allowance.Defers(id) && !Has(id) : !_documents.Contains(id))
+                window.Remove(id);
+        }
+        Allowance.Work -= 16 * window.Words.Length;
     }
 
     public override float Likeness(int place, int term, int id) =>
-        _terms[place]?.Contains(term) == true && (contents.Changes == _changes || Fits(Fields[place], term)) ? 1 : 0;
+        (contents.HasChanged(id, _changes) ? Fits(Fields[place], term) : _terms[place]?.Contains(term) == true) ? 1 : 0;
 
     private bool Fits(TermField field, int term)
     {

@@ -40,6 +40,8 @@ internal sealed class Proximity
     {
         foreach (int id in window)
         {
+            if (_allowance.Defers(id))
+                return;
             if (!Holds(id))
                 window.Remove(id);
         }

@@ -89,8 +89,13 @@ internal sealed class TermMatcher(TermField[] fields, TermClause clause, Languag
                 Allowance.Work -= Fields[place].Postings.AddTo(term, having);
         }
         window.Keep(having);
-        if (HasLanguages)
-            Verify(window);
+        if (!HasLanguages)
+            return;
+        foreach (int id in window)
+        {
+            if (!Allowance.Defers(id) && !Has(id))
+                window.Remove(id);
+        }
     }
 
     public override float Likeness(int place, int term, int id)

@@ -1,5 +1,4 @@
 using Torc.Search.Indexing;
-using Torc.Search.Tables;
 
 namespace Torc.Search.Matching;
 
@@ -39,16 +38,14 @@ internal abstract class TermsMatcher(TermField[] fields, Allowance allowance) : 
         return sum;
     }
 
-    /// <summary>Keeps the documents by a look at their own terms.</summary>
-    protected void Verify(Window window)
+    /// <summary>By a look at the document's own terms.</summary>
+    protected bool Has(int id)
     {
-        foreach (int id in window)
+        for (int place = 0; place < Fields.Length; place++)
         {
-            int place = 0;
-            while (place < Fields.Length && Occurrences(place, id) == 0)
-                place++;
-            if (place == Fields.Length)
-                window.Remove(id);
+            if (Occurrences(place, id) > 0)
+                return true;
         }
+        return false;
     }
 }

@@ -38,6 +38,8 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowa
         allowance.Work -= points.Latitudes.Keep(window, circle.Latitude - _degrees, circle.Latitude + _degrees);
         foreach (int id in window)
         {
+            if (allowance.Defers(id))
+                return;
             bool isInside = false;
             for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, allowance.Work -= 8)
                 isInside = Meters(points.Longitudes.At(id, index), points.Latitudes.At(id, index)) <= circle.RadiusMeters;
@@ -64,7 +66,9 @@ internal sealed class VectorRangeMatcher(VectorStore vectors, VectorRangeClause 
     {
         foreach (int id in window)
         {
-            allowance.Work -= vectors.Work;
+            if (allowance.Defers(id))
+                return;
+            allowance.Work -= vectors.Work * (long)(vectors[id].Length / vectors.VectorBytes);
             if (!(vectors.Distance(range.Target.Vector, id) <= range.Radius))
                 window.Remove(id);
         }

@@ -13,7 +13,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     private const int FuzzinessMax = 3;
 
     private Stemmer? _stemmer;
-    private Field[]? _everywhere;
+    private (Field[]? Named, Field[]? Searched) _last;
     private int _clauses;
 
     public void Count(int clauses)
@@ -26,9 +26,11 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     /// <param name="named">Null: the query names no field.</param>
     public Clause? ReadWords(Field[]? named)
     {
-        Field[] fields = named is null
-            ? _everywhere ??= [.. (options.Fields ?? definition.Fields).Where(field => field is { Type: FieldType.Text, IsIndexed: true })]
-            : [.. named.Where(field => field.IsIndexed && options.Fields?.Contains(field) != false)];
+        if (_last.Searched is not { } fields || _last.Named != named)
+        {
+            fields = [.. (named ?? definition.Fields).Where(field => field is { Type: FieldType.Text, IsIndexed: true } && options.Fields?.Contains(field) != false)];
+            _last = (named, fields);
+        }
         int start = scanner.At;
         if (scanner.Peek == '%')
             return Fuzzy(fields);

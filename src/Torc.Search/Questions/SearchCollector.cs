@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
+using Torc.Search.Indexing;
 using Torc.Search.Running;
 using Torc.Search.Words;
 
@@ -21,6 +22,10 @@ internal sealed class SearchCollector : Collector
     private readonly ByteWriter _scratch = new(16);
     private readonly ByteWriter _pairs = new(16);
     private long? _changes;
+    private Intake? _intake;
+
+    /// <summary>Of a hit that takes several steps to show: which, and how many of its values are in the pairs.</summary>
+    private (int Id, DocumentVersion Version, int Values) _showing = (-1, default, 0);
 
     public SearchCollector(SearchQuestion question)
     {
@@ -101,9 +106,9 @@ internal sealed class SearchCollector : Collector
             DocumentRead read = matches.Read(id, out Document document);
             if (read == DocumentRead.NotNow)
                 return false;
-            _value.Clear();
-            number = read == DocumentRead.Found && document.TryWrite(field.Path, 2, _value) ? 0 : double.NaN;
-            text = _value.Written;
+            ReadOnlySpan<byte> values = default;
+            number = read == DocumentRead.Found && (_intake ??= new Intake()).TryRead(document, field, out values) && !values.IsEmpty ? 0 : double.NaN;
+            text = new ByteReader(values).ReadBlob();
         }
         if (!field.IsUnnormalized && !field.IsCaseSensitive)
             text = Letters.Lower(text, _scratch);
@@ -153,7 +158,8 @@ internal sealed class SearchCollector : Collector
             DocumentRead read = matches.Read(hit.Id, out Document document);
             if (read != DocumentRead.Found)
                 return read;
-            Show(hit, document, matches);
+            if (!TryShow(hit, document, matches))
+                return DocumentRead.NotNow;
         }
         (hit.Number, hit.Text, hit.Version) = (number, text, matches.Version(hit.Id));
         hit.Distance = matches.Query.Nearest is null ? 0 : matches.Distance(hit.Id, 0);
@@ -163,7 +169,8 @@ internal sealed class SearchCollector : Collector
         return double.IsNaN(hit.Distance) ? DocumentRead.Missing : DocumentRead.Found;
     }
 
-    private void Show(Hit hit, Document document, Matches matches)
+    /// <summary>False when it is to go on in the next step.</summary>
+    private bool TryShow(Hit hit, Document document, Matches matches)
     {
         IndexDefinition definition = matches.Query.Definition;
         int dialect = matches.Query.Options.Dialect;
@@ -171,14 +178,21 @@ internal sealed class SearchCollector : Collector
         if (_options.WithPayloads && definition.PayloadPath is { } payload && document.TryWrite(payload, 2, _value))
             hit.Payload = _value.Written.ToArray();
         if (!_options.WithContent)
-            return;
-        _pairs.Clear();
-        foreach (Shown shown in _options.Shown)
+            return true;
+        if (_showing.Id != hit.Id || _showing.Version != matches.Version(hit.Id))
         {
+            _showing = (hit.Id, matches.Version(hit.Id), 0);
+            _pairs.Clear();
+        }
+        for (int first = _showing.Values; _showing.Values < _options.Shown.Length; _showing.Values++)
+        {
+            if (_showing.Values > first && matches.IsOverdrawn)
+                return false;
+            Shown shown = _options.Shown[_showing.Values];
             _value.Clear();
             if (shown.Path is not null ? document.TryWrite(shown.Path, dialect, _value) : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
                 AddPair(shown.Name, _value.Written, dialect < 3 || !document.IsJson ? shown.Field : null, hit.Id, matches);
-            matches.Spend(document.IsJson ? document.Bytes.Length / 4 : 4);
+            matches.Spend(4 + document.Bytes.Length / (document.IsJson ? 4 : 64));
         }
         foreach (Document.Pair pair in _options.ShowsAll ? document : default)
         {
@@ -188,6 +202,7 @@ internal sealed class SearchCollector : Collector
                 AddPair(pair.Name, pair.Value, _options.Markup.FieldAt(pair.Name, definition), hit.Id, matches);
         }
         hit.Pairs = _pairs.Written.ToArray();
+        return true;
     }
 
     private bool IsShownOtherwise(ReadOnlySpan<byte> name, IndexDefinition definition)

@@ -58,6 +58,8 @@ public sealed class Matches
 
     internal bool IsWaiting { get; private set; }
 
+    internal bool IsOverdrawn => _allowance.IsOverdrawn;
+
     internal Scoring Scoring => _scoring ??= new Scoring(this);
 
     public ReadOnlySpan<byte> Key(int id) => Contents.Documents.Keys[id];
@@ -124,21 +126,27 @@ public sealed class Matches
     /// <exception cref="SearchException">The run holds more than its limit.</exception>
     public void Hold(long bytes) => _allowance.Hold(bytes);
 
-    internal void BeginStep(IDocumentSource source, int work) => (_source, _allowance.Work, IsWaiting) = (source, work, false);
-
-    /// <summary>Keeps the documents that match now.</summary>
-    internal void Keep(Window window)
+    internal void BeginStep(IDocumentSource source, int work)
     {
+        (_source, IsWaiting) = (source, false);
+        _allowance.BeginStep(work);
+    }
+
+    /// <summary>Keeps the documents that match now. Returns the number from which on that is not known; it is above <paramref name="first"/>.</summary>
+    internal int Keep(Window window, int first)
+    {
+        _allowance.BeginWindow(first);
         Contents.Documents.Used.Keep(window);
         Plan.Root.Keep(window);
         Spend(Contents.Documents.KeepVisible(window, _partitions, NowMs, _births));
+        return Math.Min(_allowance.Undecided, window.End);
     }
 
     /// <summary>For a number from an earlier step: whether it is still that key's, and matches now.</summary>
     internal bool IsMatch(int id)
     {
         var window = new Window(id & ~63, stackalloc ulong[] { 1UL << id });
-        Keep(window);
+        Keep(window, id);
         return !Contents.IsClosed && !window.IsEmpty;
     }
 }

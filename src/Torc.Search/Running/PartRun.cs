@@ -108,13 +108,15 @@ public sealed class PartRun
             var window = new Window(start, words[..Math.Min(matches.Plan.WindowWords, (Paging.Size - (start & Paging.Mask)) / 64)]);
             window.Words.Fill(ulong.MaxValue);
             window.Words[0] <<= _next - start;
-            matches.Keep(window);
+            int end = matches.Keep(window, _next);
             foreach (int id in window)
                 ids[count++] = id;
+            while (count > 0 && ids[count - 1] >= end)
+                count--;
             matches.Spend(WorkOfWindow + count / 8);
             int taken = collects && count > 0 ? _collector!.Take(ids[..count], matches) : count;
             Count(ids[..taken], matches);
-            _next = taken < count ? ids[taken] : window.End;
+            _next = taken < count ? ids[taken] : end;
             if (taken < count && !_collector!.IsFull)
                 return false;
         }

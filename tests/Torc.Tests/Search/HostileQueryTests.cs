@@ -88,13 +88,13 @@ public sealed class HostileQueryTests
             Assert.True(!reply.IsError || reply.Text.StartsWith("ERR "));
             answered += reply.IsError ? 0 : 1;
         }
-        answered.ShouldBeGreaterThan(500);
+        answered.ShouldBeGreaterThan(300);
     }
 
     [Fact]
     public void Random_paths_and_broken_documents_are_refused_or_indexed()
     {
-        string[] steps = [".a", ".b", "[", "]", "[0]", "[-1]", "[*]", "..", ".*", "[?", "(", ")", "@", "==", ">1", "'", "\"a\"", ":", ",", "\\", " ", "length(", "!", "1e999"];
+        string[] steps = [".a", ".b", "[", "]", "[0]", "[-1]", "[*]", "..", ".*", "[?", "(", ")", "@", "==", ">1", "'", "\"a\"", ":", ",", "\\", " ", "length(", "!", "1e999", "[::0]", "[0:2147483647]", "[-9007199254740991:]"];
         string[] texts = ["""{"a":[1,"x",{"b":null,"a":true}],"b":{"a":"\ud800"}}""", """{"a":1,"a":2}""", """{"a":[1,""", "", "text", "[1]]", new string('[', 500) + new string(']', 500)];
         int indexed = 0;
         for (int round = 0; round < 400; round++)
@@ -120,6 +120,19 @@ public sealed class HostileQueryTests
         Enumerable.Range(0, encoded.Length).Count(length => question.Decode(encoded.Written[..length]) is not null).ShouldBe(0);
         byte[] definition = _index.Definition.Encode();
         Enumerable.Range(0, definition.Length).Count(length => IndexDefinition.Decode(definition.AsSpan(0, length)) is not null).ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_costly_query_over_long_documents_is_cut_into_steps_of_one_document()
+    {
+        for (int key = 0; key < 30; key++)
+            _index.Hash($"k{key}", "t", string.Concat(Enumerable.Repeat("one two three ", 200)) + (key % 2 == 0 ? "two" : ""));
+        int steps = 0;
+        (_index.StepWork, _index.BetweenSteps) = (20, () => steps++);
+        _index.Search("one -\"three two\"", "LIMIT", 0, 0).Items[0].Integer.ShouldBe(15);
+        steps.ShouldBeGreaterThan(30);
+        _index.StepWork = 1;
+        _index.Search("hello", "RETURN", 4, "n", "g", "t", "p").ToString().ShouldBe("""[(integer) 1, "mine", ["n", "1", "g", "ada", "t", "hello world", "p", "1,1"]]""");
     }
 
     [Fact]

@@ -32,7 +32,7 @@ internal sealed class Items(ulong seed, bool isJson)
     public Dictionary<string, Item> All { get; } = [];
 
     public SplitIndex Index { get; } = new(isJson
-        ? "FT.CREATE i ON JSON SCHEMA $.tags[*] AS tags TAG INDEXMISSING $.offer.prices AS price NUMERIC INDEXMISSING $.title AS title TEXT WEIGHT 2 SORTABLE $['body'] AS body TEXT $.places AS place GEO"
+        ? "FT.CREATE i ON JSON SCHEMA $.tags[*] AS tags TAG INDEXMISSING $.offer.prices AS price NUMERIC INDEXMISSING $.title AS title TEXT WEIGHT 2 SORTABLE \"$['body']\" AS body TEXT $.places AS place GEO"
         : "FT.CREATE i SCHEMA tags TAG INDEXMISSING price NUMERIC INDEXMISSING title TEXT WEIGHT 2 SORTABLE body TEXT place GEO");
 
     public IEnumerable<Item> Live => All.Values.Where(item => item.ExpiresAtMs == 0 || item.ExpiresAtMs > Index.NowMs);
