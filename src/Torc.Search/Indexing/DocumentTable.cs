@@ -125,7 +125,7 @@ internal sealed class DocumentTable(ulong seed)
             if (isHidden)
                 window.Remove(id);
         }
-        return seen / 3;
+        return seen / 2;
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 4)]

@@ -19,6 +19,9 @@ internal abstract class FieldIndex(Field field)
     /// <summary>What a value has to be, for the message of a failure.</summary>
     public abstract string Expected { get; }
 
+    /// <summary>The document's values are about to be set.</summary>
+    public virtual void Approach(int id) => Texts?.Lists.Approach(id);
+
     /// <summary>Replaces the values of a document with these blobs; none removes them. After false the caller removes them.</summary>
     public abstract bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake);
 }

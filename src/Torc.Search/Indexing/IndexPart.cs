@@ -55,6 +55,7 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
             return false;
         }
         int id = Contents.Documents.FindOrAdd(key, partition);
+        Contents.Approach(id);
         Contents.Documents.SetVersion(id, key, version, expiresAtMs);
         return Contents.Set(id, document, _intake) is not { } refusing || Fail(key, $"the field `{refusing.Field.Name}` takes {refusing.Expected}");
     }

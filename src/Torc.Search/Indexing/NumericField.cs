@@ -27,6 +27,8 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
         return true;
     }
 
+    public override void Approach(int id) => Numbers.Approach(id);
+
     public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
     {
         intake.Numbers.Clear();

@@ -69,6 +69,12 @@ internal sealed class PartContents
         }).ToArray());
     }
 
+    public void Approach(int id)
+    {
+        foreach (FieldIndex index in _fields)
+            index.Approach(id);
+    }
+
     /// <summary>Gives the document these values. Returns the field that could not take its own, if any; the caller then removes the document.</summary>
     public FieldIndex? Set(int id, Document document, Intake intake)
     {

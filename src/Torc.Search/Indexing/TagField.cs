@@ -18,6 +18,8 @@ internal sealed class TagField : TermField
     {
         intake.Terms.Clear();
         bool isPlain = true;
+        if (Lists.Only(id) is int old and >= 0)
+            Postings.Approach(old);
         for (var reader = new ByteReader(values); reader.Remaining > 0;)
         {
             ReadOnlySpan<byte> value = reader.ReadBlob();

@@ -24,6 +24,12 @@ internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
 
     public override long Bytes => Terms.Bytes + Postings.Bytes + Lists.Bytes + (Texts?.Bytes ?? 0);
 
+    public override void Approach(int id)
+    {
+        base.Approach(id);
+        Lists.Approach(id);
+    }
+
     /// <summary>Makes the terms in the intake those of the document.</summary>
     protected void Replace(int id, Intake intake)
     {

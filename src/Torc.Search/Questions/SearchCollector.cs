@@ -48,10 +48,13 @@ internal sealed class SearchCollector : Collector
         }
         else if (_options.Sort?.Field is { Type: FieldType.Numeric } field)
         {
-            // Numbers often grow with the documents' own, as times do: from the better end, few of a batch enter the best.
-            for (; taken < ids.Length; taken++)
-                Offer(ids[_order.IsDescending ? ^(taken + 1) : taken], field, matches);
-            matches.Spend(taken);
+            OfferByNumber(ids, field, matches);
+            taken = ids.Length;
+        }
+        else if (_options.Sort is null && matches.Query.Scored.Count == 0 && matches.Query.Definition.ScorePath is null)
+        {
+            OfferByVersion(ids, matches);
+            taken = ids.Length;
         }
         else
         {
@@ -116,7 +119,39 @@ internal sealed class SearchCollector : Collector
         return true;
     }
 
-    private void Offer(int id, Field field, Matches matches) => Offer(id, matches.Number(id, field), default, matches);
+    /// <summary>Numbers often grow with the documents' own, as times do: from the better end, few of a batch enter the best.</summary>
+    private void OfferByNumber(ReadOnlySpan<int> ids, Field field, Matches matches)
+    {
+        Span<double> numbers = stackalloc double[ids.Length];
+        matches.Numbers(ids, field, numbers);
+        bool isDescending = _order.IsDescending;
+        double worst = double.NaN;
+        for (int index = 0; index < ids.Length; index++)
+        {
+            int at = isDescending ? ids.Length - 1 - index : index;
+            if (isDescending ? numbers[at] < worst : numbers[at] > worst)
+                continue;
+            Offer(ids[at], numbers[at], default, matches);
+            matches.Spend(1);
+            worst = _best.Count == _options.Kept ? _best.Peek().Number : double.NaN;
+        }
+        matches.Spend(ids.Length / 2);
+    }
+
+    /// <summary>All have the same score.</summary>
+    private void OfferByVersion(ReadOnlySpan<int> ids, Matches matches)
+    {
+        DocumentTable documents = matches.Contents.Documents;
+        ulong worst = ulong.MaxValue;
+        foreach (int id in ids)
+        {
+            if (documents.Version(id).High > worst)
+                continue;
+            Offer(id, (float)matches.Query.Definition.Score, default, matches);
+            worst = _best.Count == _options.Kept ? _best.Peek().Version.High : ulong.MaxValue;
+        }
+        matches.Spend(ids.Length / 2);
+    }
 
     private void Offer(int id, double number, ReadOnlySpan<byte> text, Matches matches)
     {

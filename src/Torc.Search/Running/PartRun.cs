@@ -113,7 +113,7 @@ public sealed class PartRun
                 ids[count++] = id;
             while (count > 0 && ids[count - 1] >= end)
                 count--;
-            matches.Spend(WorkOfWindow + count / 8);
+            matches.Spend(WorkOfWindow + count / 4);
             int taken = collects && count > 0 ? _collector!.Take(ids[..count], matches) : count;
             Count(ids[..taken], matches);
             _next = taken < count ? ids[taken] : end;
@@ -134,6 +134,6 @@ public sealed class PartRun
         DocumentTable documents = matches.Contents.Documents;
         foreach (int id in ids)
             _digests[documents.Partition(id)] += documents.Mark(id);
-        matches.Spend(ids.Length / 3);
+        matches.Spend(ids.Length);
     }
 }

@@ -1,3 +1,7 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
+
 namespace Torc.Search.Tables;
 
 /// <summary>Numbers of documents and terms come in pages: of columns, of bits, and of the work of a run.</summary>
@@ -18,12 +22,22 @@ internal sealed class Column<T>(T absent = default)
 {
     private T[]?[] _pages = [];
 
-    public T this[int number] => Page(number) is { } page ? page[number & Paging.Mask] : absent;
+    public T this[int number] => Page(number) is { } page ? Cell(page, number) : absent;
 
     /// <summary>The page that holds the number; null if nothing was written there.</summary>
     public T[]? Page(int number) => (uint)(number >> Paging.Shift) < (uint)_pages.Length ? _pages[number >> Paging.Shift] : null;
 
-    public ref T At(int number) => ref (Page(number) ?? NewPage(number >> Paging.Shift))[number & Paging.Mask];
+    public ref T At(int number) => ref Cell(Page(number) ?? NewPage(number >> Paging.Shift), number);
+
+    /// <summary>Asks the processor for a value that is needed soon: several loads together take hardly longer than one.</summary>
+    public unsafe void Approach(int number)
+    {
+        if (Sse.IsSupported && Page(number) is { } page)
+            Sse.Prefetch0(Unsafe.AsPointer(ref Cell(page, number)));
+    }
+
+    /// <summary>Every page has the same length. A look at it would be a second miss of the processor's cache.</summary>
+    private static ref T Cell(T[] page, int number) => ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(page), number & Paging.Mask);
 
     private T[] NewPage(int index)
     {

@@ -29,6 +29,8 @@ internal sealed class DoubleColumn
             to[index] = _first[ids[index]];
     }
 
+    public void Approach(int id) => _first.Approach(id);
+
     public void Set(int id, ReadOnlySpan<double> values)
     {
         if (values.Length > 1 || _further[id].Length > 0)

@@ -1,21 +1,24 @@
+using System.Numerics;
 using Torc.Base;
 
 namespace Torc.Search.Tables;
 
 /// <summary>
 /// Gives byte strings (keys, terms) small numbers, which stay until the string is removed and are then given again.
-/// Linear hashing (Litwin, 1980): the table grows by one bucket at a time, so that no addition takes long.
+/// Extendible hashing (Fagin and others, 1979): the top bits of a hash choose a segment, and a full segment splits alone, so that no addition takes long.
+/// A segment is probed in line and holds the hashes, so that a new name costs one miss of the processor's cache.
 /// </summary>
 internal sealed class NameTable(ulong seed)
 {
-    private const uint InUse = 1u << 31;
-    private const int BytesPerName = 20;
+    private const int SegmentSlots = 1024;
+    private const int SegmentNamesMax = SegmentSlots * 3 / 4;
+    private const int BytesPerName = 24;
 
-    private readonly Column<Entry> _entries = new();
-    private readonly Column<int> _buckets = new(-1);
+    /// <summary>The blob of each number in use. That of a free number is negative, and leads to the next free one.</summary>
+    private readonly Column<long> _entries = new(-1);
     private readonly BlobHeap _texts = new();
-    private int _round = 16;
-    private int _split;
+    private Segment[] _segments = [];
+    private int _depth;
     private int _free = -1;
 
     public int Count { get; private set; }
@@ -31,87 +34,127 @@ internal sealed class NameTable(ulong seed)
 
     public long Bytes => (long)Count * BytesPerName + _texts.Bytes;
 
-    public ReadOnlySpan<byte> this[int number] => _texts[_entries[number].Text];
+    /// <summary>Empty for a number that is not in use.</summary>
+    public ReadOnlySpan<byte> this[int number] => _texts[new Blob(Math.Max(_entries[number], 0))];
 
-    public bool Has(int number) => _entries[number].Hash != 0;
+    public bool Has(int number) => _entries[number] >= 0;
 
     /// <summary>Its number, or -1.</summary>
-    public int Find(ReadOnlySpan<byte> name) => Find(name, Hash(name));
+    public int Find(ReadOnlySpan<byte> name)
+    {
+        uint hash = Hash(name);
+        return Count == 0 ? -1 : SlotOf(SegmentOf(hash), name, hash).Number;
+    }
 
     public int FindOrAdd(ReadOnlySpan<byte> name, out bool isNew)
     {
+        if (_segments.Length == 0)
+            _segments = [new Segment(0)];
         uint hash = Hash(name);
-        int number = Find(name, hash);
-        isNew = number < 0;
+        Segment segment = SegmentOf(hash);
+        ref Slot slot = ref SlotOf(segment, name, hash);
+        isNew = slot.IsEmpty;
         if (!isNew)
-            return number;
-        if (_free >= 0)
-            (number, _free) = (_free, _entries[_free].Next);
-        else
-            number = End++;
-        ref int head = ref _buckets.At(Bucket(hash));
-        _entries.At(number) = new Entry { Hash = hash, Next = head, Text = _texts.Add(name) };
-        head = number;
+            return slot.Number;
+        int number = _free >= 0 ? _free : End++;
+        _free = (int)(-2 - _entries[number]);
+        _entries.At(number) = _texts.Add(name).Value;
+        slot = new Slot(hash, number + 1);
+        Count++;
         Epoch++;
-        if (++Count > _round + _split)
-            Split();
+        if (++segment.Count > SegmentNamesMax)
+            Split(segment, hash);
         return number;
     }
 
     public void Remove(int number)
     {
-        ref Entry entry = ref _entries.At(number);
-        Check.That(entry.Hash != 0);
-        ref int link = ref _buckets.At(Bucket(entry.Hash));
-        while (link != number)
-            link = ref _entries.At(link).Next;
-        link = entry.Next;
-        _texts.Free(entry.Text);
-        entry = new Entry { Next = _free };
-        _free = number;
+        Check.That(Has(number));
+        uint hash = Hash(this[number]);
+        Segment segment = SegmentOf(hash);
+        Slot[] slots = segment.Slots;
+        int hole = Home(hash);
+        while (slots[hole].Number != number)
+            hole = After(hole);
+
+        // Those that were pushed past the hole move up, so that no probe ends before them.
+        for (int at = After(hole); !slots[at].IsEmpty; at = After(at))
+        {
+            if (((at - Home(slots[at].Hash)) & (SegmentSlots - 1)) >= ((at - hole) & (SegmentSlots - 1)))
+                (slots[hole], hole) = (slots[at], at);
+        }
+        slots[hole] = default;
+        segment.Count--;
+        _texts.Free(new Blob(_entries[number]));
+        (_entries.At(number), _free) = (-2L - _free, number);
         Count--;
         Epoch++;
     }
 
-    private uint Hash(ReadOnlySpan<byte> name) => (uint)StableHash.Hash64(name, seed) | InUse;
+    private static int Home(uint hash) => (int)hash & (SegmentSlots - 1);
 
-    private int Bucket(uint hash)
-    {
-        int bucket = (int)hash & (_round - 1);
-        return bucket < _split ? (int)hash & (2 * _round - 1) : bucket;
-    }
+    private static int After(int at) => (at + 1) & (SegmentSlots - 1);
 
-    private int Find(ReadOnlySpan<byte> name, uint hash)
+    private uint Hash(ReadOnlySpan<byte> name) => (uint)StableHash.Hash64(name, seed);
+
+    private int IndexOf(uint hash) => (int)((ulong)hash >> (32 - _depth));
+
+    private Segment SegmentOf(uint hash) => _segments[IndexOf(hash)];
+
+    /// <summary>The name's slot, or the empty one where it would go.</summary>
+    private ref Slot SlotOf(Segment segment, ReadOnlySpan<byte> name, uint hash)
     {
-        int number = _buckets[Bucket(hash)];
-        while (number >= 0)
+        for (int at = Home(hash); ; at = After(at))
         {
-            Entry entry = _entries[number];
-            if (entry.Hash == hash && name.SequenceEqual(_texts[entry.Text]))
-                break;
-            number = entry.Next;
-        }
-        return number;
-    }
-
-    private void Split()
-    {
-        int number = _buckets[_split];
-        _buckets.At(_split) = -1;
-        if (++_split == _round)
-            (_round, _split) = (_round * 2, 0);
-        while (number >= 0)
-        {
-            ref Entry entry = ref _entries.At(number);
-            ref int head = ref _buckets.At(Bucket(entry.Hash));
-            (number, entry.Next, head) = (entry.Next, head, number);
+            ref Slot slot = ref segment.Slots[at];
+            if (slot.IsEmpty || (slot.Hash == hash && name.SequenceEqual(this[slot.Number])))
+                return ref slot;
         }
     }
 
-    private struct Entry
+    private void Split(Segment full, uint hash)
     {
-        public uint Hash;
-        public int Next;
-        public Blob Text;
+        Check.That(full.Depth + BitOperations.Log2(SegmentSlots) < 32);
+        if (full.Depth == _depth)
+        {
+            var doubled = new Segment[_segments.Length * 2];
+            for (int index = 0; index < doubled.Length; index++)
+                doubled[index] = _segments[index / 2];
+            (_segments, _depth) = (doubled, _depth + 1);
+        }
+        int half = 1 << (_depth - full.Depth - 1);
+        _segments.AsSpan((IndexOf(hash) & -(2 * half)) + half, half).Fill(new Segment(++full.Depth));
+        Span<Slot> moving = stackalloc Slot[SegmentSlots];
+        full.Slots.CopyTo(moving);
+        Array.Clear(full.Slots);
+        full.Count = 0;
+        foreach (Slot slot in moving)
+        {
+            if (slot.IsEmpty)
+                continue;
+            Segment segment = SegmentOf(slot.Hash);
+            int at = Home(slot.Hash);
+            while (!segment.Slots[at].IsEmpty)
+                at = After(at);
+            segment.Slots[at] = slot;
+            segment.Count++;
+        }
+    }
+
+    private readonly record struct Slot(uint Hash, int NumberAndOne)
+    {
+        public bool IsEmpty => NumberAndOne == 0;
+
+        public int Number => NumberAndOne - 1;
+    }
+
+    private sealed class Segment(int depth)
+    {
+        public Slot[] Slots { get; } = new Slot[SegmentSlots];
+
+        /// <summary>The top bits that its hashes have in common.</summary>
+        public int Depth { get; set; } = depth;
+
+        public int Count { get; set; }
     }
 }

@@ -31,6 +31,8 @@ internal sealed class NumberLists
         long cell => (int)cell,
     };
 
+    public void Approach(int id) => _cells.Approach(id);
+
     public void Set(int id, ReadOnlySpan<int> numbers)
     {
         long old = _cells[id];

@@ -26,6 +26,8 @@ internal sealed class NumberSets
 
     public int Count(int set) => _sets[set].Count;
 
+    public void Approach(int set) => _sets.Approach(set);
+
     /// <summary>Some of the members from this number on, in order; empty only when there is none. Valid until a change.</summary>
     public ReadOnlySpan<int> From(int set, int from)
     {

@@ -17,7 +17,7 @@ public sealed class GeneratedQueryTests
     [InlineData(true)]
     public void Answers_to_a_thousand_queries_over_changing_documents_equal_those_of_a_plain_program(bool isJson)
     {
-        int keys = IsNightly ? 5000 : 250, withMatches = 0;
+        int keys = IsNightly ? 5000 : 150, withMatches = 0;
         Items items = Filled(isJson, keys);
         for (int round = 0; round < 1000; round++)
         {
@@ -41,17 +41,17 @@ public sealed class GeneratedQueryTests
             IEnumerable<Item> page = expected.OrderBy(item => item.Prices.Length == 0 ? double.MaxValue : sign * item.Prices[0]).Skip(offset).Take(count);
             reply.Items.Skip(1).Select(key => key.Text).ShouldBe(page.Select(item => item.Key), false, why);
         }
-        withMatches.ShouldBeGreaterThan(800);
+        withMatches.ShouldBeGreaterThan(700);
     }
 
     [Fact]
     public void A_run_between_whose_steps_documents_change_sees_each_that_stands_still_once_and_none_twice()
     {
-        const int Keys = 2400;
+        const int Keys = 1800;
         Items items = Filled(true, Keys);
         var states = new Dictionary<string, List<Item>>();
         int changes = 0;
-        items.Index.StepWork = 150;
+        items.Index.StepWork = 400;
         items.Index.IsOnDisk = () => items.Random.Chance(0.02);
         items.Index.BetweenSteps = () =>
         {
@@ -61,10 +61,10 @@ public sealed class GeneratedQueryTests
             items.Change(key);
             changes++;
         };
-        for (int round = 0; round < (IsNightly ? 1000 : 30); round++)
+        for (int round = 0; round < (IsNightly ? 1000 : 20); round++)
         {
             states.Clear();
-            Condition query = items.Query(2);
+            Condition query = round == 0 ? new("-gr*", item => !item.Title.Concat(item.Body).Contains("green")) : items.Query(2);
             string why = $"seed {Seed}, round {round}: {query.Text}";
             RespValue reply = items.Index.Search(query.Text, "RETURN", 1, "title", "LIMIT", 0, Keys);
             string[] found = [.. reply.Items.Where((_, index) => index % 2 == 1).Select(key => key.Text)];

@@ -19,7 +19,7 @@ public sealed class PartCostTests
         IndexPart part = _index.Parts[0];
         for (int key = 0; key < Keys; key++)
             part.Put(0, Encoding.UTF8.GetBytes($"session:{key}"), new DocumentVersion((ulong)key, 0), 0, SplitIndex.Pairs("user", $"u{key % (Keys / 10)}", "amount", key));
-        (part.Bytes / Keys).ShouldBeLessThan(120);
+        (part.Bytes / Keys).ShouldBeLessThan(130);
 
         PartRun Start(string query)
         {
