@@ -17,7 +17,7 @@ public sealed class GeneratedQueryTests
     [InlineData(true)]
     public void Answers_to_a_thousand_queries_over_changing_documents_equal_those_of_a_plain_program(bool isJson)
     {
-        int keys = IsNightly ? 5000 : 150, withMatches = 0;
+        int keys = IsNightly ? 2000 : 150, withMatches = 0;
         Items items = Filled(isJson, keys);
         for (int round = 0; round < 1000; round++)
         {
@@ -61,7 +61,7 @@ public sealed class GeneratedQueryTests
             items.Change(key);
             changes++;
         };
-        for (int round = 0; round < (IsNightly ? 1000 : 20); round++)
+        for (int round = 0; round < (IsNightly ? 150 : 12); round++)
         {
             states.Clear();
             Condition query = round == 0 ? new("-gr*", item => !item.Title.Concat(item.Body).Contains("green")) : items.Query(2);

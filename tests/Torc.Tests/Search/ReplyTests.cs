@@ -36,6 +36,13 @@ public sealed class ReplyTests
     }
 
     [Fact]
+    public void The_bytes_of_a_definition_are_frozen()
+    {
+        new SplitIndex("FT.CREATE i SCHEMA t TEXT").Definition.TryUpdateSynonyms(SplitIndex.Line("FT.SYNUPDATE i g A"), out IndexDefinition? definition, out _).ShouldBeTrue();
+        Encoding.Latin1.GetString(definition.Encode()).ShouldBe("\u0001\u0004\0\0\0\u0001\0\0\0i\u0006\0\0\0SCHEMA\u0001\0\0\0t\u0004\0\0\0TEXT\u0001\0\0\0\u0001\0\0\0a\u0001\0\0\0g");
+    }
+
+    [Fact]
     public void A_score_is_BM25_over_all_parts()
     {
         var index = new SplitIndex("FT.CREATE i SCHEMA t TEXT");

@@ -98,7 +98,7 @@ internal sealed class SplitIndex : IDocumentSource
     public void Redefine(IndexDefinition next)
     {
         Definition = IndexDefinition.Decode(next.Encode()).ShouldNotBeNull();
-        if (Parts.Count(part => part.Redefine(Definition)) > 0)
+        if (Array.ConvertAll(Parts, part => part.Redefine(Definition)).Contains(true))
             _rows.Keys.ToList().ForEach(key => Index(key));
     }
 
