@@ -33,7 +33,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
 
     public void Visit(in RecordView record)
     {
-        bool decodes = RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row);
+        bool decodes = RowView.TryDecode(Version.FromUInt128(record.Version), OnRow is null ? record.Row : WholeOf(record), out RowView row);
         string key = $"{_keyspace}:{Encoding.UTF8.GetString(record.Key)}";
         _wasRead &= decodes;
         if (decodes && row.MaxVersion <= _floor)
@@ -65,6 +65,16 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
                 trees.Add(new ReplicaTree(node, _partition, _keyspace, isBuilt, root, _root, _wasRead));
             }
         }
+    }
+
+    /// <summary>Of a large row the record has only the head.</summary>
+    private static ReadOnlySpan<byte> WholeOf(scoped in RecordView record)
+    {
+        if (record.Large is not { } large)
+            return record.Row;
+        byte[] whole = new byte[large.Length];
+        large.CopyTo(whole);
+        return whole;
     }
 
     /// <summary>A row is what it is beside the flush that covers part of it.</summary>
