@@ -26,7 +26,7 @@ internal sealed class ColumnGroups
 
     private ColumnGroups(Groups groups, Source[] properties, (ColumnReducer, Field?)[] columns) => (_groups, _properties, _columns) = (groups, properties, columns);
 
-    /// <summary>The work for one document, in units of four.</summary>
+    /// <summary>The work for one document, in quarters of a unit.</summary>
     public int QuarterWork => 1 + _columns.Length + (IsByCode ? 1 : 16 * _properties.Length);
 
     private bool IsByCode => _properties is [{ Field.Type: FieldType.Tag }];

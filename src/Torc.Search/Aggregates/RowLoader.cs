@@ -5,6 +5,7 @@ using Torc.Search.Aggregates.Plans;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
 using Torc.Search.Running;
+using Torc.Search.Words;
 
 namespace Torc.Search.Aggregates;
 
@@ -48,7 +49,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     public Value FromPart(Source source, int id, Matches matches) => source.Kind switch
     {
         SourceKind.Number => matches.Number(id, source.Field!) is var number && double.IsNaN(number) ? Value.Missing : Value.Of(number),
-        SourceKind.Text => TextOf(source, id, matches),
+        SourceKind.Text or SourceKind.LowerText => TextOf(source, id, matches),
         SourceKind.Key => Value.Of(matches.Key(id).ToArray()),
         SourceKind.Score => Value.Of(matches.Score(id)),
         SourceKind.Distance => Value.Of(matches.Distance(id, source.Distance)),
@@ -64,13 +65,15 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         {
             ReadOnlySpan<byte> text = matches.Text(id, field);
             budget.CountBytes(text.Length + 32);
-            return text.IsEmpty && matches.Count(id, field) == 0 ? Value.Missing : Value.Of(text.ToArray());
+            return text.IsEmpty && matches.Count(id, field) == 0 ? Value.Missing : Value.Of(Copy(source, text));
         }
         ref byte[]?[]? tags = ref _tags[source.Slot];
         if (tags is null || code >= tags.Length)
             Array.Resize(ref tags, (int)BitOperations.RoundUpToPowerOf2((uint)code + 1));
-        return Value.Of(tags[code] ??= matches.Text(id, field).ToArray());
+        return Value.Of(tags[code] ??= Copy(source, matches.Text(id, field)));
     }
+
+    private static byte[] Copy(Source source, ReadOnlySpan<byte> text) => source.Kind == SourceKind.LowerText ? Letters.Lower(text) : text.ToArray();
 
     private Value FromDocument(Source source, Document document)
     {

@@ -91,6 +91,8 @@ internal sealed class Clauses
             AddsScores = true;
         else if (_arguments.Take("WITHCURSOR"))
             ReadCursor();
+        else if (_arguments.Take("FORMAT"))
+            _arguments.Expect("STRING");
         else
             return _arguments.Take("WITHCOUNT") || _arguments.Take("WITHOUTCOUNT");
         return true;

@@ -64,7 +64,8 @@ internal sealed class Planner : IExpressionScope
         {
             if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_everything < 0 || IsJson)))
                 return -1;
-            Name(name, Load(name));
+            bool isLower = !IsJson && _definition.Find(name) is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
+            Name(name, isLower ? AddSource(SourceKind.LowerText, _definition.Find(name)) : Load(name));
         }
         return Read(_columns[name].Slot);
     }

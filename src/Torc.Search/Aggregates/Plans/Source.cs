@@ -10,6 +10,9 @@ internal enum SourceKind : byte
 
     /// <summary>The first value of another field that the part keeps.</summary>
     Text,
+
+    /// <summary>The same in lower case: what RediSearch has of a SORTABLE field of a hash, unless it is loaded.</summary>
+    LowerText,
     Key,
     Score,
     Distance,

@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Aggregates;
+using Torc.Search.Indexing;
 using Torc.Search.Running;
 
 namespace Torc.Tests.Search.Aggregates;
@@ -77,6 +78,38 @@ public sealed class AggregateTests
             result.Write(to, protocol, 2);
             return System.Text.Encoding.UTF8.GetString(to.Written).Replace("\r\n", " ");
         }
+    }
+
+    [Fact]
+    public void A_sortable_field_is_in_lower_case_unless_it_is_loaded_or_UNF()
+    {
+        var bench = new AggregateBench("SCHEMA name TEXT SORTABLE tag TAG SORTABLE exact TAG SORTABLE UNF");
+        bench.Put("a", "name", "Zoë", "tag", "X", "exact", "X");
+        bench.Put("b", "name", "ada", "tag", "x", "exact", "x");
+        bench.Ask("* SORTBY 1 @name").ShouldBe("[2, [name, ada], [name, zoë]]");
+        bench.Ask("* LOAD 1 name SORTBY 1 @name").ShouldBe("[2, [name, Zoë], [name, ada]]");
+        bench.Ask("* GROUPBY 1 @tag").ShouldBe("[1, [tag, x]]");
+        bench.Ask("* GROUPBY 1 @exact").ShouldBe("[2, [exact, X], [exact, x]]");
+    }
+
+    [Fact]
+    public void A_tag_that_takes_the_place_of_another_between_steps_has_its_own_group()
+    {
+        var bench = new AggregateBench(Schema, parts: 1);
+        for (int number = 0; number < 3_000; number++)
+            bench.Put($"k{number}", "shop", number == 0 ? "gone" : "stays");
+        Question question = bench.Question("* GROUPBY 1 @shop REDUCE COUNT 0 AS n");
+        PartRun run = question.Start(bench.Parts[0], new RunScope(PartitionSet.All, 1, bench.Limits));
+        while (run.Matched == 0)
+            run.Step(bench, 1);
+        bench.Put("k0", "shop", "stays");
+        bench.Put("k2999", "shop", "new");
+        while (run.Step(bench) == StepOutcome.More)
+        {
+        }
+        using var reply = new ByteWriter();
+        run.Result.WriteReply(reply, RespProtocol.Resp2);
+        AggregateBench.Parse(reply.Written).Items.Skip(1).Select(row => $"{row["shop"]!.Text} {row["n"]!.Text}").ShouldBe(["gone 1", "new 1", "stays 2998"]);
     }
 
     [Fact]
