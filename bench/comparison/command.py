@@ -6,7 +6,7 @@ import sys
 import tempfile
 import time
 
-from comparison import builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, sizes
+from comparison import builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
@@ -34,6 +34,7 @@ scenarios:
   join        latencies of a paced load before, while and after a fourth node joins three
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
+  search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
 """
 EXAMPLES = """examples:
   dotnet build -c Release src/Torc.Server && bench/compare
@@ -61,6 +62,7 @@ def parse(arguments):
     parser.add_argument("--minutes", type=float, default=60, help="end after that long, with what was measured (default 60)")
     parser.add_argument("--keys", type=int, default=5_000_000, help="size: how many keys (default 5000000)")
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
+    parser.add_argument("--documents", type=int, default=1_000_000, help="search: how many documents (default 1000000)")
     caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
                         help="where data directories are made, each gone afterwards (default: the temporary directory)")
@@ -123,6 +125,10 @@ def run(options):
             facts["cache"] = caches.measure(options, settings)
             if not quiet:
                 caches.print_figures(facts["cache"])
+        elif name == scenarios.SEARCH:
+            facts["search"] = searches.measure(options.documents, settings)
+            if not quiet:
+                searches.print_figures(facts["search"])
         else:
             hold_contests(name, settings, facts, quiet)
     return facts

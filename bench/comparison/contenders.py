@@ -12,6 +12,7 @@ TORC = os.path.join(ROOT, "src/Torc.Server/bin/Release/net10.0/torc.dll")
 BENCHMARKS = os.path.join(ROOT, "bench/Torc.Benchmarks/bin/Release/net10.0/Torc.Benchmarks.dll")
 INSTALL = "apt-get install -y --no-install-recommends"
 PACKAGES = {"redis-server": "redis-server", "redis-benchmark": "redis-tools", "etcd": "etcd-server", "memcached": "memcached"}
+PACKAGES.update(dict.fromkeys(("postgres", "initdb", "psql"), "postgresql, and put /usr/lib/postgresql/*/bin on the PATH"))
 
 
 def missing(program):

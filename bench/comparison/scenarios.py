@@ -147,14 +147,15 @@ SCENARIOS = {
     "etcd": etcd,
     "memcached": memcached,
 }
-PROGRAMS = {"floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
+PROGRAMS = {"search": ["postgres", "initdb", "psql"], "floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
 COLD = "cold"
 ELEMENTS = "elements"
 GIANTS = "giants"
 CACHE = "cache"
-NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD, CACHE)
+SEARCH = "search"
+NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD, CACHE, SEARCH)
 
 
 def programs(name):

@@ -1,0 +1,272 @@
+"""Indexes on three nodes: look-ups by tag beside MGET, the cost of writes, sums beside PostgreSQL's, and latencies beside scans.
+
+Each figure is a pair that is measured in turn, once a round. Documents are hashes of fixed width, ten for each user, so that the
+answers to look-ups all have one length and the client need not parse them.
+"""
+import io
+import os
+import random
+import re
+import signal
+import statistics
+import subprocess
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from itertools import islice
+from typing import Any
+
+from comparison import colds, loads, machine, report, units
+from comparison.contenders import Contender, Torc
+from comparison.contests import Settings, tell
+from comparison.processes import Process, Trouble
+
+SHOPS = 100
+DOCUMENTS_OF_USER = 10
+BATCH = 500
+QUERIES = 5  # of each sum in a round
+BUILD_TIMEOUT_S = 1800
+SUM = "FT.AGGREGATE sales * GROUPBY 0 REDUCE SUM 1 @price AS total"
+SUMS_OF_SHOPS = "FT.AGGREGATE sales * GROUPBY 1 @shop REDUCE SUM 1 @price AS total"
+SCRIPT = "return {map = function(_, sale) emit(sale.shop, tonumber(sale.price)) end, combine = function(a, b) return a + b end}"
+
+
+@dataclass
+class Pair:
+    """A figure and what it is held against, a sample each round. The median of their ratios may be `bound` at most."""
+
+    name: str
+    against: str
+    unit: str
+    bound: float
+    own: list[float] = field(default_factory=list)
+    other: list[float] = field(default_factory=list)
+
+
+class Client:
+    def __init__(self, port: int) -> None:
+        self.socket = units.connect(port)
+        self.socket.settimeout(loads.RUN_TIMEOUT_S)
+        self.replies = self.socket.makefile("rb")
+
+    def call(self, *words: str) -> Any:
+        self.socket.sendall(encoded(words))
+        return self.read()
+
+    def read(self) -> Any:
+        line = self.replies.readline()
+        kind, rest = line[:1], line[1:-2]
+        if kind == b"*":
+            return [self.read() for _ in range(int(rest))]
+        if kind == b"$":
+            return self.replies.read(int(rest) + 2)[:-2].decode() if int(rest) >= 0 else None
+        if kind not in (b"+", b":"):
+            raise Trouble(f"a command was refused: {line[:300]!r}")
+        return rest.decode()
+
+    def write(self, commands: Iterable[bytes]) -> None:
+        rest = iter(commands)
+        while batch := list(islice(rest, BATCH)):
+            self.socket.sendall(b"".join(batch))
+            for _ in batch:
+                self.read()
+
+    def median_ms(self, commands: list[bytes], seconds: float) -> float:
+        """Of commands whose answers are equally long, one at a time."""
+        self.socket.sendall(commands[0])
+        first = self.read()
+        if len(first) < DOCUMENTS_OF_USER:
+            raise Trouble(f"a look-up found too little: {first}")
+        self.socket.sendall(commands[0] + encoded(["PING"]))
+        length = sum(map(len, iter(self.replies.readline, b"+PONG\r\n")))
+        times: list[float] = []
+        end = time.perf_counter() + seconds
+        while (began := time.perf_counter()) < end:
+            self.socket.sendall(commands[len(times) % len(commands)])
+            units.read_all(self.socket, length)
+            times.append(time.perf_counter() - began)
+        return statistics.median(times) * 1000
+
+
+class Postgres(Contender):
+    """One server with its defaults, but for buffers that hold the table. It refuses to run as root, so then it runs as nobody."""
+
+    def __init__(self, port: int) -> None:
+        super().__init__("PostgreSQL", port)
+        self.as_user = []
+        if os.geteuid() == 0:
+            os.chown(self.directory, 65534, 65534)
+            self.as_user = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", "--pdeathsig=keep"]
+        options = ["-p", str(port), "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", "-c", "shared_buffers=512MB"]
+        self.processes.append(Process([*self.as_user, "postgres", "-D", self.directory, *options], port))
+
+    def start(self) -> None:
+        loads.checked([*self.as_user, "initdb", "-D", self.directory, "-U", "bench", "-A", "trust", "--no-locale", "--no-sync"])
+        super().start()
+
+    def wait_until_ready(self) -> None:
+        self.processes[0].wait_until(lambda: self.psql("SELECT 1;").returncode == 0, "answering")
+
+    def end(self) -> None:
+        self.processes[0].end(signal.SIGINT)
+        super().end()
+
+    def psql(self, text: str) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run(
+            ["psql", "-h", "127.0.0.1", "-p", str(self.base_port), "-U", "bench", "-XqAt", "-v", "ON_ERROR_STOP=1", "postgres"],
+            input=text, capture_output=True, text=True, timeout=loads.RUN_TIMEOUT_S)
+
+    def run(self, text: str) -> str:
+        done = self.psql(text)
+        if done.returncode != 0:
+            raise Trouble(f"psql failed: {done.stderr[-2000:]}")
+        return done.stdout
+
+    def median_ms(self, query: str) -> float:
+        return statistics.median(map(float, re.findall(r"^Time: ([\d.]+) ms", self.run("\\timing on\n" + query * QUERIES), re.MULTILINE)))
+
+
+def encoded(words: Iterable[str]) -> bytes:
+    return units.command(*(word.encode() for word in words))
+
+
+def sale(prefix: str, number: int, user: int, shop: int, price: int) -> bytes:
+    return encoded(["HSET", f"{prefix}:{number:09}", "user", f"u{user:08}", "shop", f"s{shop:03}", "price", str(price)])
+
+
+def measure(documents: int, settings: Settings) -> dict[str, Any]:
+    torc = Torc("torc", settings.base_port, settings.torc, ["--durability=os", "--read-consistency=quorum"], nodes=3)
+    postgres = Postgres(settings.base_port + 10)
+    try:
+        torc.start()
+        postgres.start()
+        client = Client(torc.ports[0])
+        users = max(documents // DOCUMENTS_OF_USER, 1)
+        built_s = fill(torc, client, postgres, users)
+        loads.fill_with_torc_bench(loads.Load("get", 1, "torc-bench", colds.RESIDENT_KEYS), torc, settings.torc)
+        busy = machine.wait_until_quiet(settings.wait_s)
+        pairs = [*look_ups(client, users, settings), *sums(client, postgres, settings), *scans(torc, settings)]
+        pairs.append(writes(torc, client, users, settings))
+        return {"documents": users * DOCUMENTS_OF_USER, "builtSeconds": built_s, "busyBefore": busy, "pairs": list(map(vars, pairs)),
+                "postgres": postgres.run("SHOW server_version;").strip(), "residentBytes": torc.resident_bytes()}
+    finally:
+        postgres.end()
+        torc.end()
+
+
+def fill(torc: Torc, client: Client, postgres: Postgres, users: int) -> float:
+    """Writes the same rows to both, and sees that both get their sums right. Gives the seconds that the indexes took to build."""
+    draw = random.Random(1)
+    rows = [(number, number % users, draw.randrange(SHOPS), draw.randrange(10_000, 100_000)) for number in range(users * DOCUMENTS_OF_USER)]
+    client.write(sale(prefix, *row) for row in rows for prefix in ("sale", "bare"))
+    client.write(encoded(["SET", f"text:{number:09}", "x" * 40]) for number in range(users))
+    began = time.monotonic()
+    client.call(*"FT.CREATE users PREFIX 1 sale: SCHEMA user TAG".split())
+    client.call(*"FT.CREATE sales PREFIX 1 sale: SCHEMA shop TAG price NUMERIC".split())
+    for process in torc.processes:
+        asker = Client(process.port)
+        process.wait_until(lambda: is_built(asker, len(rows)), "building the indexes", BUILD_TIMEOUT_S)
+    built_s = time.monotonic() - began
+    table = io.StringIO()
+    totals: Counter[str] = Counter()
+    for number, user, shop, price in rows:
+        table.write(f"sale:{number:09}\tu{user:08}\ts{shop:03}\t{price}\n")
+        totals[f"s{shop:03}"] += price
+    postgres.run("CREATE TABLE sales (key text, customer text, shop text, price integer);\n"
+                 f"COPY sales FROM STDIN;\n{table.getvalue()}\\.\nVACUUM (FREEZE, ANALYZE) sales;\nCHECKPOINT;")
+    theirs = dict(line.split("|") for line in postgres.run("SELECT shop, sum(price) FROM sales GROUP BY shop;").split())
+    ours = {row[1]: row[3] for row in client.call(*SUMS_OF_SHOPS.split())[1:]}
+    if not ours == theirs == {shop: str(total) for shop, total in totals.items()}:
+        raise Trouble(f"the sums differ: {ours} and {theirs}")
+    return built_s
+
+
+def is_built(client: Client, documents: int) -> bool:
+    time.sleep(0.2)
+    facts = [dict(zip(info[::2], info[1::2])) for info in (client.call("FT.INFO", index) for index in ("users", "sales"))]
+    return all(int(info["indexing"]) == 0 and int(info["num_docs"]) == documents for info in facts)
+
+
+def in_turn(pair: Pair, own: Callable[[], float], other: Callable[[], float], settings: Settings) -> Pair:
+    """The first round warms up."""
+    own()
+    other()
+    for _ in range(settings.rounds):
+        pair.own.append(own())
+        pair.other.append(other())
+        tell(f"search: {pair.name}: {pair.own[-1]:.3f} against {pair.other[-1]:.3f} {pair.unit}")
+    return pair
+
+
+def look_ups(client: Client, users: int, settings: Settings) -> list[Pair]:
+    draw = random.Random(2)
+    searches = [encoded(["FT.SEARCH", "users", f"@user:{{u{draw.randrange(users):08}}}", "DIALECT", "2"]) for _ in range(20_000)]
+    gets = [encoded(["MGET", *(f"text:{draw.randrange(users):09}" for _ in range(DOCUMENTS_OF_USER))]) for _ in range(20_000)]
+    return [in_turn(Pair("ten rows by tag", "MGET of ten keys", "ms", 3),
+                    lambda: client.median_ms(searches, settings.seconds), lambda: client.median_ms(gets, settings.seconds), settings)]
+
+
+def sums(client: Client, postgres: Postgres, settings: Settings) -> list[Pair]:
+    def once(command: str) -> float:
+        began = time.perf_counter()
+        client.call(*command.split())
+        return (time.perf_counter() - began) * 1000
+
+    def beside(name: str, command: str, query: str) -> Pair:
+        return in_turn(Pair(name, "PostgreSQL", "ms", 1),
+                       lambda: statistics.median(once(command) for _ in range(QUERIES)), lambda: postgres.median_ms(query), settings)
+
+    return [beside("sum over all", SUM, "SELECT sum(price) FROM sales;\n"),
+            beside(f"sums of {SHOPS} shops", SUMS_OF_SHOPS, "SELECT shop, sum(price) FROM sales GROUP BY shop;\n")]
+
+
+def scans(torc: Torc, settings: Settings) -> list[Pair]:
+    """The readers and the scans ask the same node. One scan follows the other."""
+    scanner = Client(torc.ports[0])
+
+    def p99_ms(scan: list[str] | None) -> float:
+        reader = colds.reader(torc, settings, max(1, round(settings.seconds)), 1, colds.RESIDENT_KEYS, "uniform")
+        with ThreadPoolExecutor(1) as pool:
+            result = pool.submit(colds.read_result, reader)
+            while scan and not result.done():
+                scanner.call(*scan)
+            return float(colds.latencies(result.result())["p99"])
+
+    def beside(name: str, scan: list[str]) -> Pair:
+        return in_turn(Pair(f"p99 of GET beside {name}", "alone", "ms", 2), lambda: p99_ms(scan), lambda: p99_ms(None), settings)
+
+    return [beside("FT.AGGREGATE", SUMS_OF_SHOPS.split()), beside("TORC.MAPREDUCE", ["TORC.MAPREDUCE", "RUN", SCRIPT, "sale:"])]
+
+
+def writes(torc: Torc, client: Client, users: int, settings: Settings) -> Pair:
+    """Processor time of all nodes for an HSET that changes every indexed field. It comes last: users have ten documents no more."""
+    draw = random.Random(3)
+
+    def cost_us(prefix: str) -> float:
+        commands = [
+            sale(prefix, draw.randrange(users * DOCUMENTS_OF_USER), draw.randrange(users), draw.randrange(SHOPS), draw.randrange(100_000))
+            for _ in range(int(40_000 * settings.seconds))]
+        before = torc.processor_seconds()
+        client.write(commands)
+        time.sleep(0.2)  # the third replica has not been waited for
+        return float(torc.processor_seconds() - before) / len(commands) * 1e6
+
+    pair = Pair("a write with two indexes", "without", "µs of processor", 1.6)
+    return in_turn(pair, lambda: cost_us("sale"), lambda: cost_us("bare"), settings)
+
+
+def print_figures(figures: dict[str, Any]) -> None:
+    print(f"\n### search: {figures['documents']:,} documents on three nodes at QUORUM; PostgreSQL {figures['postgres']}\n")
+    rows = []
+    for pair in figures["pairs"]:
+        ratios = [own / other for own, other in zip(pair["own"], pair["other"])]
+        ratio = statistics.median(ratios)
+        rows.append([
+            f"{pair['name']}, {pair['unit']}", f"{statistics.median(pair['own']):.3f}", pair["against"],
+            f"{statistics.median(pair['other']):.3f}", f"**{ratio:.2f}** ({min(ratios):.2f}–{max(ratios):.2f})",
+            f"≤ {pair['bound']:g}: {'met' if ratio <= pair['bound'] else 'MISSED'}"])
+    report.print_table(["", "figure", "against", "figure", "ratio (range)", "goal"], rows)
+    print(f"\nTwo indexes over the existing keys took {figures['builtSeconds']:.1f} s; resident, all nodes: "
+          f"{figures['residentBytes'] / 1e6:,.0f} MB; busy before: {figures['busyBefore']:.0%}")
