@@ -75,6 +75,12 @@ public sealed record NodeOptions
 
     public SearchOptions Search { get; init; } = new();
 
+    /// <summary>A map-reduce that has not ended by then is answered TIMEOUT.</summary>
+    public int MapReduceTimeoutMs { get; init; } = 300_000;
+
+    /// <summary>What the script of a map-reduce may hold: on each shard, and on the node that was asked.</summary>
+    public long MapReduceMemoryBytesMax { get; init; } = 128 << 20;
+
     /// <summary>An attempt to raise a garbage floor that has not succeeded by then is given up; another follows.</summary>
     public int FloorTimeoutMs { get; init; } = 60_000;
 

@@ -15,6 +15,7 @@ using Torc.Core.Membership;
 using Torc.Node.Access;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Cluster;
+using Torc.Node.Commands.MapReduce;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Control;
@@ -87,6 +88,8 @@ public sealed class TorcNode
     public NodeMetrics Metrics { get; }
 
     public ScriptCache Scripts { get; } = new();
+
+    internal MapReduceTable MapReduces { get; } = new();
 
     /// <summary>DEBUG SET-ACTIVE-EXPIRE: keys whose time has come are deleted, though nobody asks for them. Any thread may use it.</summary>
     public bool DeletesExpired { get; set; } = true;

@@ -126,6 +126,23 @@ public sealed class ScriptMachine : IDisposable
         _reply.Dispose();
     }
 
+    /// <summary>Starts code of the host's, which gets the script as a function, and then <paramref name="helpers"/>.</summary>
+    internal ScriptStep StartAround(Compiling.Prototype driver, CompiledScript script, in ScriptArguments arguments, NativeBody[] helpers)
+    {
+        Reset(script.Hash, arguments);
+        Heap heap = _state.Heap;
+        try
+        {
+            _globals.SetArguments(null, Copy(arguments.Command, arguments.FirstKey, arguments.Command.Count));
+            _operators.Begin(new LuaClosure(heap, driver), [new LuaClosure(heap, script.Code), .. helpers.Select(body => (LuaValue)new NativeFunction(heap, body))]);
+        }
+        catch (LuaError error)
+        {
+            _interpreter.Raise(error);
+        }
+        return Run();
+    }
+
     /// <summary>Runs a library's code, so that it registers its functions.</summary>
     internal LoadedLibrary Load(FunctionLibrary library)
     {

@@ -9,6 +9,7 @@ using Torc.Node.Commands.Items;
 using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Keys;
 using Torc.Node.Commands.Lists;
+using Torc.Node.Commands.MapReduce;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Search;
@@ -118,6 +119,7 @@ public static class CommandFamilies
         .. ServerCommands.Specs,
         .. AdministrationCommands.Specs,
         .. RepairCommand.Specs,
+        .. MapReduceCommands.Specs,
         .. ClusterCommands.Specs,
         .. ChangeCommands.Specs,
     ];

@@ -18,6 +18,9 @@ public abstract class CommandPlan
     /// </summary>
     public virtual bool StandsAlone(CommandBuffer arguments) => true;
 
+    /// <summary>It may run long, and changes nothing: a client that closes its side of the connection ends it.</summary>
+    public virtual bool EndsWithClient => false;
+
     /// <summary>Issues the first requests, or finishes at once.</summary>
     public abstract void Start(PlanContext context);
 

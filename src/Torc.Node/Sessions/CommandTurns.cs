@@ -29,6 +29,9 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
     /// <summary>The plan under way that may wait for a key to have something; any thread may look whether there is one.</summary>
     public BlockingPlan? Blocking => Volatile.Read(ref _alone)?.Plan as BlockingPlan;
 
+    /// <summary>See <see cref="CommandPlan.EndsWithClient"/>.</summary>
+    public bool EndsWithClient => Volatile.Read(ref _alone)?.Plan.EndsWithClient ?? false;
+
     /// <summary>A command is under way.</summary>
     public void Came() => _toRun++;
 

@@ -303,8 +303,8 @@ public sealed class Session
     /// <summary>The client runs a command that waits until a key has something (BLPOP). Any thread may look.</summary>
     public bool IsBlocked => _turns.Blocking is not null;
 
-    /// <summary>There was nothing, and now it waits; or CLIENT PAUSE holds a command.</summary>
-    public bool IsWaiting => _turns.Blocking is { IsWaiting: true } || _turns.IsPaused;
+    /// <summary>There was nothing, and now it waits; or CLIENT PAUSE holds a command; or it waits for a long job.</summary>
+    public bool IsWaiting => _turns.Blocking is { IsWaiting: true } || _turns.IsPaused || _turns.EndsWithClient;
 
     /// <summary>Since when its command has replicas work for it (<c>Jobs/Gather</c>); 0: none does. Any thread may look.</summary>
     public long GathersSinceMicros { get; internal set; }

@@ -34,6 +34,8 @@ internal static class NodeConfiguration
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),
         KeyEvents = settings.Get(SettingTable.KeyEvents),
+        MapReduceTimeoutMs = settings.Get(MapReduceSettings.TimeoutMs),
+        MapReduceMemoryBytesMax = settings.Get(MapReduceSettings.MemoryMax),
         TrackedKeysMax = settings.Get(SettingTable.TrackedKeysMax),
         ClockSkewMsMax = settings.Get(SettingTable.ClockSkewMaxMs),
         DebugAccess = settings.Get(SettingTable.EnableDebugCommand),

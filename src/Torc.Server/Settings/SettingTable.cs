@@ -117,6 +117,7 @@ public static class SettingTable
         .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
+        MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
         .. TlsSettings.All,
     ];

@@ -39,6 +39,7 @@ public sealed class LayerTests
         ["Running"] = ["Compiling", "Values"],
         ["Replies"] = ["Values"],
         ["Library"] = ["Compiling", "Replies", "Running", "Values"],
+        ["Mapping"] = ["Compiling", "Library", "Values"],
     };
 
     /// <summary>A definition holds its filter, an expression of aggregates, and the paths of its fields; both refuse with its exception.</summary>
@@ -54,7 +55,7 @@ public sealed class LayerTests
         ["Matching"] = ["Definitions", "Indexing", "Queries", "Tables", "Vectors", "Words"],
         ["Running"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Tables", "Vectors"],
         ["Questions"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Running", "Words"],
-        ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Questions", "Running"],
+        ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Questions", "Running", "Words"],
     };
 
     /// <summary>

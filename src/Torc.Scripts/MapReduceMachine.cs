@@ -1,0 +1,147 @@
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Scripts.Mapping;
+using Torc.Scripts.Running;
+using Torc.Scripts.Values;
+
+namespace Torc.Scripts;
+
+public enum MapReduceStep
+{
+    /// <summary>Its slice is used up: let others run, then step again.</summary>
+    Paused,
+
+    /// <summary>It has read all its input: give it more, or tell it that there is no more.</summary>
+    Hungry,
+    Ended,
+    Failed,
+}
+
+/// <summary>
+/// One half of a map-reduce script. A mapper takes rows (<see cref="MappedRows"/>) and makes a partial of what they emit, combined.
+/// A reducer takes such partials, combines them, and makes the pairs of the reply, in the order of their keys.
+/// It calls no commands and shares nothing, so any one thread may step it. To drop it is to end it.
+/// </summary>
+public sealed class MapReduceMachine
+{
+    private const int StepsInSlice = 30_000;
+    private const int ShownKeyBytesMax = 100;
+
+    private static readonly LuaString Emit = LuaString.Constant("emit");
+
+    private readonly CompiledScript _script;
+    private readonly CommandBuffer _arguments = new();
+    private readonly int _seed;
+    private readonly RespProtocol? _replyProtocol;
+    private readonly long _memoryBytesMax;
+    private readonly ByteWriter _output = new();
+    private readonly ValueWriter _writer;
+    private ScriptMachine? _lua;
+    private ScriptStep _step;
+    private ReadOnlyMemory<byte> _input, _key;
+    private bool _isHungry, _isInputOver;
+
+    /// <param name="firstArgument">Where <c>ARGV</c> begins in <paramref name="command"/>. It is copied.</param>
+    /// <param name="replyProtocol">Null makes a mapper.</param>
+    /// <param name="memoryBytesMax">For what the script holds, and once more for <see cref="Output"/>.</param>
+    public MapReduceMachine(CompiledScript script, CommandBuffer command, int firstArgument, RespProtocol? replyProtocol, long memoryBytesMax, int seed)
+    {
+        (_script, _replyProtocol, _memoryBytesMax, _seed) = (script, replyProtocol, memoryBytesMax, seed);
+        _writer = new ValueWriter(_output, memoryBytesMax);
+        for (int at = firstArgument; at < command.Count; at++)
+            _arguments.Add(command[at]);
+    }
+
+    /// <summary>Whole when it has ended.</summary>
+    public ReadOnlySpan<byte> Output => _output.Written;
+
+    /// <summary>Of <see cref="Output"/>.</summary>
+    public int Pairs { get; private set; }
+
+    /// <summary>After a failure: the error for the client, with the line of the script and the key that was being mapped.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>Whether that failure is the limit on memory.</summary>
+    public bool IsOutOfMemory { get; private set; }
+
+    /// <summary>Gives it input, which must not change until it is hungry again.</summary>
+    public void Feed(ReadOnlyMemory<byte> input) => (_input, _isHungry) = (input, false);
+
+    public void EndInput() => (_isInputOver, _isHungry) = (true, false);
+
+    /// <summary>Runs for about half a millisecond.</summary>
+    public MapReduceStep Step()
+    {
+        if (_lua is null)
+        {
+            _lua = new ScriptMachine(new ScriptLimits { StepsInSlice = StepsInSlice, StepsMax = long.MaxValue, MemoryBytesMax = _memoryBytesMax });
+            NativeBody[] helpers = [call => call.Return(_replyProtocol is null), Take, Put, Expose, call => throw new LuaError(call.Text(1))];
+            _step = _lua.StartAround(Driver.Code, _script, new ScriptArguments(_arguments, 0, 0, Seed: _seed), helpers);
+        }
+        else if (_step == ScriptStep.Paused)
+        {
+            _step = _lua.Continue();
+        }
+        if (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
+            _step = _lua.Stop("a map-reduce script cannot call commands: pass what it needs in ARGS");
+        if (_step == ScriptStep.Paused)
+            return _isHungry ? MapReduceStep.Hungry : MapReduceStep.Paused;
+        if (_step == ScriptStep.Ended)
+            return MapReduceStep.Ended;
+        string text = Encoding.UTF8.GetString(_lua.Reply[1..^2]);
+        IsOutOfMemory = text.StartsWith($"ERR {LuaError.OutOfMemoryText}", StringComparison.Ordinal);
+        Error = _key.IsEmpty ? text : $"{text} (key '{Encoding.UTF8.GetString(_key.Span[..Math.Min(_key.Length, ShownKeyBytesMax)])}')";
+        return MapReduceStep.Failed;
+    }
+
+    private static int Expose(NativeCall call)
+    {
+        call.State.Globals[Emit] = call[1];
+        return 0;
+    }
+
+    /// <summary>The next row or pair; false, and a pause, when there is none yet; nil at the end.</summary>
+    private int Take(NativeCall call)
+    {
+        _key = default;
+        if (_input.IsEmpty)
+        {
+            _isHungry = !_isInputOver;
+            call.Work(_isHungry ? int.MaxValue : 0);
+            return _isHungry ? call.Return(false) : 0;
+        }
+        var from = new ByteReader(_input.Span);
+        if (_replyProtocol is null)
+        {
+            var kind = (MappedKind)from.ReadByte();
+            ReadOnlySpan<byte> key = from.ReadBlob();
+            _key = _input.Slice(_input.Length - from.Remaining - key.Length, key.Length);
+            call.Push(call.Heap.NewString(key));
+            call.Push(MappedRows.ReadValue(ref from, kind, call.Heap));
+            call.Push(MappedRows.TextOf(kind));
+        }
+        else
+        {
+            call.Push(ValueWriter.Decode(ref from, call.Heap));
+            call.Push(ValueWriter.Decode(ref from, call.Heap));
+        }
+        _input = _input[^from.Remaining..];
+        return from.Failed ? throw new LuaError("another node sent a part of the result that makes no sense: ask again") : call.Return();
+    }
+
+    private int Put(NativeCall call)
+    {
+        int before = _output.Length;
+        foreach (ref readonly LuaValue value in call.Arguments)
+        {
+            if (_replyProtocol is { } protocol)
+                _writer.Reply(value, protocol);
+            else
+                _writer.Encode(value);
+        }
+        call.Work(_output.Length - before);
+        Pairs++;
+        return 0;
+    }
+}

@@ -1,0 +1,77 @@
+using Torc.Base;
+using Torc.Scripts.Library;
+using Torc.Scripts.Values;
+
+namespace Torc.Scripts.Mapping;
+
+/// <summary>What a key holds, and so what a map step gets as its value.</summary>
+public enum MappedKind : byte
+{
+    /// <summary>One item: the string.</summary>
+    String,
+
+    /// <summary>One item: the text, which becomes what <c>cjson.decode</c> makes of it.</summary>
+    Json,
+
+    /// <summary>Fields and values in turn.</summary>
+    Hash,
+
+    /// <summary>Members and scores in turn.</summary>
+    SortedSet,
+    List,
+    Set,
+}
+
+/// <summary>Rows on their way to a map step. Each is <c>kind u8 | key blob | count u32 | item blob …</c>; a score is an item of eight bytes.</summary>
+public static class MappedRows
+{
+    private static readonly string[] Names = ["string", "json", "hash", "zset", "list", "set"];
+    private static readonly LuaString[] Texts = [.. Names.Select(static name => LuaString.Constant(name))];
+
+    /// <summary>What the map step is told, and <c>TYPE</c> takes.</summary>
+    public static string NameOf(MappedKind kind) => Names[(int)kind];
+
+    /// <summary>So many items have to follow, as blobs or by <see cref="WriteScore"/>.</summary>
+    public static void Begin(ByteWriter to, MappedKind kind, ReadOnlySpan<byte> key, int items)
+    {
+        to.WriteByte((byte)kind);
+        to.WriteBlob(key);
+        to.WriteUInt32((uint)items);
+    }
+
+    public static void WriteScore(ByteWriter to, double score)
+    {
+        to.WriteUInt32(sizeof(double));
+        to.WriteUInt64(BitConverter.DoubleToUInt64Bits(score));
+    }
+
+    internal static LuaString TextOf(MappedKind kind) => Texts[(int)kind];
+
+    /// <summary>What follows the key.</summary>
+    internal static LuaValue ReadValue(ref ByteReader from, MappedKind kind, Heap heap)
+    {
+        int count = (int)from.ReadUInt32();
+        if (kind == MappedKind.String)
+            return heap.NewString(from.ReadBlob());
+        if (kind == MappedKind.Json)
+        {
+            ReadOnlySpan<byte> text = from.ReadBlob();
+            heap.Work(text.Length / 2);
+            return new JsonDecoder(text, JsonOptions.Default, heap).ReadDocument();
+        }
+        heap.Work(count * 8L);
+        bool hasPairs = kind is MappedKind.Hash or MappedKind.SortedSet;
+        LuaTable table = hasPairs ? new LuaTable(heap, 0, count / 2) : new LuaTable(heap, count);
+        for (int at = 1; at <= count; at += hasPairs ? 2 : 1)
+        {
+            LuaString name = heap.NewString(from.ReadBlob());
+            if (!hasPairs)
+                table[at] = name;
+            else if (kind == MappedKind.Hash)
+                table[name] = heap.NewString(from.ReadBlob());
+            else
+                table[name] = BitConverter.UInt64BitsToDouble(new ByteReader(from.ReadBlob()).ReadUInt64());
+        }
+        return table;
+    }
+}
