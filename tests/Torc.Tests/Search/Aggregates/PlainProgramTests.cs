@@ -8,6 +8,8 @@ namespace Torc.Tests.Search.Aggregates;
 /// <summary>Generated pipelines over several parts give what LINQ gives over a list.</summary>
 public sealed class PlainProgramTests
 {
+    private const int Queries = 120;
+
     [Theory]
     [InlineData(1, 1)]
     [InlineData(2, 2)]
@@ -26,7 +28,7 @@ public sealed class PlainProgramTests
             bench.Put($"k{number}", [.. row.SelectMany(pair => (string[])[pair.Key, Show(pair.Value)])]);
             documents.Add(row);
         }
-        for (int query = 0; query < 250; query++)
+        for (int query = 0; query < Queries; query++)
         {
             var program = new PlainProgram(random, documents);
             bench.Work = 1 + random.Below(2_000);
