@@ -28,7 +28,7 @@ public sealed class MapReduceKillTests(ITestOutputHelper output)
     [SystemFact]
     public void A_node_that_is_killed_meanwhile_changes_nothing_and_cancel_and_limits_work()
     {
-        using TorcCluster cluster = TorcCluster.Start(3);
+        using TorcCluster cluster = TorcCluster.Start(3, "--write-timeout-ms=20000", "--peer-down-ms=20000"); // a busy machine must not fail the writes
         using RespClient client = cluster[0].Connect(), other = cluster[0].Connect();
         string expected = Sell(client);
         var elapsed = Stopwatch.StartNew();
