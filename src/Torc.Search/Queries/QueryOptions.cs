@@ -33,10 +33,15 @@ public sealed class QueryOptions
         Phonetic,
     }
 
+    private int? _dialect;
+
     public Dictionary<string, byte[]> Parameters { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Every dialect has the grammar of 2. From 3 on, values of JSON come as arrays.</summary>
-    public int Dialect { get; private set; } = 2;
+    public int Dialect => _dialect ?? 2;
+
+    /// <summary>Clients that name no dialect expect Redis's default, in which single quotes make no phrase: redis-om puts them around any words.</summary>
+    internal bool AreSingleQuotesExact => _dialect > 1;
 
     /// <summary>Null when none was given; 0 asks for no limit.</summary>
     public long? TimeoutMs { get; private set; }
@@ -65,7 +70,7 @@ public sealed class QueryOptions
         if (arguments.Take("PARAMS"))
             ReadParameters(arguments);
         else if (arguments.Take("DIALECT"))
-            Dialect = (int)arguments.Integer("DIALECT", 1, 4);
+            _dialect = (int)arguments.Integer("DIALECT", 1, 4);
         else if (arguments.Take("TIMEOUT"))
             TimeoutMs = arguments.Integer("TIMEOUT in milliseconds", 0, int.MaxValue);
         else if (arguments.Take("VERBATIM"))

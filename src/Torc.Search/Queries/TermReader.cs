@@ -136,15 +136,32 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
 
     private Clause? Phrase(Field[] fields, int start)
     {
+        bool isExact = scanner.Peek == '"' || options.AreSingleQuotesExact;
         byte[] text = scanner.Quoted();
         if (scanner.TakeHere("*"))
             return TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(text)));
         if (text.Length == 0)
             return fields.Any(field => field.IndexesEmpty) ? Word(fields, text, false) : throw scanner.Expected("words, since the field was defined without INDEXEMPTY", start);
+        if (!isExact)
+            return AllWords(fields, text);
         Clause[] words = Words(fields, text, false);
         if (words.Length > AndClause.PlacedChildrenMax)
             throw scanner.Expected($"a phrase of at most {AndClause.PlacedChildrenMax} words", start);
         return words.Length > 1 ? new AndClause(words, 0, true) { IsPhrase = true } : words.FirstOrDefault();
+    }
+
+    /// <summary>Words in any order, by their stems, or by their beginning where a star follows.</summary>
+    private Clause? AllWords(Field[] fields, byte[] text)
+    {
+        List<Clause> words = [];
+        foreach (Range range in text.AsSpan().Split((byte)' '))
+        {
+            if (text[range] is [_, .., (byte)'*'] start && TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(start[..^1]))) is { } affix)
+                words.Add(affix);
+            else
+                words.AddRange(Words(fields, text[range], !options.IsVerbatim));
+        }
+        return words.Count > 1 ? new AndClause([.. words]) : words.FirstOrDefault();
     }
 
     private Clause[] Words(Field[] fields, byte[] text, bool expands)

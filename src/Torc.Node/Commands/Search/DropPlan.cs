@@ -27,16 +27,17 @@ internal sealed class DropPlan() : QuestionPlan(AllKeys)
         return true;
     }
 
-    /// <summary>Clients that keep the documents send an empty word, or KEEPDOCS.</summary>
+    /// <summary>Clients that keep the documents send an empty word, or KEEPDOCS. FT.DROP keeps them only with KEEPDOCS.</summary>
     public override void Start(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        if (arguments.Count == 2 || (arguments.Count == 3 && (arguments[2].IsEmpty || arguments[2].Is("KEEPDOCS"u8))))
+        bool isOld = context.Call.Spec.Name == "ft.drop", isPlain = arguments.Count == 2 || (arguments.Count == 3 && arguments[2].IsEmpty);
+        if (isPlain ? !isOld : arguments.Count == 3 && arguments[2].Is("KEEPDOCS"u8))
             Remove(context);
-        else if (arguments.Count == 3 && arguments[2].Is("DD"u8))
+        else if (isPlain || (arguments.Count == 3 && arguments[2].Is("DD"u8)))
             base.Start(context);
         else
-            Fail(context, "ERR expected DD, or nothing, behind the name of the index");
+            Fail(context, $"ERR expected {(isOld ? "KEEPDOCS" : "DD")}, or nothing, behind the name of the index");
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)

@@ -27,7 +27,7 @@ internal static class NamedIndex
     /// <summary>Clients look for these words, which differ by command in Redis.</summary>
     public static string UnknownError(CommandSpec spec, ReadOnlySpan<byte> name) => spec.Name switch
     {
-        "ft.dropindex" => "Unknown Index name",
+        "ft.dropindex" or "ft.drop" => "Unknown Index name",
         "ft.info" or "ft.alter" or "ft.synupdate" or "ft.syndump" or "ft.aliasadd" or "ft.aliasupdate" => "Unknown index name",
         _ => $"No such index {SearchException.Quote(name)}",
     };

@@ -27,10 +27,8 @@ internal static class SearchCommands
         Change(
             "ft.synupdate", -4, "index group [SKIPINITIALSCAN] term [term ...]", "Adds terms to a group of synonyms, for old documents too.",
             static () => new RedefineIndex(static (before, command, [NotNullWhen(true)] out after, [NotNullWhen(false)] out error) => before.TryUpdateSynonyms(command, out after, out error))),
-        Change("ft.dropindex", -2, "index [DD]", "Drops an index and its aliases. DD deletes its documents first, one by one.", static () => new DropPlan()) with
-        {
-            MakeJob = static () => new IndexJob(DropPlan.AllKeys, hasQuery: true), Categories = ["write", Group, "slow", "dangerous"], Complexity = "O(1), and O(N) with DD",
-        },
+        Drop("ft.dropindex", "index [DD]", "Drops an index and its aliases. DD deletes its documents first, one by one."),
+        Drop("ft.drop", "index [KEEPDOCS]", "What older clients send for FT.DROPINDEX. It deletes the documents, unless KEEPDOCS is given."),
         Change("ft.aliasadd", 3, "alias index", "Gives an index another name.", static () => new SetAlias(replaces: false)),
         Change("ft.aliasupdate", 3, "alias index", "Makes an alias name an index, whichever it named before.", static () => new SetAlias(replaces: true)),
         Change("ft.aliasdel", 2, "alias", "Deletes an alias.", static () => new DeleteAlias()),
@@ -57,6 +55,13 @@ internal static class SearchCommands
     {
         Name = name, Arity = arity, Kind = plan is null ? CommandKind.Session : CommandKind.Plan, MakePlan = plan, Level = ClusterLevel.Indexes,
         Flags = CommandFlags.ReadOnly | CommandFlags.NoScript, Categories = ["read", Group, "slow"], Group = Group, Since = "8.0.0", Syntax = syntax, Summary = summary,
+    };
+
+    private static CommandSpec Drop(string name, string syntax, string summary) => Change(name, -2, syntax, summary, static () => new DropPlan()) with
+    {
+        MakeJob = static () => new IndexJob(DropPlan.AllKeys, hasQuery: true),
+        Categories = ["write", Group, "slow", "dangerous"],
+        Complexity = "O(1), and O(N) where it deletes the documents",
     };
 
     private static CommandSpec Change(string name, int arity, string syntax, string summary, Func<CommandPlan> plan) =>
