@@ -1,4 +1,6 @@
 using Torc.Core.Maps;
+using Torc.Node.Indexes;
+using Torc.Search.Definitions;
 using Torc.Search.Running;
 using Torc.Tests.Node.Access;
 
@@ -56,6 +58,17 @@ public sealed class IndexCommandTests
         _cluster.Ask(0, "SWAPDB 0 1").ShouldBe("+OK");
         _cluster.Keys(2).ShouldBe("d:77");
         new LoopCluster(1, levelMax: ClusterLevel.ExactChanges)[0].Call(IndexedCluster.Create.Split(' ')).ShouldStartWith("-ERR 'ft.create' takes a cluster of level 5");
+    }
+
+    [Fact]
+    public void Indexes_are_stored_in_bytes_that_stay()
+    {
+        IndexDefinition definition = _cluster[0].Node.Shards[0].Indexes.All[0].Part.Definition;
+        IndexCatalog catalog = IndexCatalog.Empty.With(new IndexEntry(definition, 5, 6, 7)) with { Aliases = IndexCatalog.Empty.Aliases.Add("a", 5) };
+        byte[] zeros = new byte[7], encoded = definition.Encode();
+        byte[] bytes = [1, 1, 0, 5, .. zeros, 6, .. zeros, 7, .. zeros, (byte)encoded.Length, 0, 0, 0, .. encoded, 1, 0, 1, 0, 0, 0, (byte)'a', 5, .. zeros];
+        catalog.Encode().ShouldBe(bytes);
+        IndexCatalog.Decode(bytes).Find("a").ShouldNotBeNull().Revision.ShouldBe(6UL);
     }
 
     [Fact]

@@ -86,6 +86,10 @@ public sealed class IndexUpkeepTests
         cluster.Count(1, "@user:{bob}", "s").ShouldBe("1");
         cluster.Ask(0, "SETRANGE s:3 9 ada").ShouldStartWith(":");
         cluster.Count(2, "@user:{ada}", "s").ShouldBe("2");
+        cluster.Ask(0, "FT.CREATE j ON JSON PREFIX 1 s: SCHEMA $.user AS user TAG").ShouldBe("+OK");
+        cluster.Ask(0, """JSON.SET s:4 $ {"user":"bob"}""").ShouldBe("+OK");
+        cluster.Call(1, "JSON.SET", "s:4", "$.user", "\"ada\"").ShouldBe("+OK");
+        (cluster.Count(2, "@user:{ada}", "j"), cluster.Count(2, "@user:{bob}", "j"), cluster.Count(2, "@user:{ada}", "s")).ShouldBe(("1", "0", "2"));
     }
 
     [Fact]
