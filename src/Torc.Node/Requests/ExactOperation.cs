@@ -116,28 +116,19 @@ internal class ExactOperation : ReadThenWriteOperation
     public override void OnReadReply(ushort from, in ReadReply reply)
     {
         if (!_count.IsActive)
-        {
             base.OnReadReply(from, reply);
-            return;
-        }
-        if (reply.Status == ReadStatus.Outbid)
-        {
+        else if (reply.Status == ReadStatus.Outbid)
             Again(reply.MaxVersion); // that copy can tell, when it is asked with a newer stamp
-            return;
-        }
-        _count.OnReply(from, reply);
-        OnCounted();
+        else
+            OnCounted(_count.OnReply(from, reply));
     }
 
     public override void OnPeerDown(ushort node)
     {
-        if (!_count.IsActive)
-        {
+        if (_count.IsActive)
+            OnCounted(_count.OnPeerDown(node));
+        else
             base.OnPeerDown(node);
-            return;
-        }
-        _count.OnPeerDown(node);
-        OnCounted();
     }
 
     protected override void OnRead(in RowView row)
@@ -184,13 +175,11 @@ internal class ExactOperation : ReadThenWriteOperation
         }
         Register();
         LeaveAttempt();
-        _count.Begin(RuleOf(ConsistencyLevel.Quorum), Request.Change, Shard.Clock.Stamp(Shard.Now, Above));
-        OnCounted();
+        OnCounted(_count.Begin(RuleOf(ConsistencyLevel.Quorum), Request.Change, Shard.Clock.Stamp(Shard.Now, Above)));
     }
 
-    private void OnCounted()
+    private void OnCounted(MadeOutcome outcome)
     {
-        MadeOutcome outcome = _count.Outcome;
         if (outcome == MadeOutcome.Waiting)
             return;
         _count.Reset();

@@ -30,7 +30,7 @@ internal sealed class MadeCount(KeyOperation operation)
 
     public void Reset() => IsActive = false;
 
-    public void Begin(in QuorumRule rule, ChangeName change, Version stamp)
+    public MadeOutcome Begin(in QuorumRule rule, ChangeName change, Version stamp)
     {
         int local = operation.LocalIndex;
         IsActive = true;
@@ -52,6 +52,7 @@ internal sealed class MadeCount(KeyOperation operation)
             else
                 _failed = _failed.With(replica);
         }
+        return Outcome;
     }
 
     private long BeganMicros(ChangeName change)
@@ -60,11 +61,12 @@ internal sealed class MadeCount(KeyOperation operation)
         return now.MonotonicMicros - ((now.WallMs - (long)(change.Number >> Version.CounterBits)) * Instant.MicrosPerMs);
     }
 
-    public void OnReply(ushort from, in ReadReply reply)
+    public MadeOutcome OnReply(ushort from, in ReadReply reply)
     {
         int replica = operation.Replicas.IndexOf(from);
         if (replica >= 0)
             Count(replica, reply.Status == ReadStatus.Made, reply.Status == ReadStatus.Answered, reply.Row);
+        return Outcome;
     }
 
     private void Count(int replica, bool remembers, bool isRead, in RowView row)
@@ -77,14 +79,15 @@ internal sealed class MadeCount(KeyOperation operation)
             _failed = _failed.With(replica);
     }
 
-    public void OnPeerDown(ushort node)
+    public MadeOutcome OnPeerDown(ushort node)
     {
         int replica = operation.Replicas.IndexOf(node);
         if (replica >= 0 && !_made.Contains(replica) && !_others.Contains(replica))
             _failed = _failed.With(replica);
+        return Outcome;
     }
 
-    public MadeOutcome Outcome
+    private MadeOutcome Outcome
     {
         get
         {
