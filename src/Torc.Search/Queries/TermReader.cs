@@ -156,7 +156,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         List<Clause> words = [];
         foreach (Range range in text.AsSpan().Split((byte)' '))
         {
-            if (text[range] is [_, .., (byte)'*'] start && TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(start[..^1]))) is { } affix)
+            if (text[range] is [_, .., (byte)'*'] start && TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(start.AsSpan(..^1)))) is { } affix)
                 words.Add(affix);
             else
                 words.AddRange(Words(fields, text[range], !options.IsVerbatim));
