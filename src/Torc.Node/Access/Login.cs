@@ -126,10 +126,7 @@ public sealed class Login
     {
         if (IsFree || User.MayUsePrefixWith(request.Spec, request.Arguments, prefix, needed))
             return true;
-        var denial = new Denial(DenialReason.Key);
-        byte[] subject = [.. prefix, (byte)'*'];
-        _access.Denials.Add(denial, Origin, subject, UserName, ClientLine.Of(_session), _session.Now);
-        _access.Audit?.Invoke(Record(request, Origin, AuditRecord.Denied) with { Reason = denial.Word, Subject = Cut(subject) });
+        NoteDenied(request, Origin, new Denial(DenialReason.Key), [.. prefix, (byte)'*']);
         reply.Error($"NOPERM this user has no permissions to {(needed == KeyRights.Read ? "read" : "change")} all keys of a prefix that the '{request.Spec.Name}' command uses");
         return false;
     }
@@ -148,12 +145,15 @@ public sealed class Login
     private Denial Judge(Request request, CommandOrigin origin)
     {
         Denial denial = User.Judge(request.Spec, request.Arguments);
-        if (denial.IsNone)
-            return denial;
-        ReadOnlySpan<byte> subject = denial.ObjectOf(request.Spec, request.Arguments);
+        if (!denial.IsNone)
+            NoteDenied(request, origin, denial, denial.ObjectOf(request.Spec, request.Arguments));
+        return denial;
+    }
+
+    private void NoteDenied(Request request, CommandOrigin origin, Denial denial, ReadOnlySpan<byte> subject)
+    {
         _access.Denials.Add(denial, origin, subject, UserName, ClientLine.Of(_session), _session.Now);
         _access.Audit?.Invoke(Record(request, origin, AuditRecord.Denied) with { Reason = denial.Word, Subject = denial.Reason == DenialReason.Command ? null : Cut(subject) });
-        return denial;
     }
 
     private void Become(UsersInForce users, User user, bool isIn)

@@ -78,7 +78,7 @@ public sealed class ShardIndex
 
     /// <summary>Whether a row belongs into it, if its value can be read as the definition wants.</summary>
     internal bool Takes(in RowView row) =>
-        RowDocuments.Fits(Entry.Definition, row) && !(Entry.Definition.SkipsInitialScan && (long)(row.ContentVersion.Stamp >> Version.CounterBits) <= Entry.CreatedMs);
+        RowDocuments.Fits(Entry.Definition, row) && !(Entry.Definition.SkipsInitialScan && row.ContentVersion.WallMs <= Entry.CreatedMs);
 
     private bool IsEmpty(ushort partition) => _shard.Store.Counts(_keyspace, partition).Records == 0;
 }

@@ -37,8 +37,6 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
     /// <summary>See <see cref="JobTerms.IsOutdated"/>.</summary>
     public bool IsOutdated { get; private set; }
 
-    public int PartitionsDone { get; private set; }
-
     private Session Session => context.Session;
 
     private long MsLeft => (_deadlineMicros - Session.Now.MonotonicMicros + Instant.MicrosPerMs - 1) / Instant.MicrosPerMs;
@@ -99,7 +97,6 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
     internal void OnComputed(JobShare share, ReadOnlyMemory<byte> partial)
     {
         _shares.Remove(share);
-        PartitionsDone += share.Piece.Worker.Partitions.Length;
         take(share.Piece.Worker.Partitions, partial);
     }
 

@@ -12,9 +12,6 @@ internal sealed record JobTerms(int TimeoutMs)
     /// <summary>Null: that of the connection.</summary>
     public ConsistencyLevel? Level { get; init; }
 
-    /// <summary>Null: all of the cluster.</summary>
-    public IReadOnlyList<ushort>? Partitions { get; init; }
-
     /// <summary>Of one order. With a limit each shard has one order at a time, so that a node that dies takes little work along.</summary>
     public int PartitionsMax { get; init; } = int.MaxValue;
 

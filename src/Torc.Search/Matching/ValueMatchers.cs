@@ -24,10 +24,7 @@ internal sealed class RangeMatcher(DoubleColumn numbers, double min, double max,
 /// <summary>The band of latitudes is found as a range; what is in it is measured by the haversine.</summary>
 internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowance allowance) : Matcher
 {
-    /// <summary>As Redis has it.</summary>
-    private const double EarthRadiusMeters = 6_372_797.560856;
-
-    private readonly double _degrees = double.RadiansToDegrees(circle.RadiusMeters / EarthRadiusMeters) + 1e-9;
+    private readonly double _degrees = double.RadiansToDegrees(circle.RadiusMeters / Earth.RadiusMeters) + 1e-9;
 
     public override long Estimate => int.MaxValue / 2;
 
@@ -42,17 +39,10 @@ internal sealed class CircleMatcher(GeoField points, CircleClause circle, Allowa
                 return;
             bool isInside = false;
             for (int index = points.Latitudes.Count(id) - 1; index >= 0 && !isInside; index--, allowance.Work -= 8)
-                isInside = Meters(points.Longitudes.At(id, index), points.Latitudes.At(id, index)) <= circle.RadiusMeters;
+                isInside = Earth.Meters(circle.Longitude, circle.Latitude, points.Longitudes.At(id, index), points.Latitudes.At(id, index)) <= circle.RadiusMeters;
             if (!isInside)
                 window.Remove(id);
         }
-    }
-
-    private double Meters(double longitude, double latitude)
-    {
-        double north = Math.Sin(double.DegreesToRadians(latitude - circle.Latitude) / 2), east = Math.Sin(double.DegreesToRadians(longitude - circle.Longitude) / 2);
-        double squared = north * north + Math.Cos(double.DegreesToRadians(latitude)) * Math.Cos(double.DegreesToRadians(circle.Latitude)) * east * east;
-        return 2 * EarthRadiusMeters * Math.Asin(Math.Sqrt(Math.Min(squared, 1)));
     }
 }
 

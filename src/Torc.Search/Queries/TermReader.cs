@@ -42,11 +42,11 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         if (isOpenBefore && !scanner.IsAtWord && !scanner.IsAtParameter)
             return new AllClause();
         bool isParameter = scanner.IsAtParameter;
-        byte[] text = scanner.WordOrParameter("a word, a \"phrase\", @field, `(`, `-` or `*`");
-        if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), Letters.Lower(text)) is { } affix)
+        byte[] text = scanner.WordOrParameter("a word, a \"phrase\", @field, `(`, `-` or `*`"), lower = Letters.Lower(text);
+        if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), lower) is { } affix)
             return affix;
         if (!isParameter)
-            return IsStopWord(Letters.Lower(text)) ? null : Word(fields, Letters.Lower(text), !options.IsVerbatim);
+            return IsStopWord(lower) ? null : Word(fields, lower, !options.IsVerbatim);
 
         // A parameter without words finds nothing. Were it dropped as a stop word is, a user's text could widen the query.
         Clause[] words = text.Length == 0 ? [Word(fields, text, false)] : Words(fields, text, !options.IsVerbatim);

@@ -75,17 +75,17 @@ public sealed class Matches
         _ => 0,
     };
 
-    /// <summary>Of a NUMERIC field; NaN when it is missing.</summary>
-    public double Number(int id, Field field, int index = 0) => ((NumericField)Contents.Fields[field.Number]).Numbers.At(id, index);
+    /// <summary>The first number of a NUMERIC field; NaN when it is missing.</summary>
+    public double Number(int id, Field field) => ((NumericField)Contents.Fields[field.Number]).Numbers.At(id, 0);
 
     /// <summary>The first number of each document, or NaN.</summary>
     public void Numbers(ReadOnlySpan<int> ids, Field field, Span<double> to) => ((NumericField)Contents.Fields[field.Number]).Numbers.CopyFirst(ids, to);
 
-    /// <summary>Of a TAG, GEO or sortable TEXT field, as the document has it; empty when it is missing.</summary>
-    public ReadOnlySpan<byte> Text(int id, Field field, int index = 0) => Contents.Fields[field.Number] switch
+    /// <summary>The first value of a TAG, GEO or sortable TEXT field, as the document has it; empty when it is missing.</summary>
+    public ReadOnlySpan<byte> Text(int id, Field field) => Contents.Fields[field.Number] switch
     {
-        { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } kept => texts.Names[kept[index]],
-        TagField tags when tags.Lists[id] is { IsEmpty: false } terms => tags.Terms[terms[index]],
+        { Texts: { } texts } when texts.Lists[id] is { IsEmpty: false } kept => texts.Names[kept[0]],
+        TagField tags when tags.Lists[id] is { IsEmpty: false } terms => tags.Terms[terms[0]],
         _ => default,
     };
 

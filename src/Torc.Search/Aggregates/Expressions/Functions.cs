@@ -1,4 +1,5 @@
 using Torc.Protocols.Resp;
+using Torc.Search.Indexing;
 
 namespace Torc.Search.Aggregates.Expressions;
 
@@ -11,8 +12,6 @@ internal sealed record Function(string Name, int ArgumentsMin, int ArgumentsMax,
 /// <summary>The functions of expressions, with RediSearch's names and results. Times are seconds since 1970, in UTC.</summary>
 internal static class Functions
 {
-    private const double EarthRadiusMetres = 6372797.560856;
-
     private static readonly Function[] All =
     [
         OfNumber("abs", Math.Abs), OfNumber("ceil", Math.Ceiling), OfNumber("exp", Math.Exp), OfNumber("floor", Math.Floor),
@@ -59,14 +58,12 @@ internal static class Functions
     private static Function OfTime(string name, Func<DateTime, long> body) =>
         new(name, 1, 1, (arguments, _) => TimeText.TryTime(arguments[0], out DateTime time) && time >= DateTime.UnixEpoch ? Value.Of(body(time)) : Value.Null);
 
-    /// <summary>Metres, to the centimetre, by the haversine formula. Each place is <c>"lon,lat"</c> or two numbers.</summary>
+    /// <summary>Metres, to the centimetre. Each place is <c>"lon,lat"</c> or two numbers.</summary>
     private static Value GeoDistance(ReadOnlySpan<Value> arguments, Budget budget)
     {
         if (!TryTakePlace(ref arguments, out double longitude, out double latitude) || !TryTakePlace(ref arguments, out double toLongitude, out double toLatitude) || !arguments.IsEmpty)
             return Value.Of(double.NaN);
-        double across = Math.Sin(double.DegreesToRadians(toLongitude - longitude) / 2), along = Math.Sin(double.DegreesToRadians(toLatitude - latitude) / 2);
-        double share = along * along + Math.Cos(double.DegreesToRadians(latitude)) * Math.Cos(double.DegreesToRadians(toLatitude)) * across * across;
-        return Value.Of(Math.Round(2 * EarthRadiusMetres * Math.Asin(Math.Sqrt(Math.Min(share, 1))) * 100, MidpointRounding.AwayFromZero) / 100);
+        return Value.Of(Math.Round(Earth.Meters(longitude, latitude, toLongitude, toLatitude) * 100, MidpointRounding.AwayFromZero) / 100);
     }
 
     private static bool TryTakePlace(ref ReadOnlySpan<Value> arguments, out double longitude, out double latitude)

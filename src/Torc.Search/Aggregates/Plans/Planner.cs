@@ -41,8 +41,6 @@ internal sealed class Planner : IExpressionScope
 
     public bool AllowsMissing => false;
 
-    private bool IsJson => _definition.On != DocumentKind.Hash;
-
     /// <exception cref="SearchException">A clause names what there is not.</exception>
     public static Pipeline Plan(IndexDefinition definition, Query query, Clauses clauses)
     {
@@ -62,9 +60,9 @@ internal sealed class Planner : IExpressionScope
     {
         if (!_columns.ContainsKey(name))
         {
-            if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_everything < 0 || IsJson)))
+            if (_isGrouped || (_definition.Find(name) is null && name != "__key" && (_everything < 0 || _definition.IsJson)))
                 return -1;
-            bool isLower = !IsJson && _definition.Find(name) is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
+            bool isLower = !_definition.IsJson && _definition.Find(name) is { Type: FieldType.Text or FieldType.Tag, IsSortable: true, IsUnnormalized: false, IsCaseSensitive: false };
             Name(name, isLower ? AddSource(SourceKind.LowerText, _definition.Find(name)) : Load(name));
         }
         return Read(_columns[name].Slot);
@@ -92,7 +90,7 @@ internal sealed class Planner : IExpressionScope
                 break;
             case LoadClause load:
                 foreach ((string path, string name) in load.Fields.Where(field => !_columns.ContainsKey(field.Name)))
-                    _columns[name] = (Load(path), IsJson && path != "__key" ? AddSource(SourceKind.Shown, path: PathOf(path)) : _slots.Count - 1);
+                    _columns[name] = (Load(path), _definition.IsJson && path != "__key" ? AddSource(SourceKind.Shown, path: PathOf(path)) : _slots.Count - 1);
                 break;
             case ApplyClause apply:
                 Expression expression = ExpressionParser.Parse(apply.Expression, this, out int nodes);
@@ -174,7 +172,7 @@ internal sealed class Planner : IExpressionScope
         _ => AddSource(SourceKind.Path, path: PathOf(name)),
     };
 
-    private FieldPath PathOf(string name) => _definition.Find(name)?.Path ?? FieldPath.Parse(name, IsJson);
+    private FieldPath PathOf(string name) => _definition.Find(name)?.Path ?? FieldPath.Parse(name, _definition.IsJson);
 
     private int Need(string name) => SlotOf(name) is >= 0 and int slot
         ? slot
