@@ -141,6 +141,13 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
+    public void A_read_of_a_cursor_gives_as_many_rows_as_it_asks_for()
+    {
+        string first = _cluster.Ask(1, "FT.AGGREGATE i * SORTBY 1 @n MAX 10 WITHCURSOR COUNT 4"), id = first[(first.LastIndexOf(':') + 1)..];
+        _cluster.Ask(1, $"FT.CURSOR READ i {id} COUNT 1").ShouldEndWith($"$1 n $1 4 :{id}");
+    }
+
+    [Fact]
     public void Cursors_are_few_and_do_not_stay()
     {
         const string Open = "FT.AGGREGATE i * LOAD 1 @n WITHCURSOR COUNT 1 MAXIDLE 100";

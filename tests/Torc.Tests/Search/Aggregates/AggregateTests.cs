@@ -195,6 +195,7 @@ public sealed class AggregateTests
             Question question = bench.Question(line);
             using var whole = new ByteWriter();
             bench.RunOn(question, bench.Parts[0]).Result.Encode(whole);
+            question.Decode(whole.Written).ShouldNotBeNull();
             for (int change = 0; change < whole.Length * 3; change++)
             {
                 byte[] bytes = whole.Written.ToArray();

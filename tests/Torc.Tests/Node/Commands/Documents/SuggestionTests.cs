@@ -1,4 +1,6 @@
 using Torc.Base;
+using Torc.Node.Copies;
+using Torc.Storage;
 
 namespace Torc.Tests.Node.Commands.Documents;
 
@@ -11,7 +13,7 @@ public sealed class SuggestionTests
     public void What_is_found_is_what_a_look_at_every_entry_finds()
     {
         var random = new SeededRandom(1);
-        var cluster = new LoopCluster(3);
+        var cluster = new LoopCluster(3, storage: new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections() });
         var model = new HashSet<string>();
         for (int step = 0; step < 600; step++)
         {
