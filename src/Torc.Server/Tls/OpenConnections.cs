@@ -13,8 +13,8 @@ internal sealed class OpenConnections
 
     internal int Tls => Volatile.Read(ref _tls);
 
-    /// <summary>Counts a connection until it has been served.</summary>
-    internal async Task Count(ConnectionContext connection, bool isTls, Task serving)
+    /// <summary>Counts a connection from before its first reply until it has been served.</summary>
+    internal async Task Count(ConnectionContext connection, bool isTls, Func<Task> serve)
     {
         if (isTls)
             Interlocked.Increment(ref _tls);
@@ -22,7 +22,7 @@ internal sealed class OpenConnections
             _plain[connection] = true;
         try
         {
-            await serving;
+            await serve();
         }
         finally
         {

@@ -89,7 +89,7 @@ internal sealed class PeerTls(Func<TlsPolicy> policyNow, OpenConnections open, I
     private async Task<string> Serve(ConnectionContext connection, bool isTls, Func<ConnectionContext, Task<string>> serve)
     {
         Task<string> serving = serve(connection);
-        await open.Count(connection, isTls, serving);
+        await open.Count(connection, isTls, () => serving);
         return await serving;
     }
 

@@ -48,7 +48,7 @@ internal sealed class TlsDoor(TlsPort port, Func<TlsPolicy> policyNow, ILogger l
         else if (mode == TlsMode.Required)
             await Refuse(connection, $"this port takes TLS only; {(port.IsForNodes ? $"is {port.Mode.Name} off on that node?" : "commands of torc speak it with --tls")}", isTold: !port.IsForNodes);
         else
-            await Open.Count(connection, isTls: false, serve(connection));
+            await Open.Count(connection, isTls: false, () => serve(connection));
     }
 
     /// <summary>It stays unread. 0 when none came in time: only a plain client is silent at first. Below 0 when the connection is over.</summary>
@@ -89,7 +89,7 @@ internal sealed class TlsDoor(TlsPort port, Func<TlsPolicy> policyNow, ILogger l
             connection.Features.Set(verdict.Visitor);
             if (port.IsForNodes)
                 await pipe.Output.WriteAsync(Encoding.ASCII.GetBytes($"{TlsPort.Taken}\n"));
-            await Open.Count(connection, isTls: true, serve(connection));
+            await Open.Count(connection, isTls: true, () => serve(connection));
         }
         finally
         {
