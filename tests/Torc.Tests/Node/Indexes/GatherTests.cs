@@ -108,6 +108,7 @@ public sealed class GatherTests
         cluster.Loop.Elapse(3_000);
         cluster.Loop.Kill(2);
         (cluster.Count(0), cluster.Count(1, index: "j")).ShouldBe(("40", "40"));
+        cluster[0].Node.JobLayouts.ShardsOf(1).ShouldBe(3);
     }
 
     [Fact]

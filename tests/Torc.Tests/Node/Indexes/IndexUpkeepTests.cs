@@ -44,6 +44,19 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
+    public void A_document_whose_deadline_alone_changes_ends_by_it()
+    {
+        var cluster = new IndexedCluster(1);
+        cluster[0].Node.DeletesExpired = false;
+        cluster.Ask(0, "FT.CREATE i ON STRING SCHEMA $.t AS t TAG").ShouldBe("+OK");
+        cluster.Ask(0, """SET d:1 {"t":"odd"}""").ShouldBe("+OK");
+        cluster.Ask(0, "PEXPIRE d:1 100").ShouldBe(":1");
+        cluster.Count(0).ShouldBe("1");
+        cluster.Loop.WallMs += 200;
+        cluster.Count(0).ShouldBe("0");
+    }
+
+    [Fact]
     public void Expired_and_flushed_documents_leave_the_memory()
     {
         var cluster = new IndexedCluster(3);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Torc.Base;
+using Torc.Node;
 
 namespace Torc.Tests.Node.Requests;
 
@@ -13,7 +14,8 @@ public class ContendedWriteTests
     [InlineData(5)]
     public void Every_write_is_acknowledged_and_those_of_one_connection_keep_their_order(int nodes)
     {
-        var cluster = new LoopCluster(nodes, partitions: 1, shards: 1, copies: nodes);
+        // A write that was outranked once goes on as a change, so none needs a second new stamp.
+        var cluster = new LoopCluster(nodes, partitions: 1, shards: 1, copies: nodes, options: new NodeOptions { RestampsMax = 1 });
         for (ulong seed = 1; seed <= Seeds; seed++)
         {
             Writer[] writers = [.. Enumerable.Range(0, nodes).Select(node => new Writer(cluster[node], $"key{seed}"))];
