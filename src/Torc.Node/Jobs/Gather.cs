@@ -89,7 +89,13 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
     {
         var order = new JobOrder(purpose, place.Node, place.Partitions)
         {
-            Id = Session.NextHold(), NeededEpoch = share.Piece.NeededEpoch, KnownEpoch = share.Piece.KnownEpoch, Subject = terms.Subject, WallMs = _wallMs, MsLeft = (int)Math.Max(MsLeft, 1), Keys = keys,
+            Id = Session.NextHold(),
+            NeededEpoch = share.Piece.NeededEpoch,
+            KnownEpoch = share.Piece.KnownEpoch,
+            Subject = terms.Subject,
+            WallMs = _wallMs,
+            MsLeft = (int)Math.Max(MsLeft, 1),
+            Keys = keys,
         };
         _asked.Add(new Asked(share, place, order.Id, JobCommand.Issue(context, order)));
     }

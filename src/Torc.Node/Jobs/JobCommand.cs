@@ -14,7 +14,11 @@ internal static class JobCommand
 
     public static CommandSpec Spec => new()
     {
-        Name = Name, Arity = -2, Kind = CommandKind.Job, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "A shard's part of a command that gathers from all partitions.",
+        Name = Name,
+        Arity = -2,
+        Kind = CommandKind.Job,
+        Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+        Summary = "A shard's part of a command that gathers from all partitions.",
     };
 
     /// <summary>Issues a request that is answered when others have had their turn: between the steps of a plan's own long work.</summary>

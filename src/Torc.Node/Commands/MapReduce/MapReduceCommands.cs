@@ -43,8 +43,15 @@ internal static class MapReduceCommands
 
     private static CommandSpec OfNode(string name, int arity, SessionHandler handler, string syntax, string summary) => new()
     {
-        Name = $"{Container}|{name}", Arity = arity, Kind = CommandKind.Session, OnSession = handler,
-        Flags = CommandFlags.NoScript | CommandFlags.Stale, Categories = Categories, Group = "scripting", Syntax = syntax, Summary = summary,
+        Name = $"{Container}|{name}",
+        Arity = arity,
+        Kind = CommandKind.Session,
+        OnSession = handler,
+        Flags = CommandFlags.NoScript | CommandFlags.Stale,
+        Categories = Categories,
+        Group = "scripting",
+        Syntax = syntax,
+        Summary = summary,
     };
 
     private static List<MapReduceProgress> Named(in SessionContext context) =>

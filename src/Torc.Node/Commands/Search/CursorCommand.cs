@@ -12,7 +12,8 @@ internal static class CursorCommand
 
     public static CommandSpec Spec => SearchCommands.Make("ft.cursor", -2, "<subcommand>", "A container for commands on the cursors of FT.AGGREGATE.") with
     {
-        Flags = CommandFlags.None, Categories = CategoryNames.Slow,
+        Flags = CommandFlags.None,
+        Categories = CategoryNames.Slow,
         Subcommands =
         [
             SearchCommands.Make("ft.cursor|read", -4, "index cursor [COUNT count]", "Returns the next rows of an aggregate, as they were when it ran. Only the node that made the cursor has it.", static () => new Plan(reads: true)),

@@ -53,8 +53,17 @@ internal static class SearchCommands
     /// <summary>Without a plan: a container.</summary>
     public static CommandSpec Make(string name, int arity, string syntax, string summary, Func<CommandPlan>? plan = null) => new()
     {
-        Name = name, Arity = arity, Kind = plan is null ? CommandKind.Session : CommandKind.Plan, MakePlan = plan, Level = ClusterLevel.Indexes,
-        Flags = CommandFlags.ReadOnly | CommandFlags.NoScript, Categories = ["read", Group, "slow"], Group = Group, Since = "8.0.0", Syntax = syntax, Summary = summary,
+        Name = name,
+        Arity = arity,
+        Kind = plan is null ? CommandKind.Session : CommandKind.Plan,
+        MakePlan = plan,
+        Level = ClusterLevel.Indexes,
+        Flags = CommandFlags.ReadOnly | CommandFlags.NoScript,
+        Categories = ["read", Group, "slow"],
+        Group = Group,
+        Since = "8.0.0",
+        Syntax = syntax,
+        Summary = summary,
     };
 
     private static CommandSpec Drop(string name, string syntax, string summary) => Change(name, -2, syntax, summary, static () => new DropPlan()) with

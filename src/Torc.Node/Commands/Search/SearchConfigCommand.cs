@@ -21,8 +21,14 @@ internal static class SearchConfigCommand
 
     public static CommandSpec Spec => new()
     {
-        Name = "ft.config", Arity = -2, Kind = CommandKind.Session, Categories = CategoryNames.Slow, Group = SearchCommands.Group, Since = "8.0.0",
-        Syntax = "<subcommand>", Summary = "A container for commands on the options of queries.",
+        Name = "ft.config",
+        Arity = -2,
+        Kind = CommandKind.Session,
+        Categories = CategoryNames.Slow,
+        Group = SearchCommands.Group,
+        Since = "8.0.0",
+        Syntax = "<subcommand>",
+        Summary = "A container for commands on the options of queries.",
         Subcommands =
         [
             Make("ft.config|get", 3, "pattern", OnGet, "Returns options of queries on this node. CONFIG GET search-* shows all."),
@@ -33,8 +39,16 @@ internal static class SearchConfigCommand
 
     private static CommandSpec Make(string name, int arity, string syntax, SessionHandler handler, string summary) => new()
     {
-        Name = name, Arity = arity, Kind = CommandKind.Session, OnSession = handler, Flags = CommandFlags.Admin | CommandFlags.NoScript,
-        Categories = [.. CategoryNames.Administration, SearchCommands.Group], Group = SearchCommands.Group, Since = "8.0.0", Syntax = syntax, Summary = summary,
+        Name = name,
+        Arity = arity,
+        Kind = CommandKind.Session,
+        OnSession = handler,
+        Flags = CommandFlags.Admin | CommandFlags.NoScript,
+        Categories = [.. CategoryNames.Administration, SearchCommands.Group],
+        Group = SearchCommands.Group,
+        Since = "8.0.0",
+        Syntax = syntax,
+        Summary = summary,
     };
 
     private static void OnGet(in SessionContext context)
