@@ -444,11 +444,12 @@ internal class ExactOperation : ReadThenWriteOperation
     /// <param name="row">That other one.</param>
     /// <param name="stamp">Of the write.</param>
     /// <param name="anyValue">Only what changes any value can be made: no quorum was asked for the row.</param>
+    /// <param name="unnamed">Those in front of it that found nothing to do.</param>
     /// <param name="changed">The row with the change in it; null: it changes nothing.</param>
-    internal bool TryMakeOn(in RowView row, Version stamp, bool anyValue, out ByteWriter? changed)
+    internal bool TryMakeOn(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out ByteWriter? changed)
     {
         changed = null;
-        if (!TryMakeBehind(row, stamp, anyValue, out bool changes) || _edit is not null)
+        if (!TryMakeBehind(row, stamp, anyValue, unnamed, out bool changes) || _edit is not null)
             return false;
         if (!changes)
             return true;
@@ -458,10 +459,10 @@ internal class ExactOperation : ReadThenWriteOperation
     }
 
     /// <summary>The same on top of a large row that this node has just written: the change is made here, as a write of its own, of which <paramref name="follows"/> tells other copies.</summary>
-    internal bool TryEditBehind(in RowView row, Version stamp, bool anyValue, out LastWrite follows, out ApplyResult applied)
+    internal bool TryEditBehind(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out LastWrite follows, out ApplyResult applied)
     {
         (follows, applied) = (default, default);
-        if (!TryMakeBehind(row, stamp, anyValue, out bool changes))
+        if (!TryMakeBehind(row, stamp, anyValue, unnamed, out bool changes))
             return false;
         if (!changes)
             return true;
@@ -473,7 +474,7 @@ internal class ExactOperation : ReadThenWriteOperation
         return applied.Outcome == ApplyOutcome.Applied;
     }
 
-    private bool TryMakeBehind(in RowView row, Version stamp, bool anyValue, out bool changes)
+    private bool TryMakeBehind(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out bool changes)
     {
         if (Request.Change.IsNone)
             Request.Change = Shard.Unsettled.NextName();
@@ -485,7 +486,9 @@ internal class ExactOperation : ReadThenWriteOperation
         if ((anyValue && !isRelative) || (!changes && Request.Session is null))
             return false;
         if (changes)
-            NamedChanges.WriteJoined(Shard, Request, row, Reply, _changes);
+            NamedChanges.WriteJoined(Shard, Request, row, unnamed, Reply, _changes);
+        else
+            NamedChanges.WriteOwn(Shard, Request, Reply, unnamed);
         return true;
     }
 }

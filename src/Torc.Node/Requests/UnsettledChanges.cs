@@ -179,7 +179,8 @@ internal sealed class UnsettledChanges(Shard shard)
         {
             if (earlier.Key != request.GateKey || earlier.Name.Node != request.OriginNode || earlier.Name.Number < request.Run.FirstUnsettled)
                 continue;
-            RowChanges.Write(changes, new RowChange(earlier.Name, 0, earlier.Answer));
+            if (!RowChanges.TryFind(changes.Written, earlier.Name, out _))
+                RowChanges.Write(changes, new RowChange(earlier.Name, 0, earlier.Answer));
         }
     }
 

@@ -12,6 +12,7 @@ namespace Torc.Node.Requests.Exact;
 /// </summary>
 /// <remarks>
 /// They keep their places in the queue. When the row counts each is answered as its turn comes. When it does not, each runs by itself: the row that a quorum has then tells whether it was made.
+/// One that finds nothing to do is named by the next that changes something. Else it would run again on top of that, which its own client may have sent behind it.
 /// </remarks>
 internal sealed class JoinedChanges(ExactOperation first)
 {
@@ -21,6 +22,7 @@ internal sealed class JoinedChanges(ExactOperation first)
     private const int RowBytesMax = 128 * 1024;
 
     private readonly List<(ExactOperation Operation, ulong Id, bool IsChange)> _joined = [];
+    private readonly ByteWriter _unnamed = new(); // those at the end of them that found nothing to do
 
     public int Count => _joined.Count;
 
@@ -36,7 +38,7 @@ internal sealed class JoinedChanges(ExactOperation first)
         {
             if (_joined.Count == CountMax || made.Length > RowBytesMax || made.IsInParts || waiter is not ExactOperation next || !MayJoin(next) || MayBeIn(made, next))
                 break;
-            if (!next.TryMakeOn(made, stamp, isFollowing, out ByteWriter? changed) || changed?.Length > RowBytesMax)
+            if (!next.TryMakeOn(made, stamp, isFollowing, _unnamed, out ByteWriter? changed) || changed?.Length > RowBytesMax)
                 break;
             _joined.Add((next, next.Id, changed is not null));
             if (changed is null)
@@ -72,7 +74,7 @@ internal sealed class JoinedChanges(ExactOperation first)
             if (_joined.Count == CountMax || !applied.Reflected || waiter is not ExactOperation next || !MayJoin(next) || !TryReadLarge(next, stamp, out RowView row) || MayBeIn(row, next))
                 return;
             Version following = stamp.Following;
-            if (!next.TryEditBehind(row, following, isFollowing, out LastWrite nextFollows, out ApplyResult nextApplied))
+            if (!next.TryEditBehind(row, following, isFollowing, _unnamed, out LastWrite nextFollows, out ApplyResult nextApplied))
                 return;
             bool isChange = nextFollows.Difference is not null;
             _joined.Add((next, next.Id, isChange));
@@ -105,11 +107,8 @@ internal sealed class JoinedChanges(ExactOperation first)
     /// <summary>The row is on its way, and may count whatever becomes of its writer.</summary>
     public void OnSent()
     {
-        foreach ((ExactOperation operation, _, bool isChange) in _joined)
-        {
-            if (isChange)
-                operation.Request.MayBeMade = true;
-        }
+        for (int named = _joined.FindLastIndex(static joined => joined.IsChange); named >= 0; named--)
+            _joined[named].Operation.Request.MayBeMade = true;
     }
 
     /// <summary>The row counts.</summary>
@@ -122,8 +121,12 @@ internal sealed class JoinedChanges(ExactOperation first)
             operation.IsJoined = true;
             operation.RememberObserved();
         }
-        _joined.Clear();
+        Forget();
     }
 
-    public void Forget() => _joined.Clear();
+    public void Forget()
+    {
+        _joined.Clear();
+        _unnamed.Clear();
+    }
 }

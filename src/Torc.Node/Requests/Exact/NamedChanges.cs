@@ -36,10 +36,14 @@ internal static class NamedChanges
     }
 
     /// <summary>The same for one that is made on top of another in the same write: none of those before it is settled.</summary>
-    public static void WriteJoined(Shard shard, Request request, in RowView row, ByteWriter answer, ByteWriter to)
+    /// <remarks>It names also those right in front of it that found nothing to do: <paramref name="unnamed"/>, which is emptied.</remarks>
+    public static void WriteJoined(Shard shard, Request request, in RowView row, ByteWriter unnamed, ByteWriter answer, ByteWriter to)
     {
         to.Clear();
         to.Write(row.Changes);
+        to.Write(unnamed.Written);
+        unnamed.Clear();
+        shard.Unsettled.NameUnwritten(request, to);
         WriteOwn(shard, request, answer, to);
     }
 
@@ -53,7 +57,7 @@ internal static class NamedChanges
         answer.Write(protocol == RespProtocol.Resp2 ? "$-1\r\n"u8 : "_\r\n"u8);
     }
 
-    private static void WriteOwn(Shard shard, Request request, ByteWriter answer, ByteWriter to) =>
+    public static void WriteOwn(Shard shard, Request request, ByteWriter answer, ByteWriter to) =>
         RowChanges.Write(to, new RowChange(request.Change, shard.Now.WallMs, answer.Length <= ExactOperation.AnswerBytesMax ? answer.Written : default));
 
     private static int CountOfClients(ReadOnlySpan<byte> named)

@@ -80,13 +80,71 @@ public sealed class JoinedChangeTests
         cluster[here].CallPatiently("GET", "k").ShouldBe("$1 y");
     }
 
-    private void SendEverywhere(IEnumerable<string> commands)
+    /// <summary>All three go in one write. Nobody answers it, so each runs again.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public void What_found_nothing_to_do_does_not_find_what_its_client_sent_behind_it(int fillers)
+    {
+        (int here, int second, int third) = MakeSet(fillers);
+        _cluster[here].Receive(Commands(["EXPIRE k 100 NX", "SREM k m", "SADD k m n"]));
+        _cluster.Carry(here, second).ShouldBeTrue();
+        _cluster.Carry(second, here).ShouldBeTrue();
+        _cluster.Cut(second, here);
+        _cluster.Cut(third, here);
+        _cluster.Run();
+        _cluster.Kill(here);
+        _cluster.Heal(second, here);
+        _cluster.Heal(third, here);
+        _cluster.RestartLinks(here);
+        _cluster.Elapse(1_000);
+
+        _cluster[here].TakeOutput().ShouldBe(":1 :0 :2");
+    }
+
+    /// <summary>The removal is answered, but its client's node does not hear of it. What the client sent next goes with a change of somebody else.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public void Nor_does_it_when_another_coordinator_runs_it_again(int fillers)
+    {
+        (int here, int second, _) = MakeSet(fillers);
+        _cluster.Cut(here, second);
+        _cluster[second].Send("SREM", "k", "m").ShouldBeEmpty();
+        _cluster.Elapse(100);
+        _cluster[here].Send("SADD", "k", "a").ShouldBeEmpty();
+        _cluster[second].Send("SADD", "k", "m", "n").ShouldBeEmpty();
+        _cluster.Carry(second, here).ShouldBeTrue();
+        _cluster.Elapse(100);
+        _cluster[here].TakeOutput().ShouldBe(":1");
+        _cluster.Kill(here);
+        _cluster.Elapse(1_000);
+
+        _cluster[second].TakeOutput().ShouldBe(":0 :2");
+    }
+
+    /// <summary>Of the key k; gives its replicas.</summary>
+    private (int First, int Second, int Third) MakeSet(int fillers)
+    {
+        ushort[] replicas = _cluster[0].ReplicasOf("k");
+        _cluster[replicas[0]].Call(["SADD", "k", "first", .. Enumerable.Range(0, fillers).Select(static i => $"filler number {i}")]);
+        _cluster.Run();
+        return (replicas[0], replicas[1], replicas[2]);
+    }
+
+    private static byte[] Commands(IEnumerable<string> commands)
     {
         using var bytes = new ByteWriter();
         foreach (string command in commands)
             bytes.Command(command.Split(' '));
+        return bytes.Written.ToArray();
+    }
+
+    private void SendEverywhere(IEnumerable<string> commands)
+    {
+        byte[] bytes = Commands(commands);
         for (int node = 0; node < 3; node++)
-            _cluster[node].Receive(bytes.Written);
+            _cluster[node].Receive(bytes);
     }
 
     private int CountRounds()
