@@ -20,11 +20,12 @@ internal enum MadeOutcome
 /// Asks all copies whether they had a change that some copy remembers (<see cref="Copies.ReplacedChanges"/>). It counts when a quorum had it: one copy alone may have had a run that was
 /// refused by the others, and another change may have been made in its place. A copy that the plain write has not reached tells by its row.
 /// </summary>
+/// <remarks>A copy that has been down since before the change made no quorum with this node. It may have made one with others: perhaps only this node is cut off from it.</remarks>
 internal sealed class MadeCount(KeyOperation operation)
 {
     private QuorumRule _rule;
     private ChangeName _change;
-    private ReplicaSet _made, _others, _failed;
+    private ReplicaSet _made, _others, _failed, _apart;
 
     public bool IsActive { get; private set; }
 
@@ -35,7 +36,7 @@ internal sealed class MadeCount(KeyOperation operation)
         int local = operation.LocalIndex;
         IsActive = true;
         (_rule, _change) = (rule, change);
-        _made = _others = _failed = ReplicaSet.Empty;
+        _made = _others = _failed = _apart = ReplicaSet.Empty;
         FindOutcome found = operation.Shard.Rows.Read(operation.RecordKey, operation.Finished, operation.Shard.Outbox, out RowView row, out _);
         Count(local, operation.Shard.Replaced.TryFind(operation.RecordKey, change, out _), found is FindOutcome.Found or FindOutcome.NotFound, row);
         for (int replica = 0; replica < operation.Replicas.Length; replica++)
@@ -48,17 +49,20 @@ internal sealed class MadeCount(KeyOperation operation)
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
                     operation.Request.Key, stamp, change);
             else if (change.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(change)))
-                _others = _others.With(replica); // it cannot have had it
+                _apart = _apart.With(replica);
             else
                 _failed = _failed.With(replica);
         }
         return Outcome;
     }
 
+    /// <summary>No run began earlier. Where there may be others only the name tells, which a clock that is ahead may have stamped.</summary>
     private long BeganMicros(ChangeName change)
     {
-        Instant now = operation.Shard.Now;
-        return now.MonotonicMicros - ((now.WallMs - (long)(change.Number >> Version.CounterBits)) * Instant.MicrosPerMs);
+        (Instant now, NodeOptions options) = (operation.Shard.Now, operation.Shard.Options);
+        if (operation.Request is { Session: not null, MayBeMade: false })
+            return operation.DeadlineMicros - (options.OperationTimeoutMs * Instant.MicrosPerMs);
+        return now.MonotonicMicros - ((now.WallMs - (long)(change.Number >> Version.CounterBits) + options.ClockSkewMsMax) * Instant.MicrosPerMs);
     }
 
     public MadeOutcome OnReply(ushort from, in ReadReply reply)
@@ -91,11 +95,14 @@ internal sealed class MadeCount(KeyOperation operation)
     {
         get
         {
-            ReplicaSet open = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_made).Except(_others).Except(_failed);
+            ReplicaSet open = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_made).Except(_others).Except(_failed).Except(_apart);
             return _rule.IsMetBy(_made) ? MadeOutcome.Made
-                : !_rule.IsMetBy(_made.Or(open).Or(_failed)) ? MadeOutcome.NotMade
+                : !MayBeQuorum(_made.Or(open).Or(_failed)) ? MadeOutcome.NotMade
                 : open.IsEmpty ? MadeOutcome.Untold
                 : MadeOutcome.Waiting;
         }
     }
+
+    private bool MayBeQuorum(ReplicaSet holders) =>
+        holders.Without(operation.LocalIndex).IsEmpty ? _rule.IsMetBy(holders) || _rule.IsMetBy(_apart) : _rule.IsMetBy(holders.Or(_apart));
 }

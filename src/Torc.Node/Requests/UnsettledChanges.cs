@@ -25,6 +25,9 @@ internal sealed class UnsettledChanges(Shard shard)
     /// <summary>Answers without a write that are kept: of the time that a reply takes to another node.</summary>
     private const int UnwrittenMax = 1024;
 
+    /// <summary>So many runs of a node, one after the other, share no name. A shard has 65,536 names in a millisecond, divided by this, before its clock runs ahead.</summary>
+    private const ulong RunsApart = 16;
+
     private readonly record struct Unwritten(ulong Key, ChangeName Name, byte[] Answer);
 
     /// <summary>Numbers of this node's changes of one key.</summary>
@@ -48,10 +51,17 @@ internal sealed class UnsettledChanges(Shard shard)
     public OutrankedWrites Outranked { get; } = new(shard.Options.ChangeLifeMs * Instant.MicrosPerMs);
 
     /// <summary>A name for a change of this node's client.</summary>
+    /// <remarks>
+    /// A clock that followed one that is ahead gives the same stamps again after a restart, and a change with the name of an earlier one would be taken for made. So each run
+    /// has stamps of its own for names, by the count of its starts.
+    /// </remarks>
     public ChangeName NextName()
     {
         // Of the clock that stamps: so it is above every flush that this node has heard of.
-        return new ChangeName(shard.View.Self, StampNow());
+        ulong number = StampNow();
+        number += unchecked(shard.Clock.Actor.Incarnation - number) % RunsApart;
+        shard.Clock.Observe(new Version(number, 0));
+        return new ChangeName(shard.View.Self, number);
     }
 
     /// <summary>A node has ended, or so it seems.</summary>

@@ -178,10 +178,10 @@ internal sealed class LoopCluster
     }
 
     /// <summary>A node starts over with an empty store; with its old birth when only its log was lost, with another when all was.</summary>
-    public void RestartEmpty(int node, bool wiped)
+    public void RestartEmpty(int node, bool wiped, ushort starts = 1)
     {
         ClusterMap? map = wiped ? null : _nodes[node].Node.View.Map;
-        _nodes[node] = new LoopNode(this, node, birth: wiped ? 999UL : (ulong)(100 + node), map);
+        _nodes[node] = new LoopNode(this, node, birth: wiped ? 999UL : (ulong)(100 + node), map, starts: starts);
         RestartLinks(node);
     }
 

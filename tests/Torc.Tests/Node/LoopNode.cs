@@ -28,12 +28,12 @@ internal sealed class LoopNode
     private Session _session;
     private ReadOnlySequence<byte> _input = ReadOnlySequence<byte>.Empty;
 
-    public LoopNode(LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinsWith = null, CrashableDisk[]? disks = null)
+    public LoopNode(LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinsWith = null, CrashableDisk[]? disks = null, ushort starts = 1)
     {
         _cluster = cluster;
         Index = index;
         var info = new NodeInfo(joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host, 6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}", "", 1, birth);
-        var identity = new NodeIdentity(info, birth << 16 | 1, map, cluster.ShardCount) { ClusterPort = 16379 + index };
+        var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount) { ClusterPort = 16379 + index };
         GC.AddMemoryPressure(NativeBytes);
         Disks = disks ?? [.. Enumerable.Range(0, cluster.ShardCount).Select(static _ => new CrashableDisk())];
         Node = new TorcNode(identity, joinsWith is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings, cluster.Options, RespLimits.Default, cluster.Surroundings, cluster.Commands);

@@ -69,6 +69,48 @@ public sealed class RepeatedChangeTests
         cluster[2].Call("GET", _key).ShouldBe("$3 new");
     }
 
+    /// <summary>Nodes 1 and 2 make the change. Its first coordinator gets it late, and has long taken node 1 for dead.</summary>
+    [Fact]
+    public void A_late_run_does_not_make_again_what_a_copy_that_it_is_cut_off_from_has_made()
+    {
+        var cluster = new LoopCluster(4, options: new NodeOptions { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
+        string key = KeyOfFirstThree(cluster);
+        cluster[0].Call("SET", key, "old").ShouldBe("+OK");
+        cluster.EndLink(0, 1);
+        cluster.Elapse(cluster.Options.ClockSkewMsMax + 1_000);
+        cluster.Cut(3, 0);
+        cluster[3].Send("DEL", key).ShouldBeEmpty();
+        cluster.Elapse(400);
+        cluster[3].TakeOutput().ShouldBe(":1");
+        cluster[2].Call("SET", key, "new").ShouldBe("+OK");
+
+        cluster.Heal(3, 0);
+        cluster.Elapse(400);
+
+        cluster[2].Call("GET", key).ShouldBe("$3 new");
+    }
+
+    /// <summary>The clock of the client's node was ahead, and shows the same time again in its next run.</summary>
+    [Fact]
+    public void A_change_after_a_restart_is_not_taken_for_one_before_it()
+    {
+        const int aheadMs = 1_000;
+        var cluster = new LoopCluster(4);
+        string key = KeyOfFirstThree(cluster);
+        cluster[3].ClockErrorMs = aheadMs;
+        cluster[3].Call("APPEND", key, "a").ShouldBe(":1");
+        cluster.Kill(3);
+        cluster.RestartEmpty(3, wiped: false, starts: 2);
+        cluster.Elapse(aheadMs);
+
+        cluster[3].Call("APPEND", key, "b").ShouldBe(":2");
+
+        cluster[0].Call("GET", key).ShouldBe("$2 ab");
+    }
+
+    private static string KeyOfFirstThree(LoopCluster cluster) =>
+        Enumerable.Range(0, 100).Select(static i => $"key{i}").First(name => cluster[0].ReplicasOf(name) is [0, 1, 2] or [0, 2, 1]);
+
     /// <summary>It waits at its first coordinator behind a change that reads the row only when another node has made it.</summary>
     [Fact]
     public void A_change_that_was_made_elsewhere_does_not_join_the_one_in_front_of_it()
