@@ -207,6 +207,10 @@ internal class ExactOperation : ReadThenWriteOperation
 
     protected override void OnAnswering() => _joined.OnAcknowledged();
 
+    internal void OnSentBehind() => _joined.OnSentBehind();
+
+    protected override void OnEnded() => _joined.OnEnded();
+
     /// <summary>Too few can hold it now. It may be on some: only another attempt tells.</summary>
     public override void OnWriteFailed(int acknowledged, int required) => Wait();
 

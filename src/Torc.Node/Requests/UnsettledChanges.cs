@@ -89,7 +89,7 @@ internal sealed class UnsettledChanges(Shard shard)
         return name.Number < (name.Node == shard.View.Self ? _start : _ends.GetValueOrDefault(name.Node, _start));
     }
 
-    /// <summary>A change is given to another node.</summary>
+    /// <summary>A change is given to another node, or is written here together with the one in front of it.</summary>
     public void Began(Request request)
     {
         if (!request.Change.HasTime)
@@ -115,6 +115,14 @@ internal sealed class UnsettledChanges(Shard shard)
             _repeated.Enqueue((request.GateKey, request.Change.Number, shard.Now.MonotonicMicros + shard.Options.ChangeLifeMs * Instant.MicrosPerMs));
         }
         FreeIfEmpty(request.GateKey, changes);
+    }
+
+    /// <summary>One that was written together with another has left its key's queue. No run of it is under way here.</summary>
+    public void EndedHere(ulong gateKey, ulong number)
+    {
+        OfKey changes = _byKey[gateKey];
+        changes.UnderWay.Remove(number);
+        FreeIfEmpty(gateKey, changes);
     }
 
     private void ForgetRepeated()

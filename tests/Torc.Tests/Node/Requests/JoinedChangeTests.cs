@@ -123,6 +123,33 @@ public sealed class JoinedChangeTests
         _cluster[second].TakeOutput().ShouldBe(":0 :2");
     }
 
+    /// <summary>The write that has it is not answered. Meanwhile the first replica comes back, and gets a later change of the same node.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    public void One_of_the_coordinators_own_client_is_made_once(int fillers)
+    {
+        ushort[] replicas = _cluster[0].ReplicasOf("k");
+        (int away, int here, int other) = (replicas[0], replicas[1], replicas[2]);
+        _cluster[away].Call(["RPUSH", "k", "first", .. Enumerable.Range(0, fillers).Select(static i => $"filler number {i}")]);
+        _cluster.Kill(away);
+        _cluster.Elapse(100);
+        _cluster[other].Send("RPUSH", "k", "a").ShouldBeEmpty();
+        _cluster.Carry(other, here).ShouldBeTrue();
+        _cluster[here].Send("RPUSH", "k", "b").ShouldBeEmpty();
+        _cluster.Carry(here, other).ShouldBeTrue();
+        _cluster.Carry(other, here).ShouldBeTrue();
+        _cluster.Cut(other, here);
+        _cluster.RestartLinks(away);
+        _cluster.Elapse(100);
+        _cluster[here].Reconnect();
+        _cluster[here].CallPatiently("RPUSH", "k", "c").ShouldBe($":{fillers + 4}");
+        _cluster.Kill(other);
+        _cluster.Elapse(1_000);
+
+        _cluster[here].CallPatiently("LRANGE", "k", "-3", "-1").ShouldBe("*3 $1 a $1 b $1 c");
+    }
+
     /// <summary>Of the key k; gives its replicas.</summary>
     private (int First, int Second, int Third) MakeSet(int fillers)
     {
