@@ -44,13 +44,15 @@ internal sealed class YoungTombstones(Shard shard)
     {
         if (!ListsAll && version.Stamp > shard.Garbage.Of(key.Partition).Closed)
             return;
-        if (!_byPartition.TryGetValue(key.Partition, out Arrivals? arrivals))
-            _byPartition.Add(key.Partition, arrivals = new Arrivals());
+        Arrivals arrivals = ArrivalsOf(key.Partition);
         arrivals.Entries.Enqueue(new Entry(key.Hash, version.Stamp, (uint)version.ActorValue, key.Keyspace));
         arrivals.LastCameMs = shard.Now.WallMs;
         _meanKeyBytes += (key.Key.Length - _meanKeyBytes) / KeysInMean;
         _credit += 2;
     }
+
+    /// <summary>One could not be forgotten. It counts as having come now, so that <see cref="CacheFloors"/> raises one more floor for it.</summary>
+    public void OnLeftOver(ushort partition) => ArrivalsOf(partition).LastCameMs = shard.Now.WallMs;
 
     /// <summary>Stands for all that have come so far.</summary>
     public long MarkOf(ushort partition) => _byPartition.TryGetValue(partition, out Arrivals? arrivals) ? arrivals.Taken + arrivals.Entries.Count : 0;
@@ -120,6 +122,13 @@ internal sealed class YoungTombstones(Shard shard)
             tombstones += counts.Records - counts.Live;
         }
         return tombstones;
+    }
+
+    private Arrivals ArrivalsOf(ushort partition)
+    {
+        if (!_byPartition.TryGetValue(partition, out Arrivals? arrivals))
+            _byPartition.Add(partition, arrivals = new Arrivals());
+        return arrivals;
     }
 
     private void Collect(ushort partition, ulong floor, Arrivals arrivals)

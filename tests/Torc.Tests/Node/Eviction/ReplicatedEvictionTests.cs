@@ -34,6 +34,25 @@ public sealed class ReplicatedEvictionTests
             ShouldAgree(cluster);
     }
 
+    /// <summary>To forget them takes more of the log than is prepared, and no write follows.</summary>
+    [Fact]
+    public void Tombstones_that_a_full_log_kept_get_another_floor()
+    {
+        LoopCluster cluster = Open("allkeys-lru", nodes: 3, StorageMode.Log);
+        for (int node = 0; node < 3; node++)
+            cluster[node].Limit(8 << 20);
+        cluster.Elapse(20);
+        for (int number = 0; number < 100; number++)
+        {
+            string key = "{one}" + number + new string('k', 2_000);
+            Ask(cluster, 0, "SET", key, "v").ShouldBe("+OK");
+            Ask(cluster, 0, "DEL", key).ShouldBe(":1");
+        }
+        cluster.Elapse(15_000);
+        for (int node = 0; node < 3; node++)
+            cluster[node].Store().Store.Cache.Tombstones.ShouldBe(0);
+    }
+
     /// <summary>The node that was away has the first values, which were overwritten, evicted and forgotten meanwhile. Nothing is repaired before it is asked.</summary>
     [Theory]
     [InlineData("allkeys-lru", 2, "GET", "$-1")]
