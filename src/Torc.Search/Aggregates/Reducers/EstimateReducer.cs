@@ -71,11 +71,13 @@ internal sealed class EstimateReducer(int slot, Budget budget) : Reducer
     private void AddHash(int group, ulong hash)
     {
         (List<ulong> hashes, byte[]? registers) = _groups[group];
+        if (hashes.Contains(hash))
+            return;
         if (registers is not null || hashes.Count == HashesMax)
         {
             Mark(registers ?? RegistersOf(group), hash);
         }
-        else if (!hashes.Contains(hash))
+        else
         {
             hashes.Add(hash);
             budget.Keep(sizeof(ulong));

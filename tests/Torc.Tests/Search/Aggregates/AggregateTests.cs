@@ -133,6 +133,17 @@ public sealed class AggregateTests
         bench.Ask("*=>[KNN~3~@v~$v] GROUPBY 0 REDUCE SUM 1 n AS sum PARAMS 2 v k DIALECT 2").ShouldBe("[1, [sum, 30]]");
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void An_estimate_of_256_values_is_exact_however_often_they_come(int parts)
+    {
+        var bench = new AggregateBench(Schema, parts);
+        for (int number = 0; number < 4 * 512; number++)
+            bench.Put($"k{number}", "shop", $"s{number % 4}", "price", $"{number % 1024}");
+        bench.Ask("* GROUPBY 1 @shop REDUCE COUNT_DISTINCTISH 1 price AS n GROUPBY 1 @n").ShouldBe("[1, [n, 256]]");
+    }
+
     [Fact]
     public void Estimates_are_near_and_samples_are_fair()
     {
