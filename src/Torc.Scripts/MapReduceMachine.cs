@@ -37,6 +37,7 @@ public sealed class MapReduceMachine
     private readonly long _memoryBytesMax;
     private readonly ByteWriter _output = new();
     private readonly ValueWriter _writer;
+    private readonly ValueReader _reader = new();
     private ScriptMachine? _lua;
     private ScriptStep _step;
     private ReadOnlyMemory<byte> _input, _key;
@@ -48,7 +49,7 @@ public sealed class MapReduceMachine
     public MapReduceMachine(CompiledScript script, CommandBuffer command, int firstArgument, RespProtocol? replyProtocol, long memoryBytesMax, int seed)
     {
         (_script, _replyProtocol, _memoryBytesMax, _seed) = (script, replyProtocol, memoryBytesMax, seed);
-        _writer = new ValueWriter(_output, memoryBytesMax);
+        _writer = new ValueWriter(_output, replyProtocol, memoryBytesMax);
         for (int at = firstArgument; at < command.Count; at++)
             _arguments.Add(command[at]);
     }
@@ -76,7 +77,7 @@ public sealed class MapReduceMachine
         if (_lua is null)
         {
             _lua = new ScriptMachine(new ScriptLimits { StepsInSlice = StepsInSlice, StepsMax = long.MaxValue, MemoryBytesMax = _memoryBytesMax });
-            NativeBody[] helpers = [call => call.Return(_replyProtocol is null), Take, Put, Expose, call => throw new LuaError(call.Text(1))];
+            NativeBody[] helpers = [call => call.Return(_replyProtocol is null), Take, Fill, Put, Expose, call => throw new LuaError(call.Text(1))];
             _step = _lua.StartAround(Driver.Code, _script, new ScriptArguments(_arguments, 0, 0, Seed: _seed), helpers);
         }
         else if (_step == ScriptStep.Paused)
@@ -101,7 +102,7 @@ public sealed class MapReduceMachine
         return 0;
     }
 
-    /// <summary>The next row or pair; false, and a pause, when there is none yet; nil at the end.</summary>
+    /// <summary>The next row with its kind, or pair with whether it is to be filled; false, and a pause, when there is none yet; nil at the end.</summary>
     private int Take(NativeCall call)
     {
         _key = default;
@@ -123,25 +124,38 @@ public sealed class MapReduceMachine
         }
         else
         {
-            call.Push(ValueWriter.Decode(ref from, call.Heap));
-            call.Push(ValueWriter.Decode(ref from, call.Heap));
+            call.Push(_reader.Begin(ref from, call.Heap));
+            call.Push(_reader.Begin(ref from, call.Heap));
+            call.Push(_reader.IsUnderWay);
         }
+        return EndRead(from, call);
+    }
+
+    /// <summary>Goes on with the table that <see cref="Take"/> gave. True: there is more of it.</summary>
+    private int Fill(NativeCall call)
+    {
+        var from = new ByteReader(_input.Span);
+        _reader.GoOn(ref from, call.Heap);
+        call.Push(_reader.IsUnderWay);
+        return EndRead(from, call);
+    }
+
+    private int EndRead(ByteReader from, NativeCall call)
+    {
         _input = _input[^from.Remaining..];
         return from.Failed ? throw new LuaError("another node sent a part of the result that makes no sense: ask again") : call.Return();
     }
 
+    /// <summary>Writes a pair. True: it is not all written, and is to be put again.</summary>
     private int Put(NativeCall call)
     {
-        int before = _output.Length;
-        foreach (ref readonly LuaValue value in call.Arguments)
+        if (!_writer.IsUnderWay)
         {
-            if (_replyProtocol is { } protocol)
-                _writer.Reply(value, protocol);
-            else
-                _writer.Encode(value);
+            foreach (ref readonly LuaValue value in call.Arguments)
+                _writer.Begin(value, call.Heap);
+            Pairs++;
         }
-        call.Work(_output.Length - before);
-        Pairs++;
-        return 0;
+        _writer.GoOn(call.Heap);
+        return call.Return(_writer.IsUnderWay);
     }
 }

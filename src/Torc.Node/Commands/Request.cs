@@ -102,6 +102,9 @@ public sealed class Request
         set => Run.Name = value;
     }
 
+    /// <summary>Of the pause of a plan: what is done outside of the turns before it is answered.</summary>
+    internal Action? Aside { get; set; }
+
     /// <summary>See <see cref="ChangeRun.MayBeMade"/>.</summary>
     internal bool MayBeMade
     {
@@ -183,6 +186,7 @@ public sealed class Request
         Session = null;
         Call = null;
         Owner = null;
+        Aside = null;
         Ticket = 0;
         Part = 0;
         OriginNode = 0;

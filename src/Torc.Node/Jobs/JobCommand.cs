@@ -22,11 +22,14 @@ internal static class JobCommand
     };
 
     /// <summary>Issues a request that is answered when others have had their turn: between the steps of a plan's own long work.</summary>
-    public static int Pause(PlanContext context) => Issue(context, new JobOrder(JobPurpose.Pause, context.Session.View.Self, [0]));
+    /// <param name="context">Of the plan.</param>
+    /// <param name="aside">Is done meanwhile, on another thread. The plan may end before it does.</param>
+    public static int Pause(PlanContext context, Action? aside = null) => Issue(context, new JobOrder(JobPurpose.Pause, context.Session.View.Self, [0]), aside);
 
-    public static int Issue(PlanContext context, in JobOrder order)
+    public static int Issue(PlanContext context, in JobOrder order, Action? aside = null)
     {
         Request request = context.NewRequest(Name);
+        request.Aside = aside;
         using var bytes = new ByteWriter();
         order.Write(bytes);
         request.Arguments.Add(bytes.Written);

@@ -24,7 +24,7 @@ internal sealed class JobDesk(Shard shard)
         else if (order.Node != shard.View.Self && request.Session is not null)
             new Remote(shard, request, order.Node).Send(order.MsLeft);
         else if (order.Purpose == JobPurpose.Pause)
-            shard.Park(new Pause(shard, request), Wait.ForOthers.Cold);
+            shard.Park(new Pause(shard, request), (request.Aside is { } work ? Wait.Aside(work) : Wait.ForOthers).Cold);
         else if (order.Purpose == JobPurpose.Cancel)
             Cancel(request, order.Id);
         else

@@ -9,7 +9,7 @@ namespace Torc.Scripts.Mapping;
 internal static class Driver
 {
     private const string Source = """
-        local script, isMapping, take, put, expose, fail = ...
+        local script, isMapping, take, fill, put, expose, fail = ...
         local type, values, combine = type, {}, nil
 
         local job = script()
@@ -44,15 +44,16 @@ internal static class Driver
         if isMapper then expose(emit) end
         while true do
           local key, value, kind = take()
+          while kind == true do kind = fill() end
           if key then step(key, value, kind) elseif key == nil then break end
         end
 
         if isMapper then
           for key, value in pairs(values) do
             if combine then
-              put(key, value)
+              while put(key, value) do end
             else
-              for at = 1, #value do put(key, value[at]) end
+              for at = 1, #value do while put(key, value[at]) do end end
             end
           end
           return
@@ -69,7 +70,7 @@ internal static class Driver
             local value = values[key]
             values[key] = nil
             if reduce then value = reduce(key, value) end
-            if value ~= nil then put(key, value) end
+            while value ~= nil and put(key, value) do end
           end
         end
         """;

@@ -10,59 +10,95 @@ namespace Torc.Scripts.Mapping;
 /// 0 false | 1 true | 2 cjson.null | 3 number f64 | 4 string blob | 5 table: pairs u32, then key and value of each
 /// </code>
 /// In a reply a number keeps its fraction, and a table that is no array is a map. The replies of EVAL lose both.
+/// A table is written in slices: a small one that shares its parts may take seconds.
 /// </summary>
-internal sealed class ValueWriter(ByteWriter to, long bytesMax)
+internal sealed class ValueWriter(ByteWriter to, RespProtocol? replyProtocol, long bytesMax)
 {
-    private const byte False = 0, True = 1, Null = 2, Number = 3, Text = 4, Table = 5;
-    private const int DepthMax = 140;
+    public const byte False = 0, True = 1, Null = 2, Number = 3, Text = 4, Table = 5;
+    public const int DepthMax = 140, StepsOfValue = 8;
+
+    private const int BytesInStep = 16;
     private const double WholeLimit = 9223372036854775808.0;
 
-    public static LuaValue Decode(ref ByteReader from, Heap heap, int depth = 0)
+    private readonly Stack<IEnumerator<LuaValue>> _open = [];
+
+    /// <summary>A table is not written to its end.</summary>
+    public bool IsUnderWay => _open.Count > 0;
+
+    /// <summary>Writes a value. Of a table that is only the head: <see cref="GoOn"/> writes the rest.</summary>
+    public void Begin(in LuaValue value, Heap heap)
     {
-        heap.Work(8);
-        byte kind = from.ReadByte();
-        if (kind < Table)
-        {
-            return kind switch
-            {
-                Null => LuaOpaque.Null,
-                Number => BitConverter.UInt64BitsToDouble(from.ReadUInt64()),
-                Text => heap.NewString(from.ReadBlob()),
-                _ => new LuaValue(kind == True),
-            };
-        }
-        var table = new LuaTable(heap);
-        if (kind > Table || depth == DepthMax)
-            from.Take(-1);
-        for (uint left = from.ReadUInt32(); left > 0 && !from.Failed; left--)
-            table.Set(Decode(ref from, heap, depth + 1), Decode(ref from, heap, depth + 1));
-        return table;
+        Admit(value, _open.Count);
+        heap.Work(StepsOfValue + ((value.Text?.Length ?? 0) / BytesInStep));
+        if (value.Table is { } table)
+            Open(table, heap);
+        else if (replyProtocol is { } protocol)
+            Reply(value, protocol);
+        else
+            Encode(value);
     }
 
-    public void Encode(in LuaValue value, int depth = 0)
+    /// <summary>Writes what is left of the tables, until the script's slice is used up. They must not change meanwhile.</summary>
+    public void GoOn(Heap heap)
     {
-        Admit(value, depth);
-        to.WriteByte(value.Object switch { LuaString => Text, LuaTable => Table, LuaOpaque => Null, _ => value.IsNumber ? Number : value.IsTrue ? True : False });
+        while (_open.TryPeek(out IEnumerator<LuaValue>? innermost))
+        {
+            if (innermost.MoveNext())
+                Begin(innermost.Current, heap);
+            else
+                _open.Pop().Dispose();
+            if (heap.Steps <= 0)
+                return;
+        }
+    }
+
+    private static IEnumerator<LuaValue> Items(LuaTable table, int count)
+    {
+        for (int index = 1; index <= count; index++)
+            yield return table[index];
+    }
+
+    private static IEnumerator<LuaValue> KeysAndItems(LuaTable table)
+    {
+        for (LuaValue key = default; table.Next(key, out key, out LuaValue item);)
+        {
+            yield return key;
+            yield return item;
+        }
+    }
+
+    private void Open(LuaTable table, Heap heap)
+    {
+        heap.Work(table.ArrayPart.Length + table.HashPart.Length);
+        int count = CountPairs(table, out bool isArray);
+        if (replyProtocol is not { } protocol)
+        {
+            to.WriteByte(Table);
+            to.WriteUInt32((uint)count);
+        }
+        else if (isArray)
+        {
+            to.ArrayHeader(count);
+        }
+        else
+        {
+            to.MapHeader(count, protocol);
+        }
+        _open.Push(isArray && replyProtocol is not null ? Items(table, count) : KeysAndItems(table));
+    }
+
+    private void Encode(in LuaValue value)
+    {
+        to.WriteByte(value.Object switch { LuaString => Text, LuaOpaque => Null, _ => value.IsNumber ? Number : value.IsTrue ? True : False });
         if (value.IsNumber)
             to.WriteUInt64(BitConverter.DoubleToUInt64Bits(value.Number));
         if (value.Text is { } text)
             to.WriteBlob(text.Bytes);
-        if (value.Table is not { } table)
-            return;
-        to.WriteUInt32((uint)CountPairs(table, out _));
-        for (LuaValue key = default; table.Next(key, out key, out LuaValue item);)
-        {
-            Encode(key, depth + 1);
-            Encode(item, depth + 1);
-        }
     }
 
-    public void Reply(in LuaValue value, RespProtocol protocol, int depth = 0)
+    private void Reply(in LuaValue value, RespProtocol protocol)
     {
-        Admit(value, depth);
-        if (value.Table is { } table)
-            ReplyTable(table, protocol, depth + 1);
-        else if (value.Text is { } text)
+        if (value.Text is { } text)
             to.Bulk(text.Bytes);
         else if (value.IsBoolean)
             to.Boolean(value.IsTrue, protocol);
@@ -72,24 +108,6 @@ internal sealed class ValueWriter(ByteWriter to, long bytesMax)
             to.Integer((long)value.Number);
         else
             to.Double(value.Number, protocol);
-    }
-
-    private void ReplyTable(LuaTable table, RespProtocol protocol, int depth)
-    {
-        int count = CountPairs(table, out bool isArray);
-        if (isArray)
-        {
-            to.ArrayHeader(count);
-            for (int index = 1; index <= count; index++)
-                Reply(table[index], protocol, depth);
-            return;
-        }
-        to.MapHeader(count, protocol);
-        for (LuaValue key = default; table.Next(key, out key, out LuaValue item);)
-        {
-            Reply(key, protocol, depth);
-            Reply(item, protocol, depth);
-        }
     }
 
     /// <summary>Tables may share their parts, so that little memory stands for many bytes.</summary>

@@ -8,7 +8,7 @@ namespace Torc.Node.Commands.MapReduce;
 /// <summary>
 /// <c>TORC.MAPREDUCE RUN</c> at the node that was asked: gathers the partials of <see cref="MapJob"/>, combines them, and reduces.
 /// An answer is passed to the gather only when the script has read the one before. Each shard has one order at a time, so no more
-/// partials wait than there are shards, however slow the script is.
+/// partials wait than there are shards, however slow the script is. The script runs outside of the turns: one call of a library, such as cjson.encode, may take seconds.
 /// </summary>
 internal sealed class MapReducePlan : CommandPlan
 {
@@ -20,6 +20,7 @@ internal sealed class MapReducePlan : CommandPlan
     private MapReduceMachine _machine = null!;
     private MapReduceProgress? _progress;
     private Gather? _gather;
+    private MapReduceStep _step; // written aside, and read when that pause is answered
     private bool _isHungry;
     private int _pausePart = -1, _tickPart = -1;
 
@@ -45,7 +46,8 @@ internal sealed class MapReducePlan : CommandPlan
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (part == _pausePart)
+        bool hasStepped = part == _pausePart;
+        if (hasStepped)
             _pausePart = -1;
         else if (part == _tickPart)
             _tickPart = -1;
@@ -55,6 +57,10 @@ internal sealed class MapReducePlan : CommandPlan
             End(context, "ERR the map-reduce was cancelled");
         else if (_progress.ElapsedMs(context.Session.Now) >= _call.TimeoutMs)
             End(context, Gather.TimeoutError(_call.TimeoutMs, _call.TimeLimit));
+        else if (hasStepped && ReplyReader.IsError(reply))
+            End(context, ReplyReader.ErrorText(reply).Text());
+        else if (hasStepped)
+            OnStepped(context);
         else
             GoOn(context);
     }
@@ -68,7 +74,7 @@ internal sealed class MapReducePlan : CommandPlan
         if (_gather?.Error is { } error)
             End(context, error);
         else if (!_isHungry && _pausePart < 0)
-            Step(context);
+            _pausePart = JobCommand.Pause(context, () => _step = _machine.Step());
 
         // Nothing else may come for long, and a cancel comes by another connection.
         if (!context.Finished && _tickPart < 0)
@@ -100,9 +106,9 @@ internal sealed class MapReducePlan : CommandPlan
         _isHungry = false;
     }
 
-    private void Step(PlanContext context)
+    private void OnStepped(PlanContext context)
     {
-        switch (_machine.Step())
+        switch (_step)
         {
             case MapReduceStep.Failed:
                 End(context, _call.ErrorOf(_machine));
@@ -112,9 +118,9 @@ internal sealed class MapReducePlan : CommandPlan
                 context.Reply.Write(_machine.Output);
                 End(context, null);
                 break;
-            case var step:
-                _isHungry = step == MapReduceStep.Hungry;
-                _pausePart = JobCommand.Pause(context);
+            default:
+                _isHungry = _step == MapReduceStep.Hungry;
+                GoOn(context);
                 break;
         }
     }

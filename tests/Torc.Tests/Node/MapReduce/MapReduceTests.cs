@@ -145,6 +145,17 @@ public sealed class MapReduceTests
         AllWorkEnds();
     }
 
+    /// <summary>Work outside of the turns stands still here, and with it a script that would fail at once.</summary>
+    [Fact]
+    public void No_step_of_a_script_runs_in_a_turn_and_time_ends_a_step_that_is_long()
+    {
+        _cluster.Begin(0, "TORC.MAPREDUCE", "RUN", "error('it ran')", "sale:", "TIMEOUT", "30");
+        for (int tick = 0; tick < 30; tick++)
+            _cluster.Cluster.Elapse(10);
+        _cluster.Await(0).Text.ShouldStartWith("TIMEOUT");
+        AllWorkEnds();
+    }
+
     [Fact]
     public void Settings_are_the_most_that_a_run_gets()
     {

@@ -1,0 +1,62 @@
+using Torc.Base;
+using Torc.Scripts.Values;
+
+namespace Torc.Scripts.Mapping;
+
+/// <summary>
+/// Reads what <see cref="ValueWriter"/> wrote into a partial, a table in slices. A table is put into its parent before it is filled,
+/// so the script that holds the outermost one is charged for all.
+/// </summary>
+internal sealed class ValueReader
+{
+    private readonly Stack<OpenTable> _open = [];
+
+    /// <summary>A table is not read to its end.</summary>
+    public bool IsUnderWay => _open.Count > 0;
+
+    /// <summary>Reads a value. A table is empty until <see cref="GoOn"/> has filled it.</summary>
+    public LuaValue Begin(ref ByteReader from, Heap heap)
+    {
+        heap.Work(ValueWriter.StepsOfValue);
+        byte kind = from.ReadByte();
+        if (kind < ValueWriter.Table)
+        {
+            return kind switch
+            {
+                ValueWriter.Null => LuaOpaque.Null,
+                ValueWriter.Number => BitConverter.UInt64BitsToDouble(from.ReadUInt64()),
+                ValueWriter.Text => heap.NewString(from.ReadBlob()),
+                _ => new LuaValue(kind == ValueWriter.True),
+            };
+        }
+        if (kind > ValueWriter.Table || _open.Count == ValueWriter.DepthMax)
+            from.Take(-1);
+        var table = new LuaTable(heap);
+        _open.Push(new OpenTable(table) { ValuesLeft = 2L * from.ReadUInt32() });
+        return table;
+    }
+
+    /// <summary>Reads what is left of the tables, until the script's slice is used up.</summary>
+    public void GoOn(ref ByteReader from, Heap heap)
+    {
+        while (!from.Failed && _open.TryPeek(out OpenTable? innermost))
+        {
+            if (innermost.ValuesLeft == 0)
+                _open.Pop();
+            else if (innermost.ValuesLeft-- % 2 == 0)
+                innermost.Table.Set(innermost.Key = Begin(ref from, heap), true);
+            else
+                innermost.Table.Set(innermost.Key, Begin(ref from, heap));
+            if (heap.Steps <= 0)
+                return;
+        }
+    }
+
+    private sealed record OpenTable(LuaTable Table)
+    {
+        /// <summary>Keys and items.</summary>
+        public long ValuesLeft { get; set; }
+
+        public LuaValue Key { get; set; }
+    }
+}
