@@ -23,7 +23,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : Errand(sh
     /// <summary>Of the engine's work, what counts as one step.</summary>
     private const int EngineWork = Search.Running.PartRun.StepWork;
 
-    private long _rowsLeft, _sinceTurn;
+    private long _rowsLeft, _sinceTurn, _pathStepsEnd;
     private bool _sleeps = true;
     private ushort _next;
 
@@ -36,6 +36,9 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : Errand(sh
         }
     }
 
+    /// <summary>A short row may take long too, by the paths of a schema.</summary>
+    private bool HavePathsTakenLong => indexes.PathSteps >= _pathStepsEnd;
+
     public void OnTick()
     {
         long perTick = Math.Max((long)Shard.Options.Search.BuildRowsPerSecondMax * Shard.Options.TickIntervalMs / 1_000 / Shard.ShardCount, 1);
@@ -43,6 +46,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : Errand(sh
         if (!_sleeps || _rowsLeft <= 0)
             return;
         _sleeps = false;
+        _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsInTurnMax;
         Resume(null);
     }
 
@@ -105,7 +109,7 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : Errand(sh
             index.Set(partition, BuildState.Building);
         }
         var walk = new RowWalk(Shard, indexes.Keyspace, partition, key => IsCovered(building, key), (ReadOnlySpan<byte> key, in RowView row) =>
-            indexes.Take(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax, isOfBuild: true));
+            indexes.Take(key, partition, row, defers: row.Large is not null || row.Length > BuiltBytesMax || HavePathsTakenLong, isOfBuild: true));
         ColdRead? finished = null;
         while (building.Any(index => index.StateOf(partition) == BuildState.Building && indexes.All.Contains(index)))
         {
@@ -139,7 +143,9 @@ internal sealed class IndexUpkeep(Shard shard, ShardIndexes indexes) : Errand(sh
 
     private bool IsTurnOver(long rows)
     {
-        _sinceTurn = _sinceTurn + rows >= RowsPerStep ? 0 : _sinceTurn + rows;
+        _sinceTurn = _sinceTurn + rows >= RowsPerStep || HavePathsTakenLong ? 0 : _sinceTurn + rows;
+        if (_sinceTurn == 0)
+            _pathStepsEnd = indexes.PathSteps + ShardIndexes.PathStepsInTurnMax;
         return _sinceTurn == 0;
     }
 }

@@ -16,6 +16,9 @@ public sealed class ShardIndexes
     /// <summary>Stale keys that a query brings up to date before it begins. When more are due, it waits.</summary>
     private const int RefreshedAtOnceMax = 32;
 
+    /// <summary>Once paths into JSON have taken so many steps, about 10 ms, further rows wait for another turn.</summary>
+    internal const long PathStepsInTurnMax = 1_000_000;
+
     private readonly Shard _shard;
     private readonly IndexUpkeep _upkeep;
     private ShardIndex[] _all = [];
@@ -40,10 +43,24 @@ public sealed class ShardIndexes
 
     internal RowDocuments Documents { get; } = new();
 
+    /// <summary>Steps that paths into JSON have taken, in all indexes that there ever were.</summary>
+    internal long PathSteps { get; private set; }
+
     internal long BytesMax => _shard.Options.Search.IndexBytesMax / _shard.ShardCount;
 
     /// <summary>Some index is about the rows of a keyspace.</summary>
     internal bool Follow(byte keyspace) => _all.Length > 0 && keyspace == Keyspace;
+
+    /// <summary>Some index with SKIPINITIALSCAN leaves out what the key holds with a stamp of this time.</summary>
+    internal bool Skip(in RecordKey key, long stampedMs)
+    {
+        foreach (ShardIndex index in key.Keyspace == Keyspace ? _all : [])
+        {
+            if (index.Entry.Definition.SkipsInitialScan && stampedMs <= index.Entry.CreatedMs && index.Entry.Definition.Covers(key.Key))
+                return true;
+        }
+        return false;
+    }
 
     internal ShardIndex? Find(ulong revision) => Array.Find(_all, index => index.Entry.Revision == revision);
 
@@ -128,10 +145,12 @@ public sealed class ShardIndexes
                 continue;
             bool takes = index.Takes(row);
             isTaken |= takes;
+            long stepsBefore = index.Part.PathSteps;
             if (!takes || (row.HasFieldDeadlines && !ElementReader.HasLive(row.Value, wallMs)))
                 index.Part.Remove(key);
             else if (!defers && !(hasSameContent && index.Part.TryRestamp(key, RowDocuments.VersionOf(row), row.DeadlineMs)))
                 index.Part.Put(partition, key, RowDocuments.VersionOf(row), row.DeadlineMs, Documents.Indexed(index.Entry.Definition, row, wallMs));
+            PathSteps += index.Part.PathSteps - stepsBefore;
         }
         long endMs = isTaken && !defers ? RowDocuments.NextEndMs(row, wallMs) : 0;
         if (isTaken && (defers || (endMs != 0 && !(isOfBuild && Stale.Has(key)))))
@@ -145,8 +164,12 @@ public sealed class ShardIndexes
     {
         if (!Stale.IsAnyDue(_shard.Now.WallMs))
             return;
+        long stepsEnd = PathSteps + PathStepsInTurnMax;
         foreach (StaleKey stale in Stale.Due(_shard.Now.WallMs).Take(RefreshedAtOnceMax).ToArray())
-            Refresh(stale, null, out _);
+        {
+            if (PathSteps < stepsEnd)
+                Refresh(stale, null, out _);
+        }
     }
 
     /// <summary>The bytes that it has looked at. The key stays due while its row is on disk, or being loaded.</summary>

@@ -17,6 +17,8 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     /// <summary>For each slot the tags that were seen, by their codes.</summary>
     private readonly byte[]?[]?[] _tags = new byte[]?[]?[width];
 
+    private readonly PathWork _pathWork = new();
+
     private long _codesEpoch;
 
     /// <summary>Call before each batch. True: codes mean other tags from now on.</summary>
@@ -40,9 +42,12 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
                 if (matches.Read(id, out document) is not DocumentRead.Found and var outcome)
                     return outcome;
                 isRead = true;
+                _pathWork.Begin(document);
             }
             row[source.Slot] = source.NeedsRow ? FromDocument(source, document) : FromPart(source, id, matches);
         }
+        if (isRead)
+            budget.Count(_pathWork.Spent);
         return DocumentRead.Found;
     }
 
@@ -91,9 +96,9 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         if (!document.IsJson)
             return document.TryFind(source.Path!.Name, out ReadOnlySpan<byte> value) ? Value.Of(value.ToArray()) : Value.Missing;
         using var text = new ByteWriter();
-        if (source.Kind == SourceKind.Path && source.Path!.TrySelect(document.Bytes, text) && new ByteReader(text.Written).ReadBlob() is var first and not [(byte)'"', ..])
+        if (source.Kind == SourceKind.Path && source.Path!.TrySelect(document.Bytes, _pathWork, text) && new ByteReader(text.Written).ReadBlob() is var first and not [(byte)'"', ..])
             return first.IsEmpty ? Value.Missing : first[0] == 'n' ? Value.Null : RespDouble.TryParse(first, out double number) ? Value.Of(number) : Value.Of(first.ToArray());
         text.Clear();
-        return document.TryWrite(source.Path!, source.Kind == SourceKind.Shown ? dialect : 2, text) ? Value.Of(text.Written.ToArray()) : Value.Missing;
+        return document.TryWrite(source.Path!, source.Kind == SourceKind.Shown ? dialect : 2, _pathWork, text) ? Value.Of(text.Written.ToArray()) : Value.Missing;
     }
 }

@@ -24,7 +24,7 @@ internal sealed class IndexFilter
     /// <summary>For each name of the expression; null for the key.</summary>
     public FieldPath?[] Paths { get; }
 
-    public bool Accepts(ReadOnlySpan<byte> key, Document document, ByteWriter scratch)
+    public bool Accepts(ReadOnlySpan<byte> key, Document document, PathWork work, ByteWriter scratch)
     {
         var values = new Value[Paths.Length];
         for (int index = 0; index < values.Length; index++)
@@ -32,7 +32,7 @@ internal sealed class IndexFilter
             scratch.Clear();
             if (Paths[index] is not { } path)
                 values[index] = Value.Of(key.ToArray());
-            else if (document.TryWrite(path, 2, scratch))
+            else if (document.TryWrite(path, 2, work, scratch))
                 values[index] = _isNumber[index] && RespDouble.TryParse(scratch.Written, out double number) ? Value.Of(number) : Value.Of(scratch.Written.ToArray());
         }
         return _filter.Accepts(values);

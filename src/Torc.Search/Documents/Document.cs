@@ -56,7 +56,7 @@ public readonly ref struct Document
     /// Appends a value as RETURN and LOAD show it; false when there is none. Of JSON that is the first value at the path,
     /// a string without its quotes, a truth as 1 or 0; from dialect 3 on, an array of all.
     /// </summary>
-    public bool TryWrite(FieldPath path, int dialect, ByteWriter to)
+    public bool TryWrite(FieldPath path, int dialect, PathWork work, ByteWriter to)
     {
         if (!IsJson)
         {
@@ -65,16 +65,16 @@ public readonly ref struct Document
             return found;
         }
         using var selected = new ByteWriter();
-        if (!path.TrySelect(Bytes, selected) || selected.Length == 0)
+        if (!path.TrySelect(Bytes, work, selected) || selected.Length == 0)
             return false;
         var values = new ByteReader(selected.Written);
         if (dialect < 3)
         {
             ReadOnlySpan<byte> first = values.ReadBlob();
-            var reader = new Utf8JsonReader(first, JsonText.Options);
+            var reader = new Utf8JsonReader(first, LooseJson.Options);
             if (first[0] == 'n')
                 return false;
-            if (first[0] != '"' || !reader.Read() || !JsonText.TryWriteString(ref reader, to))
+            if (first[0] != '"' || !reader.Read() || !LooseJson.TryWriteString(ref reader, to))
                 to.Write(first[0] == 't' ? "1"u8 : first[0] == 'f' ? "0"u8 : first);
             return true;
         }

@@ -32,6 +32,9 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     /// <summary>Whether <see cref="Upkeep"/> has work.</summary>
     public bool NeedsUpkeep => Contents.Documents.HasDoomed || GraphWithWork() is not null;
 
+    /// <summary>Steps that paths into JSON have taken in all puts.</summary>
+    public long PathSteps { get; private set; }
+
     internal PartContents Contents { get; private set; } = new(definition, seed);
 
     /// <summary>Writes that could not be indexed since the part was made.</summary>
@@ -40,24 +43,28 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
     internal (string Reason, byte[] Key)? LastFailure { get; private set; }
 
     /// <summary>
-    /// Makes this the document of the key. False when the index's filter refuses it or a value does not fit its field: the key is then not in the part.
+    /// Makes this the document of the key. False when the index's filter refuses it, a value does not fit its field, or its paths take too long: the key is then not in the part.
     /// </summary>
     /// <param name="expiresAtMs">From then on no run sees it; 0: never.</param>
     public bool Put(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
     {
         if (document.Bytes.Length > DocumentBytesMax || key.Length > DocumentBytesMax)
             return Fail(key, $"the document has more than {DocumentBytesMax} bytes");
-        if (Definition.On == DocumentKind.String && !JsonText.IsDocument(document.Bytes))
+        if (Definition.On == DocumentKind.String && !LooseJson.IsDocument(document.Bytes))
             return Fail(key, "the string holds no JSON object or array");
-        if (Definition.Filter?.Accepts(key, document, _intake.Scratch) == false)
+        try
         {
-            Remove(key);
-            return false;
+            _intake.Work.Begin(document);
+            return Take(partition, key, version, expiresAtMs, document);
         }
-        int id = Contents.Documents.FindOrAdd(key, partition);
-        Contents.Approach(id);
-        Contents.Documents.SetVersion(id, key, version, expiresAtMs);
-        return Contents.Set(id, document, _intake) is not { } refusing || Fail(key, $"the field `{refusing.Field.Name}` takes {refusing.Expected}");
+        catch (SearchException overLimit)
+        {
+            return Fail(key, overLimit.Message["ERR ".Length..]);
+        }
+        finally
+        {
+            PathSteps += _intake.Work.Spent;
+        }
     }
 
     /// <summary>For a row whose values are as they were; false when the key is not in the part.</summary>
@@ -130,6 +137,19 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
         }
         while (work > 0 && GraphWithWork() is { } graph)
             work -= graph.Mend();
+    }
+
+    private bool Take(int partition, ReadOnlySpan<byte> key, DocumentVersion version, long expiresAtMs, Document document)
+    {
+        if (Definition.Filter?.Accepts(key, document, _intake.Work, _intake.Scratch) == false)
+        {
+            Remove(key);
+            return false;
+        }
+        int id = Contents.Documents.FindOrAdd(key, partition);
+        Contents.Approach(id);
+        Contents.Documents.SetVersion(id, key, version, expiresAtMs);
+        return Contents.Set(id, document, _intake) is not { } refusing || Fail(key, $"the field `{refusing.Field.Name}` takes {refusing.Expected}");
     }
 
     private NeighbourGraph? GraphWithWork()

@@ -18,6 +18,9 @@ internal sealed class Intake
 
     public ByteWriter Scratch { get; } = new();
 
+    /// <summary>To be begun for each document.</summary>
+    public PathWork Work { get; } = new();
+
     public List<int> Terms { get; } = [];
 
     public List<int> Sorted { get; } = [];
@@ -52,11 +55,11 @@ internal sealed class Intake
     private bool TryReadJson(ReadOnlySpan<byte> json, Field field)
     {
         _selected.ClearAndKeep(KeptBytesMax);
-        if (!field.Path.TrySelect(json, _selected))
+        if (!field.Path.TrySelect(json, Work, _selected))
             return false;
         for (var selected = new ByteReader(_selected.Written); selected.Remaining > 0;)
         {
-            var reader = new Utf8JsonReader(selected.ReadBlob(), JsonText.Options);
+            var reader = new Utf8JsonReader(selected.ReadBlob(), LooseJson.Options);
             while (reader.Read())
             {
                 bool isFrame = reader.TokenType is JsonTokenType.Null or JsonTokenType.EndArray || (reader.TokenType == JsonTokenType.StartArray && reader.CurrentDepth == 0);
@@ -73,7 +76,7 @@ internal sealed class Intake
         _values.WriteUInt32(0);
         switch (reader.TokenType, field.Type)
         {
-            case (JsonTokenType.String, FieldType.Text or FieldType.Tag or FieldType.Geo) when JsonText.TryWriteString(ref reader, _values):
+            case (JsonTokenType.String, FieldType.Text or FieldType.Tag or FieldType.Geo) when LooseJson.TryWriteString(ref reader, _values):
             case (JsonTokenType.Number or JsonTokenType.StartArray, FieldType.Vector) when VectorCodec.TryWriteJson(ref reader, field.Vector!, _values):
                 break;
             case (JsonTokenType.Number, FieldType.Numeric or FieldType.Tag) or (JsonTokenType.True or JsonTokenType.False, FieldType.Tag):

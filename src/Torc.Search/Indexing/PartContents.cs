@@ -125,7 +125,7 @@ internal sealed class PartContents
         if (Definition.LanguagePath is not null)
         {
             intake.Scratch.Clear();
-            document.TryWrite(Definition.LanguagePath, 2, intake.Scratch);
+            document.TryWrite(Definition.LanguagePath, 2, intake.Work, intake.Scratch);
             ReadOnlySpan<byte> name = intake.Scratch.Written;
             if (name.Length < 16 && !name.ContainsAnyExceptInRange((byte)'A', (byte)'z') && Enum.TryParse(Encoding.UTF8.GetString(name), true, out Language named))
                 intake.Language = named;
@@ -134,7 +134,7 @@ internal sealed class PartContents
         if (Definition.ScorePath is not null)
         {
             intake.Scratch.Clear();
-            document.TryWrite(Definition.ScorePath, 2, intake.Scratch);
+            document.TryWrite(Definition.ScorePath, 2, intake.Work, intake.Scratch);
             _scores.At(id) = (float)(NumericField.TryParse(intake.Scratch.Written, out double score) ? Math.Clamp(score, 0, 1e30) : Definition.Score);
         }
     }

@@ -19,6 +19,7 @@ internal sealed class SearchCollector : Collector
     /// <summary>The worst is on top.</summary>
     private readonly PriorityQueue<Hit, Hit> _best;
     private readonly ByteWriter _value = new(16);
+    private readonly PathWork _pathWork = new();
     private readonly ByteWriter _scratch = new(16);
     private readonly ByteWriter _pairs = new(16);
     private long? _changes;
@@ -110,7 +111,9 @@ internal sealed class SearchCollector : Collector
             if (read == DocumentRead.NotNow)
                 return false;
             ReadOnlySpan<byte> values = default;
-            number = read == DocumentRead.Found && (_intake ??= new Intake()).TryRead(document, field, out values) && !values.IsEmpty ? 0 : double.NaN;
+            PathWork work = (_intake ??= new Intake()).Work.Begin(document);
+            number = read == DocumentRead.Found && _intake.TryRead(document, field, out values) && !values.IsEmpty ? 0 : double.NaN;
+            matches.Spend((int)work.Spent);
             text = new ByteReader(values).ReadBlob();
         }
         if (!field.IsUnnormalized && !field.IsCaseSensitive)
@@ -210,7 +213,7 @@ internal sealed class SearchCollector : Collector
         IndexDefinition definition = matches.Query.Definition;
         int dialect = matches.Query.Options.Dialect;
         _value.Clear();
-        if (_options.WithPayloads && definition.PayloadPath is { } payload && document.TryWrite(payload, 2, _value))
+        if (_options.WithPayloads && definition.PayloadPath is { } payload && TryWrite(document, payload, 2, matches))
             hit.Payload = _value.Written.ToArray();
         if (!_options.WithContent)
             return true;
@@ -225,9 +228,9 @@ internal sealed class SearchCollector : Collector
                 return false;
             Shown shown = _options.Shown[_showing.Values];
             _value.Clear();
-            if (shown.Path is not null ? document.TryWrite(shown.Path, dialect, _value) : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
+            if (shown.Path is not null ? TryWrite(document, shown.Path, dialect, matches) : shown.Distance >= 0 && TryWrite(matches.Distance(hit.Id, shown.Distance), _value))
                 AddPair(shown.Name, _value.Written, dialect < 3 || !document.IsJson ? shown.Field : null, hit.Id, matches);
-            matches.Spend(4 + document.Bytes.Length / (document.IsJson ? 4 : 64));
+            matches.Spend(4 + document.Bytes.Length / 64);
         }
         foreach (Document.Pair pair in _options.ShowsAll ? document : default)
         {
@@ -238,6 +241,14 @@ internal sealed class SearchCollector : Collector
         }
         hit.Pairs = _pairs.Written.ToArray();
         return true;
+    }
+
+    /// <summary>A step may end between two paths, so each has the limit to itself.</summary>
+    private bool TryWrite(Document document, FieldPath path, int dialect, Matches matches)
+    {
+        bool isThere = document.TryWrite(path, dialect, _pathWork.Begin(document), _value);
+        matches.Spend((int)_pathWork.Spent);
+        return isThere;
     }
 
     private bool IsShownOtherwise(ReadOnlySpan<byte> name, IndexDefinition definition)

@@ -47,7 +47,8 @@ public sealed class LayerTests
     {
         ["Tables"] = [],
         ["Words"] = [],
-        ["Documents"] = ["Definitions"],
+        ["Json"] = [],
+        ["Documents"] = ["Definitions", "Json"],
         ["Definitions"] = ["Aggregates", "Documents", "Words"],
         ["Vectors"] = ["Definitions", "Tables"],
         ["Indexing"] = ["Definitions", "Documents", "Tables", "Vectors", "Words"],

@@ -1,6 +1,6 @@
 using Torc.Core.Cells;
-using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Suggestions;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Dumps;
 
@@ -68,7 +68,7 @@ internal static class ModuleDump
             JsonText.Compact(ReadText(ref parts), value);
             return true;
         }
-        catch (JsonRefusal)
+        catch (JsonRefusalException)
         {
             return false;
         }

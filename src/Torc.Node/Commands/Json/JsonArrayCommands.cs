@@ -1,5 +1,5 @@
-using Torc.Node.Commands.Json.Paths;
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 
@@ -66,7 +66,7 @@ internal static class JsonArrayCommands
     {
         DocumentPath path = call.PathAt(2);
         long index = call.IntegerAt(3);
-        Insert(call, path, path.Text, firstValue: 4, count => index >= -count && index <= count ? (int)(index < 0 ? index + count : index) : throw new JsonRefusal("ERR index out of bounds"));
+        Insert(call, path, path.Text, firstValue: 4, count => index >= -count && index <= count ? (int)(index < 0 ? index + count : index) : throw new JsonRefusalException("ERR index out of bounds"));
     }
 
     private static void Insert(JsonCall call, DocumentPath path, string nameOfPath, int firstValue, Func<int, int> placeAmong)
@@ -112,7 +112,7 @@ internal static class JsonArrayCommands
         DocumentPath path = call.PathAt(pathAt);
         long index = call.IntegerAt(pathAt + 1, otherwise: -1);
         if (path.IsLegacy && layout.Format != JsonFormat.String)
-            throw new JsonRefusal("ERR Legacy paths are supported only with FORMAT STRINGS");
+            throw new JsonRefusalException("ERR Legacy paths are supported only with FORMAT STRINGS");
         call.ChangeEach(path, JsonType.Array, () => DocumentPath.Missing(path.Text, NoArray), Answer, Change);
 
         bool Answer(int array)

@@ -1,11 +1,11 @@
 using Torc.Core.Cells;
 using Torc.Node.Commands.Collections;
-using Torc.Node.Commands.Json.Paths;
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 
-/// <summary>One JSON command on the document of its key. A handler that throws a <see cref="JsonRefusal"/> has changed nothing, and that is all its reply.</summary>
+/// <summary>One JSON command on the document of its key. A handler that throws a <see cref="JsonRefusalException"/> has changed nothing, and that is all its reply.</summary>
 internal sealed class JsonCall : IDisposable
 {
     private const int StepsOfPathCharacter = 16;
@@ -39,7 +39,7 @@ internal sealed class JsonCall : IDisposable
     public bool Exists => _document.Length > 0;
 
     /// <summary>Valid until the next change.</summary>
-    public JsonTree Tree => _tree ??= Exists ? new JsonTree(Document, Limits) : throw new JsonRefusal("ERR could not perform this operation on a key that doesn't exist");
+    public JsonTree Tree => _tree ??= Exists ? new JsonTree(Document, Limits) : throw new JsonRefusalException("ERR could not perform this operation on a key that doesn't exist");
 
     /// <summary>The change is only tried: it is refused as ever, but not stored.</summary>
     public bool IsTrial { get; set; }
@@ -53,7 +53,7 @@ internal sealed class JsonCall : IDisposable
     public static CommandSpec Plan(string name, int arity, string since, string syntax, Func<CommandPlan> plan, KeyPositions keys, bool isWrite, ArgumentCheck check, string summary) =>
         Family.Plan(name, arity, since, syntax, plan, keys, [isWrite ? "RW access update" : "RO access"], summary, isWrite, check: check);
 
-    public static JsonRefusal WrongType(string expected, ReadOnlySpan<byte> found) => new($"WRONGTYPE wrong type of path value - expected {expected} but found {JsonText.NameOfType(found)}");
+    public static JsonRefusalException WrongType(string expected, ReadOnlySpan<byte> found) => new($"WRONGTYPE wrong type of path value - expected {expected} but found {JsonText.NameOfType(found)}");
 
     /// <summary>The root when the arguments end before.</summary>
     public DocumentPath PathAt(int place)
@@ -76,11 +76,11 @@ internal sealed class JsonCall : IDisposable
     public void TakesUpTo(int place)
     {
         if (Arguments.Count > place + 1)
-            throw new JsonRefusal(CommandErrors.WrongArgumentCount(_request.Spec));
+            throw new JsonRefusalException(CommandErrors.WrongArgumentCount(_request.Spec));
     }
 
     public long IntegerAt(int place, long otherwise = 0) =>
-        place >= Arguments.Count ? otherwise : ArgumentText.TryInteger(Arguments[place], out long number) ? number : throw new JsonRefusal(CommandErrors.NotInteger.Text());
+        place >= Arguments.Count ? otherwise : ArgumentText.TryInteger(Arguments[place], out long number) ? number : throw new JsonRefusalException(CommandErrors.NotInteger.Text());
 
     /// <summary>The compact text of the arguments from one place up to another, with commas between them.</summary>
     public byte[] ValuesAt(int first, int last, out int depth)
@@ -118,7 +118,7 @@ internal sealed class JsonCall : IDisposable
     /// <param name="answer">Replies for a value as it was, and tells whether it changes.</param>
     /// <param name="change">Of those that do.</param>
     /// <param name="addedDepth">Of what the change brings.</param>
-    public void ChangeEach(DocumentPath path, JsonType type, Func<JsonRefusal> missing, Func<int, bool> answer, ValueChange change, int addedDepth = 0)
+    public void ChangeEach(DocumentPath path, JsonType type, Func<JsonRefusalException> missing, Func<int, bool> answer, ValueChange change, int addedDepth = 0)
     {
         List<int> values = path.Find(Tree), changing = [];
         if (path.IsLegacy && !values.Exists(value => Tree.TypeOf(value) == type))
@@ -200,7 +200,7 @@ internal sealed class JsonCall : IDisposable
             handler(this);
             return _document.Length <= Math.Max(bytesMax, before) ? true : throw JsonLimits.TooLong(bytesMax);
         }
-        catch (JsonRefusal refusal)
+        catch (JsonRefusalException refusal)
         {
             Reply.Truncate(_replyStart);
             Reply.Error(refusal.Message);

@@ -1,4 +1,5 @@
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 
@@ -38,8 +39,8 @@ internal sealed class JsonLayout(JsonCall call)
     public void Choose(ReadOnlySpan<byte> word, ReadOnlySpan<byte> ofText)
     {
         if (call.Protocol != RespProtocol.Resp3)
-            throw new JsonRefusal("ERR FORMAT argument is not supported on RESP2");
-        Format = word.Is(ofText) ? JsonFormat.String : word.Is("EXPAND1"u8) ? JsonFormat.Expand1 : word.Is("EXPAND"u8) ? JsonFormat.Expand : throw new JsonRefusal("ERR wrong reply format");
+            throw new JsonRefusalException("ERR FORMAT argument is not supported on RESP2");
+        Format = word.Is(ofText) ? JsonFormat.String : word.Is("EXPAND1"u8) ? JsonFormat.Expand1 : word.Is("EXPAND"u8) ? JsonFormat.Expand : throw new JsonRefusalException("ERR wrong reply format");
     }
 
     /// <summary>Appends the text of a value that stands at a depth.</summary>

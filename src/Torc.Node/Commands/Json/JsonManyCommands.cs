@@ -1,7 +1,7 @@
 using System.Text;
-using Torc.Node.Commands.Json.Paths;
 using Torc.Node.Commands.Strings;
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 
@@ -29,7 +29,7 @@ internal static class JsonManyCommands
             DocumentPath.Parse(request.Arguments[request.Arguments.Count - 1]);
             return true;
         }
-        catch (JsonRefusal refusal)
+        catch (JsonRefusalException refusal)
         {
             reply.Error(refusal.Message);
             return false;

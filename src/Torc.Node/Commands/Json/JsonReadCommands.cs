@@ -1,5 +1,5 @@
-using Torc.Node.Commands.Json.Paths;
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 
@@ -84,7 +84,7 @@ internal static class JsonReadCommands
         }
         return paths.Count > 0 ? paths : [DocumentPath.LegacyRoot];
 
-        byte[] ValueAt(int place) => place < arguments.Count ? arguments[place].ToArray() : throw new JsonRefusal(CommandErrors.Syntax.Text());
+        byte[] ValueAt(int place) => place < arguments.Count ? arguments[place].ToArray() : throw new JsonRefusalException(CommandErrors.Syntax.Text());
     }
 
     /// <summary>An object with a member for each path.</summary>

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 

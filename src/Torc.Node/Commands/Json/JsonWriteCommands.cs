@@ -1,5 +1,5 @@
-using Torc.Node.Commands.Json.Paths;
 using Torc.Protocols.Resp;
+using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Json;
 
@@ -38,7 +38,7 @@ internal static class JsonWriteCommands
 
     private static bool SetRoot(JsonCall call, DocumentPath path, byte[] value)
     {
-        call.Replace(path.IsRoot ? value : throw new JsonRefusal("ERR new objects must be created at the root"));
+        call.Replace(path.IsRoot ? value : throw new JsonRefusalException("ERR new objects must be created at the root"));
         return true;
     }
 
@@ -46,11 +46,11 @@ internal static class JsonWriteCommands
     private static bool AddMember(JsonCall call, DocumentPath path, byte[] value, int depth)
     {
         if (!Array.TrueForAll(path.Steps, static step => step.IsStatic))
-            throw new JsonRefusal("ERR wrong static path: a member is added only by a path of single names and indices");
+            throw new JsonRefusalException("ERR wrong static path: a member is added only by a path of single names and indices");
         if (path.Find(call.Tree).Count > 0)
             return false;
         if (path.Steps[^1].Selectors[0] is not Selector.Member member)
-            throw new JsonRefusal("ERR array index out of range");
+            throw new JsonRefusalException("ERR array index out of range");
         List<int> parents = PathStep.Follow(path.Steps.AsSpan(..^1), call.Tree, JsonTree.Root);
         parents.RemoveAll(parent => call.Tree.TypeOf(parent) != JsonType.Object);
         return call.Rewrite(parents, Add, depth) > 0;
@@ -75,7 +75,7 @@ internal static class JsonWriteCommands
         CommandBuffer arguments = call.Arguments;
         bool ifMissing = arguments.Count == 5 && arguments[4].Is("NX"u8), ifPresent = arguments.Count == 5 && arguments[4].Is("XX"u8);
         if (arguments.Count > 4 && !ifMissing && !ifPresent)
-            throw new JsonRefusal(CommandErrors.Syntax.Text());
+            throw new JsonRefusalException(CommandErrors.Syntax.Text());
         AnswerSet(call, Set(call, 2, ifMissing, ifPresent));
     }
 
@@ -157,7 +157,7 @@ internal static class JsonWriteCommands
     {
         DocumentPath path = call.PathAt(2);
         byte[] given = call.ValuesAt(3, 3, out _);
-        JsonNumber other = JsonText.TypeOf(given) == JsonType.Number ? JsonNumber.Of(given) : throw new JsonRefusal("ERR bad input number");
+        JsonNumber other = JsonText.TypeOf(given) == JsonType.Number ? JsonNumber.Of(given) : throw new JsonRefusalException("ERR bad input number");
         JsonTree tree = call.Tree;
         List<int> found = path.Find(tree), numbers = found.FindAll(value => tree.TypeOf(value) == JsonType.Number);
         using var text = new ByteWriter();

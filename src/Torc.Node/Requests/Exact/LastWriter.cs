@@ -13,7 +13,10 @@ internal static class LastWriter
 
     private const long FollowedMsMax = 600_000;
 
-    /// <summary>This node wrote all of the row, in this run and lately, and nobody was promised more. Old stamps do not come back: floors are closed above them.</summary>
+    /// <summary>
+    /// This node wrote all of the row, in this run and lately, and nobody was promised more. Old stamps do not come back: floors are closed above them.
+    /// A change that follows keeps the time of the row, so it must not be one that an index skips.
+    /// </summary>
     public static bool MayFollow(KeyOperation operation, in RowView row)
     {
         Shard shard = operation.Shard;
@@ -23,7 +26,7 @@ internal static class LastWriter
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;
         long ageMsMax = shard.Options.TombstoneAgeMs > 0 ? Math.Min(shard.Options.TombstoneAgeMs / 2, FollowedMsMax) : FollowedMsMax;
         return steps < StepsMax && ageMs < ageMsMax && row.MaxVersion.Stamp > shard.Garbage.Of(operation.Request.Partition).Closed
-            && shard.Promises.OfWrites(operation.RecordKey) <= row.MaxVersion;
+            && shard.Promises.OfWrites(operation.RecordKey) <= row.MaxVersion && !shard.Indexes.Skip(operation.RecordKey, row.MaxVersion.WallMs);
     }
 
     /// <summary>What the other copies are told of a change. Asked before it is applied, which may overwrite the row that it was made on.</summary>

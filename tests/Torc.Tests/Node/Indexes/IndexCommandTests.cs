@@ -118,6 +118,17 @@ public sealed class IndexCommandTests
     }
 
     [Fact]
+    public void What_was_left_out_comes_in_when_its_last_writer_changes_it()
+    {
+        _cluster.Ask(0, "HINCRBY d:1 n 1").ShouldBe(":2");
+        _cluster.Ask(0, "FT.CREATE j SKIPINITIALSCAN SCHEMA n NUMERIC").ShouldBe("+OK");
+        _cluster.Loop.Elapse(20);
+        _cluster.Count(2, index: "j").ShouldBe("0");
+        _cluster.Ask(0, "HINCRBY d:1 n 1").ShouldBe(":3");
+        _cluster.Count(2, "@n:[3 3]", "j").ShouldBe("1");
+    }
+
+    [Fact]
     public void DD_deletes_the_documents_and_nothing_else()
     {
         _cluster.Fill(600);

@@ -3,8 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Torc.Base;
 using Torc.Core.Maps;
-using Torc.Node.Commands.Json;
-using Torc.Node.Commands.Json.Paths;
+using Torc.Search.Json;
 
 namespace Torc.Tests.Node.Commands.Documents;
 
@@ -90,7 +89,7 @@ public sealed class JsonLimitTests
                 DocumentPath.Parse(Encoding.UTF8.GetBytes(path)).Find(tree).ShouldAllBe(value => value < tree.Count);
                 paths++;
             }
-            catch (JsonRefusal refusal)
+            catch (JsonRefusalException refusal)
             {
                 refusal.Message.ShouldStartWith("ERR invalid path");
             }

@@ -3,10 +3,11 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
+using Torc.Base;
 
-namespace Torc.Node.Commands.Json;
+namespace Torc.Search.Json;
 
-internal enum JsonType
+public enum JsonType
 {
     Null,
     Boolean,
@@ -20,7 +21,7 @@ internal enum JsonType
 /// The compact text that rows hold and that RedisJSON answers: no spaces, no name twice in an object, one spelling of each number, and only the escapes that must be.
 /// So equal strings are equal bytes, and any part of a document is a reply as it stands.
 /// </summary>
-internal static class JsonText
+public static class JsonText
 {
     private static readonly SearchValues<byte> Escaped = SearchValues.Create([.. Enumerable.Range(0, ' ').Select(static control => (byte)control), (byte)'"', (byte)'\\']);
 
@@ -46,11 +47,11 @@ internal static class JsonText
     };
 
     /// <summary>Appends the compact text of what a client sent, and returns how deep it is nested.</summary>
-    /// <exception cref="JsonRefusal">It is no JSON, or over a limit.</exception>
+    /// <exception cref="JsonRefusalException">It is no JSON, or over a limit.</exception>
     public static int Compact(ReadOnlySpan<byte> sent, ByteWriter to)
     {
         if (!Utf8.IsValid(sent))
-            throw new JsonRefusal("ERR invalid JSON: the text is not UTF-8");
+            throw new JsonRefusalException("ERR invalid JSON: the text is not UTF-8");
         int start = to.Length, depth;
         bool mayRepeatNames;
         try
@@ -59,7 +60,7 @@ internal static class JsonText
         }
         catch (JsonException mistake)
         {
-            throw new JsonRefusal($"ERR invalid JSON at line {mistake.LineNumber + 1} column {mistake.BytePositionInLine + 1}: expected a value like 1, \"text\", [1,2] or {{\"name\":true}}");
+            throw new JsonRefusalException($"ERR invalid JSON at line {mistake.LineNumber + 1} column {mistake.BytePositionInLine + 1}: expected a value like 1, \"text\", [1,2] or {{\"name\":true}}");
         }
         if (mayRepeatNames)
         {
@@ -171,7 +172,7 @@ internal static class JsonText
             }
             catch (InvalidOperationException)
             {
-                throw new JsonRefusal($"ERR invalid JSON at byte {reader.TokenStartIndex + 1}: the string has half of a surrogate pair");
+                throw new JsonRefusalException($"ERR invalid JSON at byte {reader.TokenStartIndex + 1}: the string has half of a surrogate pair");
             }
             Quote(text.Written, to);
         }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Torc.Node.Commands.Json.Paths;
+namespace Torc.Search.Json;
 
 /// <summary>
 /// The regular expression of <c>=~</c>. All ways through it are followed at once (Thompson, 1968), and each is a step of the command's work.
@@ -68,7 +68,7 @@ internal sealed class TextPattern
         }
     }
 
-    private static JsonRefusal TooLarge() => new($"ERR the regular expression is over the limit of {StatesMax} states or {NestingMax} groups inside each other");
+    private static JsonRefusalException TooLarge() => new($"ERR the regular expression is over the limit of {StatesMax} states or {NestingMax} groups inside each other");
 
     private static bool IsOfWord(int rune) => rune != NoRune && (rune == '_' || Rune.IsLetterOrDigit(new Rune(rune)));
 

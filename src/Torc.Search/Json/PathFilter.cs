@@ -1,7 +1,9 @@
-namespace Torc.Node.Commands.Json.Paths;
+using System.Text;
 
-/// <summary>The condition of <c>[?(…)]</c>. It serves one command: a pattern that comes from the document is kept from value to value.</summary>
-internal abstract class PathFilter
+namespace Torc.Search.Json;
+
+/// <summary>The condition of <c>[?(…)]</c>. Immutable: the shards share the paths of an index.</summary>
+public abstract class PathFilter
 {
     public abstract bool Accepts(JsonTree tree, int value);
 
@@ -32,9 +34,6 @@ internal abstract class PathFilter
     /// <summary>Values of different types, and what is missing, are only unequal.</summary>
     public sealed class Comparison(FilterTerm left, string sign, FilterTerm right) : PathFilter
     {
-        private byte[] _source = [];
-        private TextPattern? _pattern;
-
         public override bool Accepts(JsonTree tree, int value)
         {
             ReadOnlySpan<byte> first = left.Text(tree, value, out int firstValue), second = right.Text(tree, value, out int secondValue);
@@ -58,15 +57,15 @@ internal abstract class PathFilter
 
         private bool Matches(ReadOnlySpan<byte> text, ReadOnlySpan<byte> source, JsonLimits limits)
         {
-            if (!source.SequenceEqual(_source))
-                (_source, _pattern) = (source.ToArray(), TextPattern.Parse(JsonText.Unquote(source).Text(), limits));
-            return _pattern?.IsIn(JsonText.Unquote(text), limits) ?? false;
+            if (!limits.Patterns.TryGetValue(this, out (byte[] Source, TextPattern? Pattern) last) || !source.SequenceEqual(last.Source))
+                limits.Patterns[this] = last = (source.ToArray(), TextPattern.Parse(Encoding.UTF8.GetString(JsonText.Unquote(source)), limits));
+            return last.Pattern?.IsIn(JsonText.Unquote(text), limits) ?? false;
         }
     }
 }
 
 /// <summary>A side of a comparison: a constant as compact text, or a path from <c>@</c> or <c>$</c>.</summary>
-internal sealed record FilterTerm(byte[]? Constant, PathStep[] Steps, bool IsFromRoot = false)
+public sealed record FilterTerm(byte[]? Constant, PathStep[] Steps, bool IsFromRoot = false)
 {
     /// <summary>Empty unless the path finds exactly one value.</summary>
     public ReadOnlySpan<byte> Text(JsonTree tree, int current, out int value)

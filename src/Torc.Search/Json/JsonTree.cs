@@ -1,13 +1,13 @@
 using System.Buffers;
 using System.Text;
 
-namespace Torc.Node.Commands.Json;
+namespace Torc.Search.Json;
 
 /// <summary>
 /// Where the values of a compact text (<see cref="JsonText"/>) lie. A value is a number: its place in the order of the text. So all that is inside a value follows it, up to
 /// <see cref="Behind"/>. It is made for one command in one pass, and has no object for a value.
 /// </summary>
-internal sealed class JsonTree : IDisposable
+public sealed class JsonTree : IDisposable
 {
     public const int Root = 0, None = -1;
 

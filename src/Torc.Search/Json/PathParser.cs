@@ -1,7 +1,8 @@
 using System.Text;
 using Json.Path;
+using Torc.Base;
 
-namespace Torc.Node.Commands.Json.Paths;
+namespace Torc.Search.Json;
 
 /// <summary>
 /// Reads RedisJSON's dialect of JSONPath. Names, indices and slices in brackets are those of RFC 9535, and JsonPath.Net reads them.
@@ -98,7 +99,7 @@ internal sealed class PathParser
     private PathFilter ReadCondition()
     {
         if (++_nesting > NestingMax)
-            throw new JsonRefusal($"ERR the path is over the limit of {NestingMax} filters and parentheses inside each other");
+            throw new JsonRefusalException($"ERR the path is over the limit of {NestingMax} filters and parentheses inside each other");
         PathFilter condition;
         if (Take("!"))
         {
@@ -133,7 +134,7 @@ internal sealed class PathParser
         {
             JsonText.Compact(Encoding.ASCII.GetBytes(_text[start.._at]), constant);
         }
-        catch (JsonRefusal)
+        catch (JsonRefusalException)
         {
             _at = start;
             throw Expected("'@', '$', a number, a quoted string, true, false or null");
@@ -167,5 +168,5 @@ internal sealed class PathParser
         return isThere;
     }
 
-    private JsonRefusal Expected(string what) => new($"ERR invalid path '{_text[_added..]}' at position {Math.Max(_at - _added, 0) + 1}: expected {what}");
+    private JsonRefusalException Expected(string what) => new($"ERR invalid path '{_text[_added..]}' at position {Math.Max(_at - _added, 0) + 1}: expected {what}");
 }

@@ -1,12 +1,13 @@
+using System.Text;
 using System.Text.Unicode;
 
-namespace Torc.Node.Commands.Json.Paths;
+namespace Torc.Search.Json;
 
 /// <summary>
 /// A path as a client wrote it. One that begins with <c>$</c> is a JSONPath, and a command answers for each value that it finds. Any other is a legacy path:
 /// the same without the <c>$</c>, with one answer.
 /// </summary>
-internal sealed class DocumentPath
+public sealed class DocumentPath
 {
     private const int BytesMax = 4096;
 
@@ -34,13 +35,13 @@ internal sealed class DocumentPath
 
     public bool IsRoot => Steps.Length == 0;
 
-    /// <exception cref="JsonRefusal">It is no path.</exception>
+    /// <exception cref="JsonRefusalException">It is no path.</exception>
     public static DocumentPath Parse(ReadOnlySpan<byte> text) => text switch
     {
         [(byte)'$'] => Root,
         [(byte)'.'] => LegacyRoot,
-        { Length: > BytesMax } => throw new JsonRefusal($"ERR the path is over the limit of {BytesMax} bytes"),
-        _ => Utf8.IsValid(text) ? new DocumentPath(text.Text()) : throw new JsonRefusal("ERR invalid path: the text is not UTF-8"),
+        { Length: > BytesMax } => throw new JsonRefusalException($"ERR the path is over the limit of {BytesMax} bytes"),
+        _ => Utf8.IsValid(text) ? new DocumentPath(Encoding.UTF8.GetString(text)) : throw new JsonRefusalException("ERR invalid path: the text is not UTF-8"),
     };
 
     public List<int> Find(JsonTree tree) => PathStep.Follow(Steps, tree, JsonTree.Root);
@@ -48,5 +49,5 @@ internal sealed class DocumentPath
     /// <summary>The one value that a legacy path reads.</summary>
     public int FindFirst(JsonTree tree) => Find(tree) is [int first, ..] ? first : throw Missing(Text);
 
-    public static JsonRefusal Missing(string path, string? or = null) => new($"ERR Path '{path}' does not exist{(or is null ? "" : " or " + or)}");
+    public static JsonRefusalException Missing(string path, string? or = null) => new($"ERR Path '{path}' does not exist{(or is null ? "" : " or " + or)}");
 }

@@ -1,12 +1,13 @@
 using System.Globalization;
+using Torc.Base;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Commands.Json;
+namespace Torc.Search.Json;
 
 /// <summary>A number as RedisJSON keeps it: an integer of 64 bits, or else a double, whose text always has a point or an exponent.</summary>
 /// <param name="Integer">Null for a double.</param>
 /// <param name="Real">The value, or the double that is nearest to it.</param>
-internal readonly record struct JsonNumber(long? Integer, double Real)
+public readonly record struct JsonNumber(long? Integer, double Real)
 {
     /// <summary>Between these powers of ten a double is written without an exponent.</summary>
     private const int PlainExponentMin = -5, PlainExponentMax = 15;
@@ -26,7 +27,7 @@ internal readonly record struct JsonNumber(long? Integer, double Real)
             return;
         }
         double real = double.Parse(sent, CultureInfo.InvariantCulture);
-        WriteReal(double.IsFinite(real) ? real : throw new JsonRefusal("ERR invalid JSON: number out of range"), to);
+        WriteReal(double.IsFinite(real) ? real : throw new JsonRefusalException("ERR invalid JSON: number out of range"), to);
     }
 
     public static int Compare(JsonNumber left, JsonNumber right) => left.Integer is { } first && right.Integer is { } second ? first.CompareTo(second) : left.Real.CompareTo(right.Real);
@@ -65,8 +66,8 @@ internal readonly record struct JsonNumber(long? Integer, double Real)
     private static JsonNumber Result(Int128? integer, double real)
     {
         if (integer is { } exact)
-            return exact >= long.MinValue && exact <= long.MaxValue ? new((long)exact, (long)exact) : throw new JsonRefusal("ERR numeric overflow: the result is no integer of 64 bits");
-        return double.IsFinite(real) ? new(null, real) : throw new JsonRefusal("ERR result is not a number");
+            return exact >= long.MinValue && exact <= long.MaxValue ? new((long)exact, (long)exact) : throw new JsonRefusalException("ERR numeric overflow: the result is no integer of 64 bits");
+        return double.IsFinite(real) ? new(null, real) : throw new JsonRefusalException("ERR result is not a number");
     }
 
     /// <summary>The shortest digits that read back as this double: 0.25, 100.0, 1e21, 1.5e-7.</summary>

@@ -1,7 +1,7 @@
-namespace Torc.Node.Commands.Json.Paths;
+namespace Torc.Search.Json;
 
 /// <summary>One step of a path: what its selectors choose among the children of a value. After <c>..</c> also among those of all values inside it.</summary>
-internal sealed record PathStep(Selector[] Selectors, bool Descends = false)
+public sealed record PathStep(Selector[] Selectors, bool Descends = false)
 {
     /// <summary>It chooses one child at most.</summary>
     public bool IsStatic => this is { Descends: false, Selectors: [Selector.Member or Selector.Element] };
@@ -31,7 +31,7 @@ internal sealed record PathStep(Selector[] Selectors, bool Descends = false)
     }
 }
 
-internal abstract record Selector
+public abstract record Selector
 {
     /// <summary>Adds the chosen children of a value.</summary>
     public abstract void Select(JsonTree tree, int value, List<int> found);

@@ -4,7 +4,7 @@ using Torc.Base;
 namespace Torc.Search.Documents;
 
 /// <summary>JSON that may be malformed: a plain string can hold anything.</summary>
-internal static class JsonText
+internal static class LooseJson
 {
     public const int DepthMax = 130;
 
