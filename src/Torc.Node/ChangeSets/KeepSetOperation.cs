@@ -46,8 +46,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
 
     public static void Run(Shard shard, Request request)
     {
-        if (request.Change.IsNone)
-            request.Change = shard.Unsettled.NextName();
+        shard.Unsettled.Name(request);
         var keys = new HoldOperation?[KeepSetCommand.PartsOf(request)];
         for (int part = 0; part < keys.Length; part++)
         {

@@ -21,6 +21,12 @@ internal sealed class ChangeRun
     /// <summary>Some run of it may have made the change already.</summary>
     public bool MayBeMade { get; set; }
 
+    /// <summary>The number under which this node lists it as not settled; 0: it does not.</summary>
+    public ulong UnderWay { get; set; }
+
+    /// <summary>This node sent it to another coordinator, where a run may outlast the answer.</summary>
+    public bool WasGivenAway { get; set; }
+
     /// <summary>Of a change that another node's client asked for: that node's first change of the key that is not settled, and <see cref="Repeated"/> before it.</summary>
     public ulong FirstUnsettled { get; set; }
 
@@ -37,9 +43,9 @@ internal sealed class ChangeRun
         Name = ChangeName.None;
         Outranked = Version.None;
         OutrankedAnswer = [];
-        MayBeMade = IsPassedOn = IsOutrankedByOwn = false;
+        MayBeMade = IsPassedOn = IsOutrankedByOwn = WasGivenAway = false;
         Turn = null;
-        FirstUnsettled = 0;
+        FirstUnsettled = UnderWay = 0;
         Repeated.Clear();
     }
 }

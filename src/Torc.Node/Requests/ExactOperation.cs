@@ -91,8 +91,7 @@ internal class ExactOperation : ReadThenWriteOperation
         }
         if (!Shard.Gate.Hold(this))
             return;
-        if (Request.Change.IsNone)
-            Request.Change = Shard.Unsettled.NextName();
+        Shard.Unsettled.Name(Request);
         Run(null);
     }
 
@@ -207,10 +206,6 @@ internal class ExactOperation : ReadThenWriteOperation
 
     protected override void OnAnswering() => _joined.OnAcknowledged();
 
-    internal void OnSentBehind() => _joined.OnSentBehind();
-
-    protected override void OnEnded() => _joined.OnEnded();
-
     /// <summary>Too few can hold it now. It may be on some: only another attempt tells.</summary>
     public override void OnWriteFailed(int acknowledged, int required) => Wait();
 
@@ -257,8 +252,7 @@ internal class ExactOperation : ReadThenWriteOperation
     {
         _isNew = _isCounted = false;
         _attempts = 0;
-        if (Request.Change.IsNone)
-            Request.Change = Shard.Unsettled.NextName();
+        Shard.Unsettled.Name(Request);
     }
 
     private void Run(ColdRead? finished)
@@ -480,8 +474,7 @@ internal class ExactOperation : ReadThenWriteOperation
 
     private bool TryMakeBehind(in RowView row, Version stamp, bool anyValue, ByteWriter unnamed, out bool changes)
     {
-        if (Request.Change.IsNone)
-            Request.Change = Shard.Unsettled.NextName();
+        Shard.Unsettled.Name(Request);
         Delta.Clear();
         Reply.Clear();
         _row.Clear();

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Torc.Node.Commands;
-using Torc.Node.Commands.Units;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Sessions;
 using Torc.Node.Shards;
@@ -34,13 +33,9 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public void Name()
     {
         _isNamed = true;
-        if (request.Change.IsNone)
-            request.Change = Shard.Unsettled.NextName();
-        if (IsOfThisNode)
-            Shard.Unsettled.Began(request);
+        Shard.Unsettled.Name(request);
+        request.Run.WasGivenAway = true;
     }
-
-    private bool IsOfThisNode => request.Session is not null;
 
     public void Send(ushort node)
     {
@@ -52,8 +47,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
             ForwardMessage.Write(to, Id, request);
             return;
         }
-        ReadOnlySpan<ulong> repeated = CollectionsMarshal.AsSpan(request.Run.Repeated);
-        ulong first = KeepSetCommand.Is(request.Spec) ? Shard.Unsettled.FirstOfAll() : IsOfThisNode ? Shard.Unsettled.FirstOf(request, out repeated) : request.Run.FirstUnsettled;
+        ulong first = Shard.Unsettled.FirstToTell(request, out ReadOnlySpan<ulong> repeated);
         NamedForwardMessage.Write(to, Id, request, first, repeated);
     }
 
@@ -147,7 +141,6 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         else if (next == Shard.View.Self)
         {
             Leave();
-            Settle();
             Shard.RunHere(request);
         }
         else
@@ -178,6 +171,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         }
         else
         {
+            Shard.Unsettled.Ended(request);
             ByteWriter bytes = Shard.Outbox.ReplyBytes;
             Shard.Outbox.ReadyReplies.Add(new SessionReply(request, bytes.Length, reply.Reply.Length));
             bytes.Write(reply.Reply);
@@ -194,16 +188,9 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         End();
     }
 
-    private void Settle()
-    {
-        if (_isNamed && IsOfThisNode)
-            Shard.Unsettled.Ended(request);
-    }
-
     private void End()
     {
         Leave();
-        Settle();
         Shard.Refused.GoOn(Line);
     }
 }

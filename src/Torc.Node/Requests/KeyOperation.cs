@@ -183,7 +183,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         }
         else
         {
-            Request.Change = Request.Change.IsNone ? ChangeName.None : Shard.Unsettled.NextName();
+            Shard.Unsettled.Rename(Request);
             DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         }
     }

@@ -27,6 +27,7 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
 
     public void End(Request request, bool refused = false)
     {
+        shard.Unsettled.Ended(request);
         if (request.Session is not null)
         {
             Outbox outbox = shard.Outbox;
@@ -59,6 +60,7 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
             Send(request, reply, refused: false);
             return;
         }
+        shard.Unsettled.Ended(request);
         ByteWriter bytes = shard.Outbox.ReplyBytes;
         shard.Outbox.ReadyReplies.Add(new SessionReply(request, bytes.Length, reply.Length));
         bytes.Write(reply);

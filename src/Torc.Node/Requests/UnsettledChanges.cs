@@ -1,6 +1,7 @@
 // Which changes may still run somewhere, so that rows have to name them (Core/Cells/RowChanges).
 //
-// A change is settled when its client's node has the answer and gave it to one coordinator only. One that it gave to another, since the first died or did not answer, may run at
+// A change is under way from when it gets its name until it is answered, wherever it runs or waits in between.
+// It is settled when its client's node has the answer and gave it to one coordinator only. One that it gave to another, since the first died or did not answer, may run at
 // the first for as long as an operation lasts: its name stays for that time.
 //
 // Each node knows this of its own clients' changes. It tells the coordinator, with each change that it sends, which others on the same key are not settled. A node that ended has
@@ -9,6 +10,7 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Cells;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Units;
 using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
 
@@ -55,7 +57,7 @@ internal sealed class UnsettledChanges(Shard shard)
     /// A clock that followed one that is ahead gives the same stamps again after a restart, and a change with the name of an earlier one would be taken for made. So each run
     /// has stamps of its own for names, by the count of its starts.
     /// </remarks>
-    public ChangeName NextName()
+    private ChangeName NextName()
     {
         // Of the clock that stamps: so it is above every flush that this node has heard of.
         ulong number = StampNow();
@@ -89,40 +91,43 @@ internal sealed class UnsettledChanges(Shard shard)
         return name.Number < (name.Node == shard.View.Self ? _start : _ends.GetValueOrDefault(name.Node, _start));
     }
 
-    /// <summary>A change is given to another node, or is written here together with the one in front of it.</summary>
-    public void Began(Request request)
+    /// <summary>Gives a change a name, unless it has one. It is under way until <see cref="Ended"/>.</summary>
+    public void Name(Request request)
     {
-        if (!request.Change.HasTime)
-            return; // its number is no stamp, and rows name it for as long as its client may take
+        if (!request.Change.IsNone)
+            return;
+        request.Change = NextName();
+        request.Run.UnderWay = request.Change.Number;
         ref OfKey? changes = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);
         changes ??= _free.TryPop(out OfKey? free) ? free : new OfKey();
-        List<ulong> numbers = changes.UnderWay;
-        int place = numbers.Count;
-        while (place > 0 && numbers[place - 1] > request.Change.Number)
-            place--;
-        numbers.Insert(place, request.Change.Number);
+        changes.UnderWay.Add(request.Change.Number);
     }
 
-    /// <summary>Its client has an answer.</summary>
+    /// <summary>No run has made the change, and it goes on as if it had just come.</summary>
+    public void Rename(Request request)
+    {
+        if (request.Change.IsNone)
+            return;
+        Ended(request);
+        request.Change = ChangeName.None;
+        Name(request);
+    }
+
+    /// <summary>A request is answered, whatever it is.</summary>
     public void Ended(Request request)
     {
-        if (!request.Change.HasTime || !_byKey.TryGetValue(request.GateKey, out OfKey? changes))
+        if (request.Change.IsNone || request.Run.UnderWay == 0)
             return;
-        changes.UnderWay.Remove(request.Change.Number);
-        if (request.MayBeMade)
+        ulong number = request.Run.UnderWay;
+        request.Run.UnderWay = 0;
+        OfKey changes = _byKey[request.GateKey];
+        changes.UnderWay.Remove(number);
+        if (request.Run.WasGivenAway && request.MayBeMade)
         {
-            changes.Repeated.Add(request.Change.Number);
-            _repeated.Enqueue((request.GateKey, request.Change.Number, shard.Now.MonotonicMicros + shard.Options.ChangeLifeMs * Instant.MicrosPerMs));
+            changes.Repeated.Add(number);
+            _repeated.Enqueue((request.GateKey, number, shard.Now.MonotonicMicros + shard.Options.ChangeLifeMs * Instant.MicrosPerMs));
         }
         FreeIfEmpty(request.GateKey, changes);
-    }
-
-    /// <summary>One that was written together with another has left its key's queue. No run of it is under way here.</summary>
-    public void EndedHere(ulong gateKey, ulong number)
-    {
-        OfKey changes = _byKey[gateKey];
-        changes.UnderWay.Remove(number);
-        FreeIfEmpty(gateKey, changes);
     }
 
     private void ForgetRepeated()
@@ -144,8 +149,17 @@ internal sealed class UnsettledChanges(Shard shard)
         _free.Push(changes);
     }
 
-    /// <summary>For the coordinator: the first change of the key under way, which is this one at the latest, and those before it that were repeated.</summary>
-    public ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
+    /// <summary>What a coordinator is told with a change: this node's names below it are settled, but for those that were repeated.</summary>
+    /// <remarks>The change may run late. So this is never above a name that is still to be given.</remarks>
+    public ulong FirstToTell(Request request, out ReadOnlySpan<ulong> repeated)
+    {
+        repeated = default;
+        ulong first = KeepSetCommand.Is(request.Spec) ? FirstOfAll() : FirstOf(request, out repeated);
+        return request.Run.UnderWay != 0 ? first : Math.Min(first, StampNow());
+    }
+
+    /// <summary>The first change of the key under way, which is this one at the latest, and those before it that were repeated.</summary>
+    private ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
     {
         ForgetRepeated();
         OfKey? changes = _byKey.GetValueOrDefault(request.GateKey);
@@ -157,13 +171,13 @@ internal sealed class UnsettledChanges(Shard shard)
                 first = Math.Min(first, untold);
             repeated = repeated[..RepeatedMax];
         }
-        // One that runs here, while other nodes take another for the key's coordinator. It may have come from another node without a name (ModifyOperation).
+        // A set of changes is listed under its first key only. Here it holds all of them.
         Request? here = shard.Gate.HolderOf(request.GateKey)?.Request;
-        return here is { Session: not null } or { Change.IsNone: false, Run.IsPassedOn: true } && here.Change.Node == shard.View.Self ? Math.Min(first, here.Change.Number) : first;
+        return here is { Session: not null } && here.Change.Node == shard.View.Self ? Math.Min(first, here.Change.Number) : first;
     }
 
     /// <summary>The first that is not settled, whatever its key: for a change of many keys.</summary>
-    public ulong FirstOfAll()
+    private ulong FirstOfAll()
     {
         ForgetRepeated();
         ulong first = ulong.MaxValue;

@@ -23,7 +23,6 @@ internal sealed class JoinedChanges(ExactOperation first)
 
     private readonly List<(ExactOperation Operation, ulong Id, bool IsChange)> _joined = [];
     private readonly ByteWriter _unnamed = new(); // those at the end of them that found nothing to do
-    private ulong _unsettled; // the number of the first, when it went with another itself and is a change of this node
 
     public int Count => _joined.Count;
 
@@ -109,24 +108,7 @@ internal sealed class JoinedChanges(ExactOperation first)
     public void OnSent()
     {
         for (int named = _joined.FindLastIndex(static joined => joined.IsChange); named >= 0; named--)
-            _joined[named].Operation.OnSentBehind();
-    }
-
-    /// <summary>The first is itself in the write of one in front of it. It may run again, so it is not settled, though it does not hold the key.</summary>
-    public void OnSentBehind()
-    {
-        first.Request.MayBeMade = true;
-        if (first.Request.Change.Node != first.Shard.View.Self)
-            return; // its client's node says so
-        _unsettled = first.Request.Change.Number;
-        first.Shard.Unsettled.Began(first.Request);
-    }
-
-    public void OnEnded()
-    {
-        if (_unsettled != 0)
-            first.Shard.Unsettled.EndedHere(first.GateKey, _unsettled);
-        _unsettled = 0;
+            _joined[named].Operation.Request.MayBeMade = true;
     }
 
     /// <summary>The row counts.</summary>

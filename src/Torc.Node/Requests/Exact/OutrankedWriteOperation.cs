@@ -29,11 +29,7 @@ internal sealed class OutrankedWriteOperation(Shard shard, Version place, Joined
         Shard.Unsettled.Outranked.Made(Request, place, Shard.Now);
     }
 
-    protected override void OnEnded()
-    {
-        base.OnEnded();
-        joined?.OnLaterEnded(IsAcknowledged);
-    }
+    protected override void OnEnded() => joined?.OnLaterEnded(IsAcknowledged);
 
     /// <summary>A later write of this node is in the row, or was at a replica before another node's took its place.</summary>
     protected override bool IsReplacedBy(in RowView row) => Request.Run.IsOutrankedByOwn
