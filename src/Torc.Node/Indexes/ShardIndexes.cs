@@ -7,6 +7,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Shards;
+using Torc.Search.Indexing;
 using Torc.Storage;
 
 namespace Torc.Node.Indexes;
@@ -138,6 +139,7 @@ public sealed class ShardIndexes
     internal void Take(ReadOnlySpan<byte> key, ushort partition, in RowView row, bool defers, bool hasSameContent = false, bool isOfBuild = false)
     {
         bool isTaken = false;
+        DocumentVersion? version = null;
         long wallMs = _shard.Now.WallMs;
         foreach (ShardIndex index in _all)
         {
@@ -148,8 +150,8 @@ public sealed class ShardIndexes
             long stepsBefore = index.Part.PathSteps;
             if (!takes || (row.HasFieldDeadlines && !ElementReader.HasLive(row.Value, wallMs)))
                 index.Part.Remove(key);
-            else if (!defers && !(hasSameContent && index.Part.TryRestamp(key, RowDocuments.VersionOf(row), row.DeadlineMs)))
-                index.Part.Put(partition, key, RowDocuments.VersionOf(row), row.DeadlineMs, Documents.Indexed(index.Entry.Definition, row, wallMs));
+            else if (!defers && !(hasSameContent && index.Part.TryRestamp(key, version ??= RowDocuments.VersionOf(row), row.DeadlineMs)))
+                index.Part.Put(partition, key, version ??= RowDocuments.VersionOf(row), row.DeadlineMs, Documents.Indexed(index.Entry.Definition, row, wallMs));
             PathSteps += index.Part.PathSteps - stepsBefore;
         }
         long endMs = isTaken && !defers ? RowDocuments.NextEndMs(row, wallMs) : 0;

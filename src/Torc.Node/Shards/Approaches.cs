@@ -1,6 +1,8 @@
 using Torc.Node.Commands;
 using Torc.Node.Copies;
+using Torc.Node.Indexes;
 using Torc.Node.Peers.Messages;
+using Torc.Search.Indexing;
 using Torc.Storage;
 
 namespace Torc.Node.Shards;
@@ -16,6 +18,7 @@ public sealed class Approaches
 
     private readonly Shard _shard;
     private readonly RecordApproach[] _approaches = new RecordApproach[TogetherMax];
+    private readonly KeyApproaches _indexed = new();
 
     internal Approaches(Shard shard) => _shard = shard;
 
@@ -33,6 +36,7 @@ public sealed class Approaches
             Begin(key, request.Spec.IsWrite ? RecordUse.Change : RecordUse.Read, ref approaches[index]);
         }
         _shard.Store.Arrive(approaches[..count]);
+        _indexed.Arrive();
         return count;
     }
 
@@ -49,6 +53,7 @@ public sealed class Approaches
         }
         _shard.Store.Arrive(approaches[..count]);
         _shard.Operations.Arrive();
+        _indexed.Arrive();
         return count;
     }
 
@@ -56,6 +61,8 @@ public sealed class Approaches
     {
         if (ReplicaRequests.TryKeyOf(message, out RecordKey key, out RecordUse use))
             Begin(key, use, ref approach);
+        else if (message.Kind == PeerMessageKind.NamedForward && ForwardMessage.TryReadKey(NamedForwardMessage.ForwardBodyOf(message.Body), out byte keyspace, out ReadOnlySpan<byte> name))
+            Begin(new RecordKey(keyspace, message.Partition, name), RecordUse.Change, ref approach);
         else if (PeerReplies.TryOperationOf(message, out ulong operation))
             _shard.Operations.Approach(operation);
     }
@@ -65,5 +72,17 @@ public sealed class Approaches
         if (use == RecordUse.Change)
             _shard.Trees.Prefetch(key);
         _shard.Store.Approach(key, use, ref approach);
+        if (use == RecordUse.Change && _shard.Indexes.Follow(key.Keyspace))
+            BeginInIndexes(key.Key);
+    }
+
+    private void BeginInIndexes(ReadOnlySpan<byte> key)
+    {
+        IReadOnlyList<ShardIndex> indexes = _shard.Indexes.All;
+        for (int at = 0; at < indexes.Count; at++)
+        {
+            if (indexes[at].Entry.Definition.Covers(key))
+                _indexed.Add(indexes[at].Part, key);
+        }
     }
 }

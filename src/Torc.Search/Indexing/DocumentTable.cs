@@ -59,6 +59,12 @@ internal sealed class DocumentTable(ulong seed)
 
     public bool IsDoomed(int id) => HasDoomed && _stamps[id].Born <= _byPartition[_partitions[id]].Floor;
 
+    public void Approach(int id)
+    {
+        _stamps.Approach(id);
+        _expiries.Approach(id);
+    }
+
     public int FindOrAdd(ReadOnlySpan<byte> key, int partition)
     {
         int id = Keys.FindOrAdd(key, out bool isNew);

@@ -72,7 +72,10 @@ internal sealed class PartContents
     public void Approach(int id)
     {
         foreach (FieldIndex index in _fields)
+        {
+            index.Present.Approach(id);
             index.Approach(id);
+        }
     }
 
     /// <summary>Gives the document these values. Returns the field that could not take its own, if any; the caller then removes the document.</summary>

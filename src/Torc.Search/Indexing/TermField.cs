@@ -30,6 +30,20 @@ internal abstract class TermField(Field field, ulong seed) : FieldIndex(field)
         Lists.Approach(id);
     }
 
+    /// <summary>After <see cref="Approach"/>: the set that a document of one term would leave.</summary>
+    public void ApproachSet(int id)
+    {
+        if (Lists.Only(id) is int term and >= 0)
+            Postings.Approach(term);
+    }
+
+    /// <summary>After <see cref="ApproachSet"/>.</summary>
+    public void ApproachMembers(int id)
+    {
+        if (Lists.Only(id) is int term and >= 0)
+            Postings.ApproachMembers(term, id);
+    }
+
     /// <summary>Makes the terms in the intake those of the document.</summary>
     protected void Replace(int id, Intake intake)
     {

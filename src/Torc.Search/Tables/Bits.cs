@@ -18,6 +18,8 @@ internal sealed class Bits
 
     public bool Contains(int number) => (_words[number >> 6] & (1UL << number)) != 0;
 
+    public void Approach(int number) => _words.Approach(number >> 6);
+
     public bool Add(int number)
     {
         ref ulong word = ref _words.At(number >> 6);

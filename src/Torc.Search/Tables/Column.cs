@@ -14,6 +14,13 @@ internal static class Paging
 
     /// <summary>Greater than every number.</summary>
     public const int End = int.MaxValue;
+
+    /// <summary>Asks the processor for a value that is needed soon: several loads together take hardly longer than one.</summary>
+    public static unsafe void Approach<T>(ref T value)
+    {
+        if (Sse.IsSupported)
+            Sse.Prefetch0(Unsafe.AsPointer(ref value));
+    }
 }
 
 /// <summary>A value for each number, in pages that are made when they are first written. It grows without a long copy.</summary>
@@ -27,13 +34,13 @@ internal sealed class Column<T>(T absent = default)
     /// <summary>The page that holds the number; null if nothing was written there.</summary>
     public T[]? Page(int number) => (uint)(number >> Paging.Shift) < (uint)_pages.Length ? _pages[number >> Paging.Shift] : null;
 
-    public ref T At(int number) => ref Cell(Page(number) ?? NewPage(number >> Paging.Shift), number);
+    /// <remarks>Were the two branches joined, the compiler would touch the head of the page to see that it is not null.</remarks>
+    public ref T At(int number) => ref Page(number) is { } page ? ref Cell(page, number) : ref Cell(NewPage(number >> Paging.Shift), number);
 
-    /// <summary>Asks the processor for a value that is needed soon: several loads together take hardly longer than one.</summary>
-    public unsafe void Approach(int number)
+    public void Approach(int number)
     {
-        if (Sse.IsSupported && Page(number) is { } page)
-            Sse.Prefetch0(Unsafe.AsPointer(ref Cell(page, number)));
+        if (Page(number) is { } page)
+            Paging.Approach(ref Cell(page, number));
     }
 
     /// <summary>Every page has the same length. A look at it would be a second miss of the processor's cache.</summary>

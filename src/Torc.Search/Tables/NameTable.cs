@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.InteropServices;
 using Torc.Base;
 
 namespace Torc.Search.Tables;
@@ -91,11 +92,27 @@ internal sealed class NameTable(ulong seed)
         Epoch++;
     }
 
+    public uint Hash(ReadOnlySpan<byte> name) => (uint)StableHash.Hash64(name, seed);
+
+    /// <summary>The first of three steps that bring near what a look-up reads. The table is not empty.</summary>
+    public void ApproachSlot(uint hash) => Paging.Approach(ref SegmentOf(hash).Slots[Home(hash)]);
+
+    /// <summary>The second. Gives the number of some name with that hash, or -1.</summary>
+    public int ApproachEntry(uint hash)
+    {
+        Slot[] slots = SegmentOf(hash).Slots;
+        int at = Home(hash);
+        while (!slots[at].IsEmpty && slots[at].Hash != hash)
+            at = After(at);
+        _entries.Approach(slots[at].Number);
+        return slots[at].Number;
+    }
+
+    public void ApproachText(int number) => Paging.Approach(ref MemoryMarshal.GetReference(this[number]));
+
     private static int Home(uint hash) => (int)hash & (SegmentSlots - 1);
 
     private static int After(int at) => (at + 1) & (SegmentSlots - 1);
-
-    private uint Hash(ReadOnlySpan<byte> name) => (uint)StableHash.Hash64(name, seed);
 
     private int IndexOf(uint hash) => (int)((ulong)hash >> (32 - _depth));
 

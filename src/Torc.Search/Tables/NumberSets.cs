@@ -10,6 +10,7 @@ namespace Torc.Search.Tables;
 internal sealed class NumberSets
 {
     private const int BlockMax = 256;
+    private const int MembersPerLine = 16;
     private const int BytesPerSet = 16;
     private const int BytesPerBlock = BlockMax * 4 + 40;
 
@@ -27,6 +28,18 @@ internal sealed class NumberSets
     public int Count(int set) => _sets[set].Count;
 
     public void Approach(int set) => _sets.Approach(set);
+
+    /// <summary>Brings near the members among which a number is.</summary>
+    public void ApproachMembers(int set, int number)
+    {
+        Set found = _sets[set];
+        if (found.Count < 2)
+            return;
+        Span<Block> blocks = found.Room.Length > 0 ? default : CollectionsMarshal.AsSpan(_large[found.Large]);
+        Span<int> members = blocks.IsEmpty ? _small.As<int>(found.Room)[..found.Count] : blocks[BlockOf(blocks, number)].Members;
+        for (int at = 0; at < members.Length; at += MembersPerLine)
+            Paging.Approach(ref members[at]);
+    }
 
     /// <summary>Some of the members from this number on, in order; empty only when there is none. Valid until a change.</summary>
     public ReadOnlySpan<int> From(int set, int from)

@@ -32,6 +32,32 @@ public sealed class PartCostTests
         Start("@amount:[0 inf]").Step(_index, 1000).ShouldBe(StepOutcome.More);
     }
 
+    [Fact]
+    public void Keys_are_approached_without_allocation_whether_they_are_there_or_not()
+    {
+        IndexPart part = _index.Parts[0];
+        byte[][] keys = [[], .. Enumerable.Range(1, 1_199).Select(key => Encoding.UTF8.GetBytes($"session:{key}"))];
+        static string[] Users(int key) => ["in blocks", "in blocks", $"few{key / 50}", $"only{key}", "one,two"];
+        for (int key = 0; key < 1_000; key++)
+            part.Put(key % 7, keys[key], default, key % 2, SplitIndex.Pairs("user", Users(key)[key % 5]));
+        part.Remove(keys[1]).ShouldBeTrue();
+        part.RemovePartition(3);
+        (int, long) before = (part.Count, part.Bytes);
+        var approaches = new KeyApproaches();
+
+        Allocations.Least(() =>
+        {
+            for (int key = 0; key < keys.Length; key++)
+            {
+                approaches.Add(part, keys[key]);
+                approaches.Add(_index.Parts[1], keys[key]);
+                if (key % 150 == 149)
+                    approaches.Arrive();
+            }
+        }).ShouldBe(0);
+        (part.Count, part.Bytes).ShouldBe(before);
+    }
+
     [Theory]
     [InlineData("FT.CREATE i SCHEMA user TAG amount NUMERIC note TEXT")]
     [InlineData("FT.CREATE i ON STRING SCHEMA $.user TAG $.amount NUMERIC $.note TEXT")]

@@ -33,6 +33,22 @@ public static class ForwardMessage
             body.WriteBlob(request.Arguments[i]);
     }
 
+    /// <summary>Looks at no more than leads to the key.</summary>
+    public static bool TryReadKey(ReadOnlySpan<byte> body, out byte keyspace, out ReadOnlySpan<byte> key)
+    {
+        var reader = new ByteReader(body);
+        reader.ReadUInt64();
+        keyspace = reader.ReadByte();
+        reader.ReadUInt16(); // protocol and kind
+        int keyIndex = reader.ReadByte();
+        reader.ReadUInt16(); // levels
+        uint count = reader.ReadUInt32();
+        key = default;
+        for (int at = 0; at <= keyIndex && !reader.Failed; at++)
+            key = reader.ReadBlob();
+        return keyIndex < count && !reader.Failed;
+    }
+
     /// <summary>Fills a request; false when the bytes are not a request that this node knows how to run.</summary>
     public static bool TryRead(in PeerMessage message, CommandTable table, Core.Maps.ClusterMap map, Request into)
     {
