@@ -9,6 +9,7 @@ namespace Torc.Scripts.Library;
 internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDisposable
 {
     private readonly TextBuilder _to = new(call.Heap);
+    private WrittenTables _tables = new(options.EncodeDepthMax);
 
     public ReadOnlySpan<byte> Written => _to.Written;
 
@@ -44,12 +45,21 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
     {
         if (depth > options.EncodeDepthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             throw new LuaError($"Cannot serialise, excessive nesting ({depth})");
+        if (_tables.TryFind(table, depth - 1, out Range bytes))
+        {
+            _to.Repeat(bytes);
+            return;
+        }
+        if (_tables.IsSpent)
+            throw new LuaError($"Cannot serialise, excessive nesting ({options.EncodeDepthMax + 1L})");
+        var opened = _tables.Open(table, depth - 1, _to.Length);
         call.Work(1 + table.ArrayPart.Length / 4 + table.HashPart.Length / 2);
         int length = ArrayLength(table);
         if (length > 0)
             WriteArray(table, length, depth);
         else
             WriteObject(table, depth);
+        _tables.Close(table, depth - 1, opened, _to.Length);
     }
 
     /// <summary>The last index, or -1 when the table is no array.</summary>

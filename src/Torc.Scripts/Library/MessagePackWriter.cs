@@ -5,9 +5,11 @@ using Torc.Scripts.Values;
 namespace Torc.Scripts.Library;
 
 /// <summary>Writes values in their shortest form. What MessagePack cannot say, and tables too deep within tables, become nil.</summary>
-internal readonly ref struct MessagePackWriter(NativeCall call, TextBuilder to)
+internal ref struct MessagePackWriter(NativeCall call, TextBuilder to)
 {
     private const int DepthMax = 16;
+
+    private WrittenTables _tables = new(DepthMax);
 
     public void Write(in LuaValue value, int depth)
     {
@@ -20,14 +22,29 @@ internal readonly ref struct MessagePackWriter(NativeCall call, TextBuilder to)
         {
             WriteNumber(value.Number);
         }
-        else if (value.Object is LuaTable table && depth < DepthMax)
+        else if (value.Object is LuaTable table)
         {
-            WriteTable(table, depth + 1);
+            WriteOrRepeat(table, depth);
         }
         else
         {
             to.WriteByte(value.IsBoolean ? (value.IsTrue ? (byte)0xC3 : (byte)0xC2) : (byte)0xC0);
         }
+    }
+
+    private void WriteOrRepeat(LuaTable table, int depth)
+    {
+        if (_tables.TryFind(table, depth, out Range bytes))
+        {
+            to.Repeat(bytes);
+            return;
+        }
+        var opened = _tables.Open(table, depth, to.Length);
+        if (depth < DepthMax)
+            WriteTable(table, depth + 1);
+        else
+            to.WriteByte(0xC0);
+        _tables.Close(table, depth, opened, to.Length);
     }
 
     private void WriteTable(LuaTable table, int depth)

@@ -36,6 +36,14 @@ internal sealed class TextBuilder(Heap heap, int capacity = 256) : IDisposable
 
     public void Advance(int length) => _bytes.Advance(length);
 
+    /// <summary>Appends a part of what is written.</summary>
+    public void Repeat(Range part)
+    {
+        Span<byte> room = GetSpan(Written[part].Length);
+        Written[part].CopyTo(room);
+        Advance(room.Length);
+    }
+
     public void WriteZeros(int count)
     {
         for (; count > 0; count--)

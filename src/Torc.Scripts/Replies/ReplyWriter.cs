@@ -12,6 +12,10 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     private const int ChargedBytes = 1 << 16;
 
     private long _charged;
+    private WrittenTables _tables;
+
+    /// <summary>The tables and slots that were walked for the last reply.</summary>
+    public long SlotsWalked { get; private set; }
 
     /// <summary>The client's version.</summary>
     public RespProtocol Protocol { get; set; }
@@ -22,7 +26,16 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
     public void Write(in LuaValue value)
     {
         _charged = 0;
-        Write(value, 0);
+        _tables = new WrittenTables(DepthMax);
+        try
+        {
+            Write(value, 0);
+        }
+        finally
+        {
+            SlotsWalked = _tables.Slots;
+            _tables = default;
+        }
     }
 
     private void Write(in LuaValue value, int depth)
@@ -37,7 +50,7 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
         else if (value.IsNumber)
             to.Integer(LuaArithmetic.ToInt64(value.Number));
         else if (value.Object is LuaTable table)
-            WriteTable(table, depth);
+            WriteOrRepeat(table, depth);
         else if (value.IsBoolean)
             WriteBoolean(value.IsTrue);
         else
@@ -54,13 +67,51 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
             to.Null(Protocol);
     }
 
+    private void WriteOrRepeat(LuaTable table, int depth)
+    {
+        if (_tables.TryFind(table, depth, out Range bytes))
+        {
+            Repeat(bytes);
+            return;
+        }
+        if (_tables.IsSpent)
+            throw new LuaError("reached lua stack limit");
+        var opened = _tables.Open(table, depth, to.Length);
+        WriteTable(table, depth);
+        _tables.Close(table, depth, opened, to.Length);
+    }
+
+    private void Repeat(Range part)
+    {
+        int length = to.Written[part].Length;
+        heap.Charge(length);
+        _charged += length;
+        Span<byte> room = to.GetSpan(length);
+        to.Written[part].CopyTo(room);
+        to.Advance(length);
+    }
+
     private void WriteTable(LuaTable table, int depth)
     {
         if (depth >= DepthMax || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
             to.Error("ERR reached lua stack limit");
         else if (table.HashPart.IsEmpty)
             WriteArray(table, depth);
-        else if (table[ReplyNames.Err].Object is LuaString error)
+        else if (TryWriteScalar(table))
+            return;
+        else if (table[ReplyNames.Map].Object is LuaTable map)
+            WritePairs(map, depth, isMap: true);
+        else if (table[ReplyNames.Set].Object is LuaTable set)
+            WritePairs(set, depth, isMap: false);
+        else
+            WriteArray(table, depth);
+    }
+
+    /// <summary>A table that stands for one value. Apart from <see cref="WriteTable"/>, whose frame is on the stack once for each level.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryWriteScalar(LuaTable table)
+    {
+        if (table[ReplyNames.Err].Object is LuaString error)
             to.Error(error.Bytes.TrimEnd("\r\n"u8));
         else if (table[ReplyNames.Ok].Object is LuaString status)
             to.SimpleString(status.Bytes);
@@ -70,12 +121,9 @@ internal sealed class ReplyWriter(ByteWriter to, Heap heap)
             to.BigNumber(digits.Bytes, Protocol);
         else if (table[ReplyNames.Verbatim].Object is LuaTable parts && parts[ReplyNames.Format].Object is LuaString format && parts[ReplyNames.String].Object is LuaString text)
             to.VerbatimString([.. format.Bytes[..Math.Min(format.Length, 3)], .. "   "u8[Math.Min(format.Length, 3)..]], text.Bytes, Protocol);
-        else if (table[ReplyNames.Map].Object is LuaTable map)
-            WritePairs(map, depth, isMap: true);
-        else if (table[ReplyNames.Set].Object is LuaTable set)
-            WritePairs(set, depth, isMap: false);
         else
-            WriteArray(table, depth);
+            return false;
+        return true;
     }
 
     private void WriteArray(LuaTable table, int depth)

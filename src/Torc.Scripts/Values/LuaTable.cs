@@ -30,6 +30,9 @@ internal sealed class LuaTable : LuaObject
     /// <summary>Scripts cannot change it: the tables of the library.</summary>
     public bool IsReadOnly { get; set; }
 
+    /// <summary>It was part of some output, and so may be shared: a hint for <see cref="WrittenTables"/>.</summary>
+    public bool WasWritten { get; set; }
+
     public LuaTable? Metatable { get; set; }
 
     public override string TypeName => "table";
