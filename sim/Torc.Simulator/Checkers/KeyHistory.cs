@@ -143,12 +143,21 @@ public sealed class KeyHistory
             return "was never written to this key";
         if (writer.InvokedMicros > read.CompletedMicros || read.IsBeforeInPipeline(writer))
             return $"was written later, by {writer}";
-        if (!writer.MayHaveApplied)
+        if (!writer.MayHaveApplied && !MayShowAttempt(read, writer))
             return $"was refused: {writer}";
         if (before.Count > 0 && writer.Kind != OperationKind.Append)
             return $"has a write that is no append after other tokens: {writer}";
         return before.Contains(writer) ? $"has a token twice: {writer}" : null;
     }
+
+    /// <summary>
+    /// A coordinator writes its own copy before the others can refuse. A SET NX that then runs again may find the key there and change nothing. Until it is answered, a read
+    /// of less than a majority may show the first attempt.
+    /// </summary>
+    private bool MayShowAttempt(Operation read, Operation writer) =>
+        writer is { Kind: OperationKind.WriteIfAbsent, Outcome: OperationOutcome.NotApplied } && !writer.Precedes(read) && !MeetsMajority(read);
+
+    private bool MeetsMajority(Operation read) => _history.Required(read.Level, read) >= _history.Required(ConsistencyLevel.Quorum, read);
 
     private void CollectEvidence()
     {
@@ -160,8 +169,7 @@ public sealed class KeyHistory
         var seen = new HashSet<long>();
         foreach (ObservedRead observed in _reads.OrderBy(read => read.Read.CompletedMicros))
         {
-            bool isMajority = _history.Required(observed.Read.Level, observed.Read) >= _history.Required(ConsistencyLevel.Quorum, observed.Read);
-            if (isMajority && seen.Add(observed.LastWriter.Id))
+            if (MeetsMajority(observed.Read) && seen.Add(observed.LastWriter.Id))
                 _evidence.Add(new Evidence(observed.LastWriter, observed.Read.CompletedMicros, observed.Read));
         }
         _evidence.Sort((left, right) => left.SinceMicros.CompareTo(right.SinceMicros));

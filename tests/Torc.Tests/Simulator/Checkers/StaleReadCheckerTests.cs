@@ -164,6 +164,32 @@ public class StaleReadCheckerTests
         Broken.ShouldBe([1, 1, 1, 1]);
     }
 
+    /// <summary>Two nodes coordinate a SET NX each. The one that loses has its value on its own copy until it runs again.</summary>
+    [Theory]
+    [InlineData(ConsistencyLevel.One, false)]
+    [InlineData(ConsistencyLevel.LocalOne, false)]
+    [InlineData(ConsistencyLevel.Two, true)]
+    [InlineData(ConsistencyLevel.Quorum, true)]
+    [InlineData(ConsistencyLevel.All, true)]
+    public void Only_a_read_of_less_than_a_majority_may_show_an_attempt_that_lost(ConsistencyLevel level, bool broken)
+    {
+        Operation loser = _scenario.Do(OperationKind.WriteIfAbsent, 0, 10, OperationOutcome.NotApplied);
+        _scenario.Do(OperationKind.WriteIfAbsent, 3, 6);
+        _scenario.ReadAt(level, 7, 8, loser);
+        Broken.Length.ShouldBe(broken ? 1 : 0);
+    }
+
+    [Theory]
+    [InlineData(OperationOutcome.Refused, 7)]
+    [InlineData(OperationOutcome.NotApplied, 11)]
+    public void A_read_at_one_shows_no_attempt_of_what_was_refused_or_is_over(OperationOutcome outcome, long readAt)
+    {
+        Operation loser = _scenario.Do(OperationKind.WriteIfAbsent, 0, 10, outcome);
+        _scenario.Do(OperationKind.WriteIfAbsent, 3, 6);
+        _scenario.ReadAt(ConsistencyLevel.One, readAt, readAt + 1, loser);
+        Broken.ShouldBe([1]);
+    }
+
     [Fact]
     public void Damaged_bytes_in_a_value_are_caught()
     {
