@@ -6,6 +6,9 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Access;
 
+/// <summary>A user, and none that has the same name later.</summary>
+public readonly record struct Identity(string Name, ulong Birth);
+
 /// <summary>Who a connection is, and the judge of its commands. It goes by the users as they were at the last <see cref="Refresh"/>.</summary>
 public sealed class Login
 {
@@ -31,6 +34,8 @@ public sealed class Login
 
     /// <summary>The name of its user, for people. Any thread may look.</summary>
     public string UserText => Cut(Names.Bytes(UserName));
+
+    public Identity Identity => new(User.Name, User.Birth);
 
     /// <summary>See <see cref="Names"/>.</summary>
     internal string UserName => User.Name;
@@ -76,6 +81,27 @@ public sealed class Login
             return false;
         Become(users, user, isIn: true);
         return true;
+    }
+
+    /// <summary>For a connection that works for another one. False when that one's user is gone.</summary>
+    public bool TryActFor(Identity identity)
+    {
+        UsersInForce users = _access.Users;
+        if (users.Table.Find(identity.Name) is not { } user || user.Birth != identity.Birth)
+            return false;
+        Become(users, user, isIn: true);
+        return true;
+    }
+
+    /// <summary>Whether there is a user of this name, on or off.</summary>
+    public bool Knows(string name) => _access.Users.Table.Find(Names.OfText(name)) is not null;
+
+    /// <summary>Whether its user may run a command that names no key. Any thread may ask.</summary>
+    public bool May(string command)
+    {
+        using var arguments = new CommandBuffer();
+        arguments.Add(Names.Bytes(command));
+        return Following(_access.Users)?.Judge(_session.Node.Commands.Find(command)!, arguments).IsNone ?? false;
     }
 
     /// <summary>AUTH and HELLO. After a wrong password the connection is who it was.</summary>

@@ -17,6 +17,7 @@ using Torc.Node.Commands.Server;
 using Torc.Node.Commands.Sets;
 using Torc.Node.Commands.SortedSets;
 using Torc.Node.Commands.Sorting;
+using Torc.Node.Commands.Sql;
 using Torc.Node.Commands.Streams;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Bits;
@@ -120,6 +121,7 @@ public static class CommandFamilies
         .. AdministrationCommands.Specs,
         .. RepairCommand.Specs,
         .. MapReduceCommands.Specs,
+        .. SqlCommands.Specs,
         .. ClusterCommands.Specs,
         .. ChangeCommands.Specs,
     ];

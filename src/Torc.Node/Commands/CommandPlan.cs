@@ -33,6 +33,12 @@ public abstract class CommandPlan
     }
 }
 
+/// <summary>A plan that stands alone, and whose wait can be ended from outside its session.</summary>
+internal interface IUnblockable
+{
+    void Unblock(bool withError);
+}
+
 /// <summary>Takes the requests of a plan that runs inside another one.</summary>
 internal interface IPlanParts
 {

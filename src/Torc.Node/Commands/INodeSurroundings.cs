@@ -1,3 +1,4 @@
+using Torc.Node.Commands.Sql;
 using Torc.Node.Control;
 using Torc.Node.Sessions;
 using Torc.Node.Subscriptions;
@@ -135,6 +136,9 @@ public interface INodeSurroundings
     StorageDescription Storage { get; }
 
     IReadOnlyList<ClientDescription> Clients { get; }
+
+    /// <summary>Null where nobody runs SQL.</summary>
+    ISqlRunner? Sql => null;
 
     /// <summary>One of <see cref="Clients"/>; null when there is none with this id.</summary>
     ClientDescription? Describe(long clientId) => Clients.FirstOrDefault(client => client.Id == clientId);

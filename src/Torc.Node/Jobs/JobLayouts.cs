@@ -21,10 +21,10 @@ internal sealed class JobLayouts
     public JobLayout First(TorcNode node, ConsistencyLevel level, JobTerms terms)
     {
         (ClusterView view, ImmutableDictionary<ushort, int> shards) = (node.View, Volatile.Read(ref _shards));
-        bool isUsual = terms is { PartitionsMax: int.MaxValue, Spreads: false };
+        bool isUsual = terms is { PartitionsMax: int.MaxValue, Spreads: false, Partitions: null };
         if (isUsual && Volatile.Read(ref _usual[(int)level]) is { } usual && usual.View == view && usual.Shards == shards)
             return usual.Layout;
-        var layout = new JobLayout(node, view, level, node.AllPartitions, terms, null);
+        var layout = new JobLayout(node, view, level, terms.Partitions ?? node.AllPartitions, terms, null);
         if (isUsual && !layout.LacksOwnCopy)
             Volatile.Write(ref _usual[(int)level], new Usual(view, shards, layout));
         return layout;

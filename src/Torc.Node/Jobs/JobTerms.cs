@@ -12,6 +12,9 @@ internal sealed record JobTerms(int TimeoutMs)
     /// <summary>Null: that of the connection.</summary>
     public ConsistencyLevel? Level { get; init; }
 
+    /// <summary>In ascending order; null: all.</summary>
+    public ushort[]? Partitions { get; init; }
+
     /// <summary>Of one order. With a limit each shard has one order at a time, so that a node that dies takes little work along.</summary>
     public int PartitionsMax { get; init; } = int.MaxValue;
 

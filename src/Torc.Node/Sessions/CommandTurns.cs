@@ -1,6 +1,7 @@
 using Torc.Core.Cells.Parts;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Commands.Sql;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 
@@ -28,6 +29,9 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
 
     /// <summary>The plan under way that may wait for a key to have something; any thread may look whether there is one.</summary>
     public BlockingPlan? Blocking => Volatile.Read(ref _alone)?.Plan as BlockingPlan;
+
+    /// <summary>The same for any plan whose wait can be ended.</summary>
+    public IUnblockable? Unblockable => Volatile.Read(ref _alone)?.Plan as IUnblockable;
 
     /// <summary>See <see cref="CommandPlan.EndsWithClient"/>.</summary>
     public bool EndsWithClient => Volatile.Read(ref _alone)?.Plan.EndsWithClient ?? false;
@@ -93,7 +97,7 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
     /// <summary>Ends the wait of a command that blocks.</summary>
     public void Unblock(bool withError)
     {
-        if (Blocking is not { } waiting)
+        if (Unblockable is not { } waiting)
             return;
         PlanContext plan = _alone!;
         waiting.Unblock(withError);
@@ -180,7 +184,7 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
     {
         if (!plan.Finished)
         {
-            Check.That(plan.Outstanding > 0);
+            Check.That(plan.Outstanding > 0 || plan.Plan is SqlPlan);
             return;
         }
         if (plan.StandsAlone)

@@ -300,8 +300,8 @@ public sealed class Session
         _ready.Clear();
     }
 
-    /// <summary>The client runs a command that waits until a key has something (BLPOP). Any thread may look.</summary>
-    public bool IsBlocked => _turns.Blocking is not null;
+    /// <summary>The client runs a command that waits until a key has something (BLPOP), or SQL. Any thread may look.</summary>
+    public bool IsBlocked => _turns.Unblockable is not null;
 
     /// <summary>There was nothing, and now it waits; or CLIENT PAUSE holds a command; or it waits for a long job.</summary>
     public bool IsWaiting => _turns.Blocking is { IsWaiting: true } || _turns.IsPaused || _turns.EndsWithClient;

@@ -43,6 +43,12 @@ public sealed record Field(int Number, string Name, FieldPath Path, FieldType Ty
 
     public VectorOptions? Vector { get; init; }
 
+    /// <summary>What CREATE TABLE said of the column behind its name; null for a field that it did not make.</summary>
+    public string? Declaration { get; init; }
+
+    /// <summary>A column of SQL of which a part knows nothing. Any value fits it.</summary>
+    public bool IsOnlyDeclared => Declaration is not null && !IsIndexed && !IsKept;
+
     /// <summary>A part has its values, so that sorts and aggregates read no row.</summary>
     public bool IsKept => Type is FieldType.Tag or FieldType.Numeric or FieldType.Geo || (Type == FieldType.Text && IsSortable);
 }

@@ -30,6 +30,8 @@ internal static class FieldReader
             return field with { IsUnnormalized = true };
         if (arguments.Take("NOINDEX"))
             return field with { IsIndexed = false };
+        if (arguments.Take("SQLTYPE"))
+            return field with { Declaration = arguments.Text("the declaration of a column") };
         if (arguments.Take("INDEXMISSING"))
             return field with { IndexesMissing = true };
         if ((isText || isTag) && arguments.Take("INDEXEMPTY"))

@@ -75,6 +75,9 @@ public sealed class IndexDefinition
 
     public bool SkipsInitialScan { get; private set; }
 
+    /// <summary>It leaves out keys that have its prefix and its kind, and values that fit.</summary>
+    public bool IsChoosy => SkipsInitialScan || FilterText is not null;
+
     internal IReadOnlyList<string> Options => _options;
 
     internal string? FilterText { get; private set; }

@@ -44,6 +44,9 @@ internal sealed class Intake
     {
         _values.ClearAndKeep(KeptBytesMax);
         bool isRead = true;
+        values = default;
+        if (field.IsOnlyDeclared)
+            return true;
         if (document.IsJson)
             isRead = TryReadJson(document.Bytes, field);
         else if (document.TryFind(field.Path.Name, out ReadOnlySpan<byte> value))

@@ -3,7 +3,7 @@ using Torc.Base;
 namespace Torc.Search.Words;
 
 /// <summary>Byte strings by their contents, also as spans. The hash is the same in every process.</summary>
-internal sealed class BytesComparer : IComparer<byte[]>, IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+public sealed class BytesComparer : IComparer<byte[]>, IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly BytesComparer Instance = new();
 

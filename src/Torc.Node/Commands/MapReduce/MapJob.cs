@@ -3,7 +3,6 @@ using Torc.Node.Jobs;
 using Torc.Node.Parts;
 using Torc.Scripts;
 using Torc.Scripts.Mapping;
-using Torc.Storage;
 
 namespace Torc.Node.Commands.MapReduce;
 
@@ -11,20 +10,16 @@ namespace Torc.Node.Commands.MapReduce;
 /// The map step over some partitions of a shard. A turn copies a range of rows; the script reads the copies outside of the turns,
 /// so no event loop waits for it. The partial is the number of rows (u64), then the machine's output.
 /// </summary>
-internal sealed class MapJob : ShardJob
+internal sealed class MapJob : PrefixJob
 {
-    /// <summary>A longer row is copied in a turn of its own.</summary>
-    private const int ShortRowBytesMax = 8 << 10;
-
-    private const int ShownKeyBytesMax = 100;
-
     /// <summary>Never given back to the pool: the script may still be reading it when the job is dropped.</summary>
     private readonly ByteWriter _copies = new();
 
-    private readonly Queue<byte[]> _longKeys = [];
     private MapReduceCall _call = null!;
     private MapReduceMachine _machine = null!;
     private long _rows;
+
+    protected override byte[] Prefix => _call.Prefix;
 
     public override bool Open()
     {
@@ -35,8 +30,6 @@ internal sealed class MapJob : ShardJob
         return Error is null;
     }
 
-    public override IEnumerable<Wait> List(KeyListing keys) => ListRows(_call.Prefix, keys);
-
     public override IEnumerable<Wait> Compute(ByteWriter partial)
     {
         if (!_call.TryMakeMachine(null, (int)StableHash.Combine((ulong)WallMs, Partitions[0]), out MapReduceMachine? machine, out string? error))
@@ -45,7 +38,7 @@ internal sealed class MapJob : ShardJob
             yield break;
         }
         _machine = machine;
-        foreach (Wait wait in Partitions.SelectMany(MapPartition))
+        foreach (Wait wait in TakeAll())
             yield return wait;
         if (_rows > 0)
         {
@@ -68,32 +61,7 @@ internal sealed class MapJob : ShardJob
         _ => null,
     };
 
-    private IEnumerable<Wait> MapPartition(ushort partition)
-    {
-        var walk = new RowWalk(Shard, Keyspace, partition, key => key.StartsWith(_call.Prefix), Visit);
-        while (!walk.IsOver && Error is null)
-        {
-            if (walk.Step(Finished) is { } cold)
-            {
-                yield return cold;
-                continue;
-            }
-            if (walk.MetDamage)
-                FailForDamage();
-            do
-            {
-                foreach (Wait wait in MapCopies())
-                    yield return wait;
-                if (!_longKeys.TryDequeue(out byte[]? key))
-                    break;
-                while (CopyLong(partition, key) is { } wait)
-                    yield return wait;
-            } while (Error is null);
-        }
-    }
-
-    /// <summary>Waits at least once.</summary>
-    private IEnumerable<Wait> MapCopies()
+    protected override IEnumerable<Wait> AfterStep()
     {
         if (_copies.Length == 0)
             return [Wait.ForOthers];
@@ -111,51 +79,14 @@ internal sealed class MapJob : ShardJob
             Fail(_call.ErrorOf(_machine));
     }
 
-    private void Visit(ReadOnlySpan<byte> key, in RowView row)
-    {
-        if (WantedKind(row) is not { } kind)
-            return;
-        if (row.IsLoaded && row.Length <= ShortRowBytesMax)
-            Copy(key, row, kind);
-        else
-            _longKeys.Enqueue(key.ToArray());
-    }
+    protected override bool Wants(RowKind kind) => KindOf(kind) is { } own && own == (_call.Kind ?? own);
 
-    private MappedKind? WantedKind(in RowView row) => KindOf(row.Kind) is { } kind && kind == (_call.Kind ?? kind) && row.IsLive(WallMs) ? kind : null;
+    protected override string? Excess(long bytes) => bytes <= Math.Min(_call.MemoryBytesMax, Collections.WholeValue.BytesMax) ? null
+        : $"has more than {(_call.MemoryBytesMax < Collections.WholeValue.BytesMax ? _call.MemoryLimit : $"{Collections.WholeValue.BytesMax} bytes (the most that is read at once)")}: leave it out by the prefix or by TYPE";
 
-    /// <summary>Not null: the row has to be read from disk, or loaded from its parts, first.</summary>
-    private Wait? CopyLong(ushort partition, byte[] name)
+    protected override void Take(ReadOnlySpan<byte> key, in RowView row)
     {
-        var key = new RecordKey(Keyspace, partition, name);
-        FindOutcome outcome = Shard.Rows.Read(key, Finished, Shard.Outbox, out RowView row, out ColdRead? cold);
-        if (outcome == FindOutcome.Cold)
-            return new Wait(cold);
-        if (outcome == FindOutcome.Damaged)
-        {
-            Shard.OnDamagedRecord(partition);
-            FailForDamage();
-        }
-        if (Error is not null || WantedKind(row) is not { } kind)
-            return null;
-        if (row.Length > Math.Min(_call.MemoryBytesMax, Collections.WholeValue.BytesMax))
-        {
-            string limit = _call.MemoryBytesMax < Collections.WholeValue.BytesMax ? _call.MemoryLimit : $"{Collections.WholeValue.BytesMax} bytes (the most that is read at once)";
-            Fail($"ERR the value of '{ArgumentText.Text(name.AsSpan(0, Math.Min(name.Length, ShownKeyBytesMax)))}' has more than {limit}: leave it out by the prefix or by TYPE");
-        }
-        else if (row.IsLoaded)
-        {
-            Copy(name, row, kind);
-        }
-        else
-        {
-            Shard.Parted.Load(key);
-            return Wait.Later;
-        }
-        return null;
-    }
-
-    private void Copy(ReadOnlySpan<byte> key, in RowView row, MappedKind kind)
-    {
+        MappedKind kind = KindOf(row.Kind)!.Value;
         _rows++;
         if (kind is MappedKind.String or MappedKind.Json)
         {
@@ -174,7 +105,4 @@ internal sealed class MapJob : ShardJob
                 MappedRows.WriteScore(_copies, elements.Score);
         }
     }
-
-    /// <summary>The client hears of it only where there is no other copy: otherwise this one has stopped counting, and the job goes there.</summary>
-    private void FailForDamage() => Fail("DAMAGED a record cannot be read from disk and no other replica has it; torc inspect says what is wrong, writing the key again replaces it");
 }

@@ -12,7 +12,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Units;
 
-internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, IUnitBody
+internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, IUnitBody, IUnblockable
 {
     /// <summary>Shorter than the time after which a forwarded request counts as lost.</summary>
     private const int WaitMsMax = 1_500;

@@ -1,0 +1,96 @@
+using Torc.Base;
+
+namespace Torc.Search.Rows;
+
+/// <summary>The numbers are sent.</summary>
+public enum CellKind : byte
+{
+    Null = 0,
+    Integer = 1,
+    Real = 2,
+    Text = 3,
+    Bytes = 4,
+}
+
+/// <summary>
+/// One value of a table's row. A row is its cells, one behind the other.
+/// <code>
+/// | kind u8 | nothing, 8 bytes of a number, or a blob |
+/// </code>
+/// </summary>
+public readonly ref struct Cell
+{
+    /// <summary>Up to here a double holds every whole number.</summary>
+    public const double ExactMax = 1L << 53;
+
+    private readonly long _bits;
+
+    private Cell(CellKind kind, long bits, ReadOnlySpan<byte> bytes)
+    {
+        (Kind, _bits) = (kind, bits);
+        Bytes = bytes;
+    }
+
+    public CellKind Kind { get; }
+
+    public ReadOnlySpan<byte> Bytes { get; }
+
+    public bool IsNull => Kind == CellKind.Null;
+
+    public bool IsNumber => Kind is CellKind.Integer or CellKind.Real;
+
+    public long Integer => _bits;
+
+    /// <summary>Of either kind of number.</summary>
+    public double Real => Kind == CellKind.Integer ? _bits : BitConverter.Int64BitsToDouble(_bits);
+
+    public static Cell Of(long integer) => new(CellKind.Integer, integer, default);
+
+    public static Cell Of(double real) => double.IsNaN(real) ? default : new(CellKind.Real, BitConverter.DoubleToInt64Bits(real + 0.0), default);
+
+    /// <summary>A whole number as an integer: so equal numbers have equal bytes.</summary>
+    public static Cell OfNumber(double number) => double.IsInteger(number) && Math.Abs(number) <= ExactMax ? Of((long)number) : Of(number);
+
+    public static Cell OfText(ReadOnlySpan<byte> text) => new(CellKind.Text, 0, text);
+
+    public static Cell OfBytes(ReadOnlySpan<byte> bytes) => new(CellKind.Bytes, 0, bytes);
+
+    public static Cell Read(scoped ref ByteReader from) => (CellKind)from.ReadByte() switch
+    {
+        (CellKind.Integer or CellKind.Real) and var kind => new Cell(kind, from.ReadInt64(), default),
+        (CellKind.Text or CellKind.Bytes) and var kind => new Cell(kind, 0, from.ReadBlob()),
+        _ => default,
+    };
+
+    /// <summary>The cell at a place of a row.</summary>
+    public static Cell At(ReadOnlySpan<byte> row, int place = 0)
+    {
+        var cells = new ByteReader(row);
+        for (; place > 0; place--)
+            Read(ref cells);
+        return Read(ref cells);
+    }
+
+    /// <summary>Numbers by value, and before texts; texts by their bytes.</summary>
+    public static int Compare(scoped in Cell one, scoped in Cell other) =>
+        one.Kind == CellKind.Integer && other.Kind == CellKind.Integer ? one._bits.CompareTo(other._bits)
+        : one.IsNumber && other.IsNumber ? one.Real.CompareTo(other.Real)
+        : one.Kind != other.Kind ? ((int)one.Kind).CompareTo((int)other.Kind)
+        : one.Bytes.SequenceCompareTo(other.Bytes);
+
+    public void Write(ByteWriter to)
+    {
+        to.WriteByte((byte)Kind);
+        if (IsNumber)
+            to.WriteInt64(_bits);
+        else if (!IsNull)
+            to.WriteBlob(Bytes);
+    }
+
+    public byte[] Encode()
+    {
+        using var bytes = new ByteWriter();
+        Write(bytes);
+        return bytes.Written.ToArray();
+    }
+}

@@ -1,0 +1,103 @@
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+
+namespace Torc.Search.Rows;
+
+/// <summary>Takes the columns of a scan out of keys and documents. A cell is valid until the next one is read.</summary>
+internal sealed class ColumnReader
+{
+    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
+
+    private readonly RowScan _scan;
+    private readonly FieldPath?[] _paths;
+    private readonly ByteWriter _selected = new(), _text = new();
+    private readonly PathWork _work = new();
+
+    /// <exception cref="SearchException">A path is none.</exception>
+    public ColumnReader(RowScan scan)
+    {
+        _scan = scan;
+        _paths = [.. scan.Columns.Select(column => column.Origin == Origin.Field ? FieldPath.Parse(column.Path, scan.Kind != DocumentKind.Hash) : null)];
+    }
+
+    /// <summary>The columns of a document are read from the first on.</summary>
+    /// <exception cref="SearchException">Its paths take too long on it.</exception>
+    public Cell Read(int place, ReadOnlySpan<byte> key, DocumentKind kind, Document document)
+    {
+        RowColumn column = _scan.Columns[place];
+        if (place == 0)
+            _work.Begin(document);
+        return column.Origin switch
+        {
+            Origin.Key => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.Reading),
+            Origin.WholeKey => Cell.OfBytes(key),
+            Origin.Kind => Cell.Of((long)kind),
+            Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column.Reading),
+            _ when document.IsJson => FromJson(_paths[place]!, column.Reading, document.Bytes),
+            _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value) ? StoredValues.Read(value, column.Reading) : default,
+        };
+    }
+
+    private ReadOnlySpan<byte> AsObject(Document hash)
+    {
+        _text.Clear();
+        using (var json = new Utf8JsonWriter(_text, Plain))
+        {
+            json.WriteStartObject();
+            foreach (Document.Pair pair in hash)
+                json.WriteString(pair.Name, pair.Value);
+            json.WriteEndObject();
+        }
+        return _text.Written;
+    }
+
+    /// <summary>As an index sees it: an array is several values. Of several a text is all of them as an array, and any other type is the first.</summary>
+    private Cell FromJson(FieldPath path, Reading reading, ReadOnlySpan<byte> json)
+    {
+        _selected.Clear();
+        if (!path.TrySelect(json, _work, _selected) || _selected.Length == 0)
+            return default;
+        var values = new ByteReader(_selected.Written);
+        ReadOnlySpan<byte> value = values.ReadBlob();
+        if (values.Remaining > 0)
+            value = AsArray(_selected.Written);
+        if (reading == Reading.Json)
+            return value[0] == 'n' ? default : Cell.OfText(value);
+        var reader = new Utf8JsonReader(value, LooseJson.Options with { MaxDepth = LooseJson.DepthMax + 1 });
+        if (!TryReadValue(ref reader))
+            return default;
+        Utf8JsonReader rest = reader;
+        if (reader.TokenType == JsonTokenType.StartObject || (reading == Reading.Text && TryReadValue(ref rest)))
+            return reading == Reading.Text ? Cell.OfText(value) : default;
+        if (reader.TokenType != JsonTokenType.String || !reader.ValueIsEscaped)
+            return StoredValues.Read(reader.ValueSpan, reading);
+        ByteWriter unescaped = values.Remaining > 0 ? _selected : _text;
+        unescaped.Clear();
+        return LooseJson.TryWriteString(ref reader, unescaped) ? StoredValues.Read(unescaped.Written, reading) : default;
+    }
+
+    private static bool TryReadValue(ref Utf8JsonReader reader)
+    {
+        while (reader.Read())
+        {
+            if (reader.TokenType is not (JsonTokenType.Null or JsonTokenType.StartArray or JsonTokenType.EndArray))
+                return true;
+        }
+        return false;
+    }
+
+    private ReadOnlySpan<byte> AsArray(ReadOnlySpan<byte> blobs)
+    {
+        _text.Clear();
+        for (var values = new ByteReader(blobs); values.Remaining > 0;)
+        {
+            _text.WriteByte(_text.Length == 0 ? (byte)'[' : (byte)',');
+            _text.Write(values.ReadBlob());
+        }
+        _text.WriteByte((byte)']');
+        return _text.Written;
+    }
+}

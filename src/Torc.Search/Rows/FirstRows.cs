@@ -1,0 +1,55 @@
+using Torc.Base;
+
+namespace Torc.Search.Rows;
+
+/// <summary>The first rows by an order, in a heap with the last of them on top.</summary>
+internal sealed class FirstRows : IComparer<byte[]>
+{
+    private const int BytesOfEntry = 48;
+
+    private readonly RowOrder[] _order;
+    private readonly long _limit;
+    private readonly PriorityQueue<byte[], byte[]> _rows;
+
+    public FirstRows(IReadOnlyList<RowOrder> order, long limit) => (_order, _limit, _rows) = ([.. order], limit, new(this));
+
+    public long Bytes { get; private set; }
+
+    public void Add(ReadOnlySpan<byte> row)
+    {
+        if (_rows.Count >= _limit)
+        {
+            if (_rows.Count == 0 || Compare(row, _rows.Peek()) >= 0)
+                return;
+            Bytes -= _rows.Dequeue().Length + BytesOfEntry;
+        }
+        byte[] kept = row.ToArray();
+        _rows.Enqueue(kept, kept);
+        Bytes += kept.Length + BytesOfEntry;
+    }
+
+    /// <summary>No row that has this in the first column of the order is among the first.</summary>
+    public bool Excludes(in Cell first) => _rows.Count >= _limit && (_rows.Count == 0 || Compare(first, Cell.At(_rows.Peek(), _order[0].Column), _order[0]) > 0);
+
+    public void Write(ByteWriter to)
+    {
+        foreach ((byte[] row, _) in _rows.UnorderedItems)
+            to.Write(row);
+    }
+
+    int IComparer<byte[]>.Compare(byte[]? x, byte[]? y) => Compare(y, x);
+
+    private static int Compare(in Cell one, in Cell other, RowOrder by) =>
+        one.IsNull != other.IsNull ? (one.IsNull == by.AreNullsFirst ? -1 : 1) : Math.Sign(Cell.Compare(one, other)) * (by.IsDescending ? -1 : 1);
+
+    private int Compare(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
+    {
+        foreach (RowOrder by in _order)
+        {
+            int order = Compare(Cell.At(one, by.Column), Cell.At(other, by.Column), by);
+            if (order != 0)
+                return order;
+        }
+        return 0;
+    }
+}

@@ -1,0 +1,62 @@
+using Torc.Search.Definitions;
+using Torc.Search.Queries;
+using Torc.Search.Words;
+
+namespace Torc.Search.Rows;
+
+/// <summary>What an index can do for the filters of a scan. Its clauses let through at least the rows that a filter accepts; the filter itself has the last word.</summary>
+public static class IndexedFilters
+{
+    /// <summary>With more, to look at each row is quicker.</summary>
+    private const int RangesMax = 16, TagsMax = 1_024;
+
+    public static bool Serves(IndexDefinition index, RowColumn column, RowFilter filter) => ClauseOf(index, column, filter) is not null;
+
+    /// <summary>The field of the index that has a column's values in memory; null when the document has to be read.</summary>
+    public static Field? KeptField(IndexDefinition index, RowColumn column) => column.Origin != Origin.Field || column.Reading == Reading.Json ? null
+        : index.Fields.FirstOrDefault(field => field.Path.Text == column.Path && field.IsKept && (field.Type != FieldType.Numeric || StoredValues.IsOfNumbers(column.Reading)));
+
+    internal static Query QueryOf(IndexDefinition index, RowScan scan)
+    {
+        Clause[] clauses = [.. scan.Filters.Select(filter => ClauseOf(index, scan.Columns[filter.Column], filter)).OfType<Clause>()];
+        return clauses.Length == 0 ? Query.All(index) : new Query(index, new QueryOptions(), clauses.Length == 1 ? clauses[0] : new AndClause(clauses));
+    }
+
+    private static Clause? ClauseOf(IndexDefinition index, RowColumn column, RowFilter filter) => KeptField(index, column) switch
+    {
+        { IsIndexed: true, Type: FieldType.Numeric } field when Array.TrueForAll(filter.Values, static value => Cell.At(value).IsNumber) => OfNumbers(field, column, filter),
+        { IsIndexed: true, Type: FieldType.Tag } field when column.Reading == Reading.Text && filter is { Comparison: Comparison.In, Values.Length: <= TagsMax } => OfTags(field, filter),
+        _ => null,
+    };
+
+    private static Clause? OfNumbers(Field field, RowColumn column, RowFilter filter)
+    {
+        // A time is rounded to microseconds when it is read.
+        (double unit, double slack) = column.Reading == Reading.Time ? (StoredValues.MicrosPerSecond, 1) : (1.0, 0.0);
+        double Low(byte[] value) => (Cell.At(value).Real - slack) / unit;
+        double High(byte[] value) => (Cell.At(value).Real + slack) / unit;
+        return filter.Comparison switch
+        {
+            Comparison.In when filter.Values.Length <= RangesMax => Any([.. filter.Values.Select(value => new RangeClause(field, Low(value), High(value)))]),
+            Comparison.Less or Comparison.LessOrEqual => new RangeClause(field, double.NegativeInfinity, High(filter.Values[0])),
+            Comparison.Greater or Comparison.GreaterOrEqual => new RangeClause(field, Low(filter.Values[0]), double.PositiveInfinity),
+            _ => null,
+        };
+    }
+
+    /// <summary>A text is no single tag when it is empty, has a separator, or stands for several values of JSON.</summary>
+    private static Clause? OfTags(Field field, RowFilter filter)
+    {
+        List<Clause> terms = [];
+        foreach (byte[] value in filter.Values)
+        {
+            ReadOnlySpan<byte> text = Cell.At(value).Bytes, tag = text.Trim(" \t\r\n"u8);
+            if (tag is [] or [(byte)'[', ..] || (field.Separator is byte separator && text.Contains(separator)))
+                return null;
+            terms.Add(new TermClause([field], field.IsCaseSensitive ? tag.ToArray() : Letters.Lower(tag)));
+        }
+        return Any([.. terms]);
+    }
+
+    private static Clause Any(Clause[] clauses) => clauses.Length switch { 0 => new NothingClause(), 1 => clauses[0], _ => new OrClause(clauses) };
+}

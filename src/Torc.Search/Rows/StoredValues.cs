@@ -1,0 +1,60 @@
+using System.Buffers.Text;
+using System.Globalization;
+using System.Text;
+using Torc.Search.Indexing;
+
+namespace Torc.Search.Rows;
+
+/// <summary>Reads the text of a stored value as a column's type.</summary>
+internal static class StoredValues
+{
+    public const double MicrosPerSecond = 1e6;
+
+    private const int TimeBytesMax = 40;
+
+    /// <summary>The years 1 to 9999.</summary>
+    private const double SecondsMin = -62_135_596_800, SecondsMax = 253_402_300_799;
+
+    public static Cell Read(ReadOnlySpan<byte> text, Reading reading) => reading switch
+    {
+        Reading.Text or Reading.Json => Cell.OfText(text),
+        Reading.Bytes => Cell.OfBytes(text),
+        Reading.Truth => TruthOf(text),
+        Reading.Integer or Reading.Number when Utf8Parser.TryParse(text, out long whole, out int used) && used == text.Length => Cell.Of(whole),
+        _ when NumericField.TryParse(text, out double number) => Read(number, reading),
+        Reading.Time => TimeOf(text),
+        _ => default,
+    };
+
+    /// <summary>For a reading that <see cref="IsOfNumbers"/>.</summary>
+    public static Cell Read(double number, Reading reading) => reading switch
+    {
+        Reading.Real => Cell.Of(number),
+        Reading.Number => Cell.OfNumber(number),
+        Reading.Time => number is >= SecondsMin and <= SecondsMax ? Cell.Of((long)Math.Round(number * MicrosPerSecond)) : default,
+        _ => Cell.OfNumber(number) is { Kind: CellKind.Integer } whole ? whole : default,
+    };
+
+    public static bool IsOfNumbers(Reading reading) => reading is Reading.Integer or Reading.Real or Reading.Number or Reading.Time;
+
+    /// <summary>Of the end of a key. A number has one spelling there, so that each value has one key.</summary>
+    public static Cell ReadKey(ReadOnlySpan<byte> text, Reading reading) =>
+        reading != Reading.Integer ? Read(text, reading)
+        : text is [(byte)'0'] or [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'-', >= (byte)'1' and <= (byte)'9', ..] && Utf8Parser.TryParse(text, out long whole, out int used) && used == text.Length ? Cell.Of(whole)
+        : default;
+
+    private static Cell TruthOf(ReadOnlySpan<byte> text) =>
+        text is [(byte)'1' or (byte)'t'] || Ascii.EqualsIgnoreCase(text, "true"u8) ? Cell.Of(1L)
+        : text is [(byte)'0' or (byte)'f'] || Ascii.EqualsIgnoreCase(text, "false"u8) ? Cell.Of(0L)
+        : default;
+
+    private static Cell TimeOf(ReadOnlySpan<byte> text)
+    {
+        Span<char> letters = stackalloc char[TimeBytesMax];
+        if (text is not [_, _, _, _, (byte)'-', _, _, (byte)'-', ..] || !Encoding.UTF8.TryGetChars(text, letters, out int length))
+            return default;
+        return DateTimeOffset.TryParse(letters[..length], CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+            ? Cell.Of((time.UtcTicks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond)
+            : default;
+    }
+}
