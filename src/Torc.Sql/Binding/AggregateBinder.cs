@@ -1,0 +1,134 @@
+using Torc.Search.Rows;
+using Torc.Sql.Functions;
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>Aggregates and window functions. An aggregate that SQLite has not gathers its values in an array, of which a function of ours makes the result.</summary>
+internal sealed class AggregateBinder(Translation translation, Scope scope, ExpressionBinder expressions)
+{
+    public static bool IsAggregate(string name) => name is "count" or "sum" or "avg" or "min" or "max" or "bool_and" or "every" or "bool_or" or "string_agg" or "array_agg" or "json_agg" or "jsonb_agg"
+        or "variance" or "var_samp" or "var_pop" or "stddev" or "stddev_samp" or "stddev_pop" or "percentile_cont" or "percentile_disc";
+
+    public Typed Bind(Call call)
+    {
+        if (scope.Clause is { } clause && (call.Over is not null || clause != "a window function"))
+            throw new SqlException(call.Over is null ? SqlState.Grouping : SqlState.Windowing, $"{(call.Over is null ? "aggregate" : "window")} functions are not allowed in {clause}", call.At);
+        if (call.Over is not null && (call.IsDistinct || call.Order.Length > 0))
+            throw SqlException.NotSupported("DISTINCT or ORDER BY within a window function", call.At);
+        if (call.IsWithinGroup != call.Name.StartsWith("percentile", StringComparison.Ordinal))
+            throw new SqlException("42809", "WITHIN GROUP goes with percentile_cont and percentile_disc, and only with them", call.At);
+        if (Partly(call) is { } partly)
+            return partly;
+        int loose = scope.Loose.Count;
+        Typed bound = expressions.Within(call.Over is null ? "an aggregate" : "a window function", () => Whole(call));
+        if (call.Over is null)
+            scope.Loose.RemoveRange(loose, scope.Loose.Count - loose);
+        scope.HasOtherAggregates |= call.Over is null;
+        scope.HasWindows |= call.Over is not null;
+        return bound;
+    }
+
+    /// <summary>Of count, sum, avg, min and max; null when there is none for the type.</summary>
+    private static SqlType? ResultOf(string name, SqlType type) => (name, type.Family) switch
+    {
+        ("count", _) => SqlType.Int8,
+        ("min" or "max", not (Family.Json or Family.Boolean)) => type.Family == Family.Text ? SqlType.Text : type with { Length = 0 },
+        ("sum", Family.Integer) => type.Size < 8 ? SqlType.Int8 : SqlType.Numeric with { Scale = 0 },
+        ("sum", Family.Numeric or Family.Real or Family.Interval) => type with { Length = 0 },
+        ("avg", Family.Integer or Family.Numeric) => SqlType.Numeric,
+        ("avg", Family.Real) => SqlType.Float8,
+        ("avg", Family.Interval) => type,
+        _ => null,
+    };
+
+    private Typed Finished(string name, string sql, SqlType type) =>
+        name == "sum" ? new Operators(translation).Rounded(sql, type) : new Typed(name == "avg" && type.Family == Family.Interval ? $"CAST(round({sql}) AS INTEGER)" : sql, type);
+
+    private Typed? Partly(Call call)
+    {
+        if (call is not { Name: "count" or "sum" or "avg" or "min" or "max", Over: null, IsDistinct: false, Filter: null, Arguments: [] or [ColumnName] or [Literal { Kind: LiteralKind.Number }] })
+            return null;
+        Attribute? argument = call.Arguments is [ColumnName name] ? scope.FindHere(name) : null;
+        if (call.Arguments is [ColumnName] ? argument?.Column is null : call.Name != "count")
+            return null;
+        SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.Missing(call, [new Typed("", argument!.Type)]);
+        Summing? summing = call.Name switch { "count" => argument is null ? Summing.Rows : Summing.Count, "sum" => Summing.Sum, "min" => Summing.Min, "max" => Summing.Max, _ => null };
+        PartlyAggregate? same = scope.PartlyAggregates.Find(other => other.Summing == summing && other.Argument == argument);
+        if (same is null)
+            scope.PartlyAggregates.Add(same = new PartlyAggregate($"[{translation.NewName()}]", summing, argument));
+        return Finished(call.Name, same.Mark, type);
+    }
+
+    private Typed Whole(Call call)
+    {
+        Typed[] arguments = [.. call.Arguments.Select(expressions.Bind)];
+        Typed[] keys = [.. call.Order.Select(by => expressions.Settled(by.Key))];
+        string order = keys.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(call.Order, static (key, by) => ExpressionBinder.Ordered(key.Sql, by)));
+        string behind = (call.Filter is null ? "" : $" FILTER (WHERE {expressions.Condition(call.Filter, "FILTER")})") + (call.Over is null ? "" : $" OVER ({WindowOf(call.Over)})");
+        string Of(string function, params Typed[] values) => $"{function}({(call.IsDistinct ? "DISTINCT " : "")}{string.Join(", ", values.Select(static value => value.Sql))}{order}){behind}";
+        if (!IsAggregate(call.Name))
+            return OfWindow(call, arguments, Of) ?? throw CallBinder.Missing(call, arguments);
+        arguments = [.. arguments.Select((argument, place) => call.IsWithinGroup ? translation.Coerce(argument, SqlType.Float8, call.Name) : translation.Settled(argument))];
+        Typed? bound = (call.Name, arguments) switch
+        {
+            ("count", []) => new Typed(Of("count"), SqlType.Int8),
+            (_, [var value]) when ResultOf(call.Name, value.Type) is { } type => Finished(call.Name, Of(call.Name, value), type),
+            ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } truth]) => new Typed(Of(call.Name == "bool_or" ? "max" : "min", truth), SqlType.Boolean),
+            ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct ? new Typed(Of("group_concat", text, separator), SqlType.Text)
+                : Gathered("joined", SqlType.Text, static (items, given) => items.Any(static item => item is not null) ? TextFunctions.Joined((string?)given[1] ?? "", items.Cast<string?>()) : null, Of("json_group_array", text), separator.Sql),
+            ("percentile_cont" or "percentile_disc", [var fraction]) when keys is [var key] && (call.Name == "percentile_cont") is var isContinuous && (key.Type.IsNumber || !isContinuous) =>
+                Gathered(call.Name, isContinuous ? SqlType.Float8 : key.Type, (items, given) => given[1] is { } share ? NumberFunctions.Percentile(items, Numbers.Real(share), isContinuous) : null, Of("json_group_array", key), fraction.Sql),
+            (_, [var value]) => OfAll(call, value.Type, Of("json_group_array", value)),
+            _ => null,
+        };
+        return bound ?? throw CallBinder.Missing(call, arguments);
+    }
+
+    private Typed? OfAll(Call call, SqlType type, string array) => call.Name switch
+    {
+        "array_agg" => new Typed($"nullif({array}, '[]')", ExpressionBinder.ArrayTypeOf(type, call.At)),
+        "json_agg" or "jsonb_agg" => Gathered($"json {Translation.KeyOf(type)}", SqlType.Named(call.Name[..^4]), (items, _) => items.Length == 0 ? null : $"[{string.Join(", ", items.Select(item => JsonValues.Of(item, type)))}]", array),
+        ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => Gathered(name, type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric, (items, _) =>
+            NumberFunctions.Variance(items, isOfSample: !name.EndsWith("_pop", StringComparison.Ordinal)) is double variance ? (name[0] == 'v' ? variance : Math.Sqrt(variance)) : null, array),
+        _ => null,
+    };
+
+    private Typed Gathered(string key, SqlType type, Func<object?[], object?[], object?> finish, params string[] arguments) =>
+        new(translation.Call(key, given => finish(Arrays.Read((string)given[0]!), given), arguments), type);
+
+    private Typed? OfWindow(Call call, Typed[] arguments, Func<string, Typed[], string> of)
+    {
+        Typed Place(int place) => translation.Coerce(arguments[place], SqlType.Int4, call.Name);
+        return (call.Name, arguments.Length) switch
+        {
+            ("row_number" or "rank" or "dense_rank", 0) => new Typed(of(call.Name, []), SqlType.Int8),
+            ("percent_rank" or "cume_dist", 0) => new Typed(of(call.Name, []), SqlType.Float8),
+            ("ntile", 1) => new Typed(of(call.Name, [Place(0)]), SqlType.Int4),
+            ("first_value" or "last_value" or "lag" or "lead", 1) when translation.Settled(arguments[0]) is var value => new Typed(of(call.Name, [value]), value.Type),
+            ("nth_value" or "lag" or "lead", 2) when translation.Settled(arguments[0]) is var value => new Typed(of(call.Name, [value, Place(1)]), value.Type),
+            ("lag" or "lead", 3) when translation.Unify([arguments[0], arguments[2]], call.Name) is [var value, var otherwise] => new Typed(of(call.Name, [value, Place(1), otherwise]), value.Type),
+            _ => null,
+        };
+    }
+
+    private string WindowOf(Window window)
+    {
+        for (int visible = scope.Windows.Length; window.Base is { } name;)
+        {
+            visible = Array.FindIndex(scope.Windows, 0, visible, named => named.Name == name);
+            Window under = visible >= 0 ? scope.Windows[visible].Window : throw new SqlException(SqlState.NoObject, $"window {SqlException.Quote(name)} does not exist", window.At);
+            window = under with { Order = window.Order.Length > 0 ? window.Order : under.Order, Frame = window.Frame ?? under.Frame };
+        }
+        Typed[] keys = [.. window.Order.Select(by => expressions.Settled(by.Key))];
+        string sql = (window.Partition.Length == 0 ? "" : "PARTITION BY " + string.Join(", ", window.Partition.Select(key => ExpressionBinder.Key(expressions.Settled(key).Sql))))
+            + (keys.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(window.Order, static (key, by) => ExpressionBinder.Ordered(key.Sql, by))));
+        if (window.Frame is not { } frame)
+            return sql;
+        SqlType offsets = frame.Unit != "range" ? SqlType.Int8 : keys is [{ Type.IsNumber: true }] ? SqlType.Numeric : SqlType.Interval;
+        string Bound(FrameBound bound) => bound.Offset is null ? bound.Words
+            : $"{System.Convert.ToString(translation.Evaluate(translation.Coerce(new ExpressionBinder(translation, new Scope(null) { Clause = "a frame" }).Bind(bound.Offset), offsets, "a frame")) ?? -1L, System.Globalization.CultureInfo.InvariantCulture)} {bound.Words}";
+        return $"{sql} {frame.Unit} BETWEEN {Bound(frame.Start)} AND {Bound(frame.End)}{(frame.Exclusion is null ? "" : " EXCLUDE " + frame.Exclusion)}";
+    }
+}

@@ -1,0 +1,207 @@
+using System.Globalization;
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>Gives the expressions of one scope their types and their SQL.</summary>
+internal sealed class ExpressionBinder
+{
+    private readonly Translation _translation;
+    private readonly Scope _scope;
+    private readonly Operators _operators;
+
+    public ExpressionBinder(Translation translation, Scope scope)
+    {
+        (_translation, _scope, _operators) = (translation, scope, new Operators(translation));
+        Calls = new CallBinder(translation, scope, this);
+    }
+
+    public CallBinder Calls { get; }
+
+    /// <summary>As PostgreSQL names a column that has no AS.</summary>
+    public static string NameOf(Expression expression) => OwnNameOf(expression) ?? expression switch
+    {
+        Cast cast => SqlType.Of(cast.Type with { IsArray = false }).Name,
+        Subscript subscript => NameOf(subscript.Operand),
+        Case => "case",
+        _ => "?column?",
+    };
+
+    /// <summary>A tree, since SQLite bounds the depth of an expression.</summary>
+    public static string Balanced(ReadOnlySpan<string> operands, string word) =>
+        operands.Length == 1 ? operands[0] : $"({Balanced(operands[..(operands.Length / 2)], word)} {word} {Balanced(operands[(operands.Length / 2)..], word)})";
+
+    public Typed Bind(Expression expression)
+    {
+        int loose = _scope.Loose.Count;
+        Typed bound = BindNode(expression) with { At = expression.At };
+        _translation.Count(bound);
+        if (_scope.Grouped.Count > 0 && _scope.Grouped.Contains(bound.Sql))
+            _scope.Loose.RemoveRange(loose, _scope.Loose.Count - loose);
+        return bound;
+    }
+
+    public Typed Settled(Expression expression) => _translation.Settled(Bind(expression));
+
+    public string Condition(Expression expression, string place) => _translation.Coerce(Bind(expression), SqlType.Boolean, place).Sql;
+
+    /// <summary>Within a clause that takes no aggregates.</summary>
+    public T Within<T>(string clause, Func<T> bind)
+    {
+        (string? before, _scope.Clause) = (_scope.Clause, clause);
+        T bound = bind();
+        _scope.Clause = before;
+        return bound;
+    }
+
+    /// <summary>SQLite takes a bare number there for the place of a column, and has nulls first.</summary>
+    public static string Ordered(string key, Ordering by) => $"{Key(key)}{(by.IsDescending ? " DESC" : "")} NULLS {(by.AreNullsFirst ? "FIRST" : "LAST")}";
+
+    public static string Key(string sql) => long.TryParse(sql.Trim('(', ')'), out _) ? $"({sql} + 0)" : sql;
+
+    /// <summary>One that a cast or a CASE around it takes over.</summary>
+    private static string? OwnNameOf(Expression? expression) => expression switch
+    {
+        ColumnName name => name.Column,
+        Call call => call.Name,
+        Cast cast => OwnNameOf(cast.Operand),
+        Case branches => OwnNameOf(branches.Else),
+        Subscript subscript => OwnNameOf(subscript.Operand),
+        Subquery { Kind: SubqueryKind.Value, Query.Body: Select { Items: [var only] } } => only.Alias ?? NameOf(only.Value),
+        Subquery { Kind: SubqueryKind.Exists } => "exists",
+        Subquery { Kind: SubqueryKind.Array } or ArrayOf => "array",
+        _ => null,
+    };
+
+    private Typed BindNode(Expression expression) => expression switch
+    {
+        Literal literal => Constant(literal),
+        Parameter parameter => _translation.Parameter(parameter.Number, parameter.At),
+        ColumnName { Table: null, Column: "user" } name when !_scope.Has(name) => Calls.Bind(new Call(name.At, "current_user")), // not reserved: it is a common name of a prefix
+        ColumnName name => _scope.Use(name),
+        Unary unary => _operators.Apply(unary.Operator, Bind(unary.Operand), unary.At),
+        Binary { Left: RowOf left, Right: RowOf right } binary => Rows(binary, left, right),
+        Binary binary => _operators.Apply(binary.Operator, Bind(binary.Left), Bind(binary.Right), binary.At),
+        Logic logic => Logical([.. logic.Operands.Select(operand => Condition(operand, logic.IsAnd ? "AND" : "OR"))], logic.IsAnd),
+        InList { Operand: RowOf } list => Logical([.. list.Items.Select(item => Bind(new Binary(list.At, "=", list.Operand, item)).Sql)], isAnd: false),
+        InList list => In(list),
+        Quantified quantified => Quantify(quantified),
+        Subquery subquery => Inner(subquery),
+        Case branches => Choose(branches),
+        Cast cast => Converted(cast),
+        ArrayOf array => Items([.. array.Items.Select(Bind)]),
+        Subscript subscript => Item(Bind(subscript.Operand), Bind(subscript.Index)),
+        Call call => Calls.Bind(call),
+        DefaultValue => throw new SqlException(SqlState.Syntax, "DEFAULT is not allowed in this context", expression.At),
+        _ => throw SqlException.NotSupported("a whole row as a value", expression.At, "Name its columns."),
+    };
+
+    /// <summary>The + keeps SQLite from reading a table once for each side of an OR.</summary>
+    private static Typed Logical(string[] operands, bool isAnd) => new(isAnd ? Balanced(operands, "AND") : $"(+{Balanced(operands, "OR")})", SqlType.Boolean);
+
+    private Typed Constant(Literal literal)
+    {
+        if (literal.Kind != LiteralKind.Number)
+            return literal.Kind == LiteralKind.Truth ? _translation.Constant(literal.Text == "true" ? 1L : 0L, SqlType.Boolean) : _translation.Constant(literal.Kind == LiteralKind.Text ? literal.Text : null, SqlType.Unknown);
+        if (long.TryParse(literal.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long whole))
+            return _translation.Constant(whole, whole == (int)whole ? SqlType.Int4 : SqlType.Int8);
+        int point = literal.Text.IndexOf('.', StringComparison.Ordinal), digits = point < 0 ? 0 : literal.Text.Length - point - 1;
+        int? scale = literal.Text.AsSpan().ContainsAny("eE") || digits > SqlType.ScaleMax ? null : digits;
+        return _translation.Constant(TextForm.Parse(literal.Text, SqlType.Numeric), SqlType.Numeric with { Scale = scale });
+    }
+
+    private Typed Rows(Binary binary, RowOf left, RowOf right)
+    {
+        if (left.Items.Length != right.Items.Length || !Operators.IsComparison(binary.Operator))
+            throw new SqlException(SqlState.Syntax, "rows can only be compared, with rows of as many values", binary.At);
+        Typed[][] pairs = [.. left.Items.Zip(right.Items, (one, other) => _operators.Comparable(binary.Operator, [Bind(one), Bind(other)], binary.At))];
+        return new Typed($"(({string.Join(", ", pairs.Select(static pair => pair[0].Sql))}) {Operators.SignOf(binary.Operator)} ({string.Join(", ", pairs.Select(static pair => pair[1].Sql))}))", SqlType.Boolean);
+    }
+
+    private Typed In(InList list)
+    {
+        Typed[] all = _operators.Comparable("=", [Bind(list.Operand), .. list.Items.Select(Bind)], list.At);
+        return new Typed($"({all[0].Sql} IN ({string.Join(", ", all.Skip(1).Select(static item => item.Sql))}))", SqlType.Boolean);
+    }
+
+    private Typed Quantify(Quantified quantified)
+    {
+        Typed[] left = [.. (quantified.Left is RowOf row ? row.Items : [quantified.Left]).Select(Bind)];
+        (BoundQuery query, string? array) = quantified.Right is Subquery { Kind: SubqueryKind.Value } subquery ? (Query(subquery, left.Length), null) : ItemsOf(Bind(quantified.Right), left[0].Type);
+        if (left.Length != query.Columns.Count || (left.Length > 1 && (quantified.Operator, quantified.IsAll) != ("=", false)))
+            throw SqlException.NotSupported("a row with anything but IN and a subquery", quantified.At);
+        string sql;
+        if ((quantified.Operator, quantified.IsAll) is ("=", false) or ("<>", true))
+        {
+            Typed[][] pairs = [.. left.Select((value, place) => _operators.Comparable("=", [value, query.Column(place)], quantified.At))];
+            sql = $"(({string.Join(", ", pairs.Select(static pair => pair[0].Sql))}) {(quantified.IsAll ? "NOT " : "")}IN (SELECT {string.Join(", ", pairs.Select(static pair => pair[1].Sql))} FROM ({query.Sql})))";
+        }
+        else
+        {
+            string test = _translation.Coerce(_operators.Apply(quantified.Operator, left[0], query.Column(0), quantified.At), SqlType.Boolean, "ANY").Sql;
+            (string decides, int then) = quantified.IsAll ? ("NOT min(t)", 0) : ("max(t)", 1);
+            sql = $"(SELECT CASE WHEN {decides} THEN {then} WHEN count(*) > count(t) THEN NULL ELSE {1 - then} END FROM (SELECT {test} AS t FROM ({query.Sql})))";
+        }
+        return new Typed(array is null ? sql : $"(CASE WHEN {array} IS NOT NULL THEN {sql} END)", SqlType.Boolean);
+    }
+
+    private (BoundQuery, string?) ItemsOf(Typed array, SqlType compared)
+    {
+        if (array.Type.Family == Family.Unknown)
+            array = _translation.Convert(array, (compared.Family == Family.Unknown ? SqlType.Text : compared with { Scale = null }).Array);
+        if (array.Type.Element is not { } element)
+            throw new SqlException("42809", "op ANY/ALL (array) requires array on right side", array.At);
+        return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]), array is { IsKnown: true, Value: not null } ? null : array.Sql);
+    }
+
+    private BoundQuery Query(Subquery subquery, int? columns)
+    {
+        BoundQuery query = new QueryBinder(_translation).Bind(subquery.Query, _scope);
+        return query.Columns.Count == (columns ?? query.Columns.Count) ? query : throw new SqlException(SqlState.Syntax, $"subquery must return {columns} {(columns == 1 ? "column" : "columns")}", subquery.At);
+    }
+
+    private Typed Inner(Subquery subquery)
+    {
+        BoundQuery query = Query(subquery, subquery.Kind == SubqueryKind.Exists ? null : 1);
+        if (subquery.Kind == SubqueryKind.Exists)
+            return new Typed($"(EXISTS ({query.Sql}))", SqlType.Boolean);
+        SqlType type = _translation.Settled(query.Column(0)).Type;
+        if (subquery.Kind == SubqueryKind.Array)
+            return new Typed($"(SELECT json_group_array(c0) FROM ({query.Sql}))", ArrayTypeOf(type, subquery.At));
+        string several = _translation.Call("several", static _ => throw new SqlException(SqlState.Cardinality, "more than one row returned by a subquery used as an expression"), "count(*)");
+        return new Typed($"(SELECT CASE WHEN count(*) > 1 THEN {several} ELSE max(c0) END FROM (SELECT c0 FROM ({query.Sql}) LIMIT 2))", type);
+    }
+
+    public static SqlType ArrayTypeOf(SqlType element, int at) => element.Family is Family.Array or Family.Bytes ? throw SqlException.NotSupported($"an array of {element.Title}", at) : element.Array;
+
+    private Typed Choose(Case branches)
+    {
+        string[] conditions = [.. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))];
+        Typed[] results = _translation.Unify([Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)), .. branches.Branches.Select(branch => Bind(branch.Then))], "CASE");
+        return new Typed($"(CASE {string.Concat(conditions.Zip(results[1..], static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)", results[0].Type);
+    }
+
+    private Typed Converted(Cast cast)
+    {
+        var type = SqlType.Of(cast.Type);
+        Typed value = cast.Operand is ArrayOf array && type.Element is { } element ? Items([.. array.Items.Select(item => Converted(Bind(item), element, cast.At))], element) : Bind(cast.Operand);
+        return Converted(value, type is { Family: Family.Numeric, Scale: null } && value.Type.Family == Family.Numeric ? value.Type with { Length = 0 } : type, cast.At);
+    }
+
+    private Typed Converted(Typed value, SqlType type, int at) =>
+        Casts.IsPossible(value.Type, type) ? _translation.Convert(value, type) : throw new SqlException(SqlState.CannotCast, $"cannot cast type {value.Type.Title} to {type.Title}", at);
+
+    private Typed Items(Typed[] items, SqlType? element = null)
+    {
+        items = _translation.Unify(items, "ARRAY");
+        SqlType type = ArrayTypeOf(element ?? items.FirstOrDefault()?.Type ?? SqlType.Text, items.FirstOrDefault()?.At ?? -1);
+        return Array.TrueForAll(items, static item => item.IsKnown)
+            ? _translation.Constant(Arrays.Write(items.Select(static item => item.Value)), type)
+            : new Typed(_translation.Call("array", Arrays.Write, items.Select(static item => item.Sql)), type);
+    }
+
+    private Typed Item(Typed array, Typed index) => array.Type.Element is not { } element
+        ? throw new SqlException(SqlState.TypeMismatch, $"cannot subscript type {array.Type.Title}", array.At) { Hint = "JSON has -> and ->>." }
+        : new Typed(_translation.Call("item", static given => given is [string items, long place] ? Arrays.Read(items).ElementAtOrDefault((int)Math.Max(place - 1, -1)) : null, array.Sql, _translation.Coerce(index, SqlType.Int4, "a subscript").Sql), element);
+}

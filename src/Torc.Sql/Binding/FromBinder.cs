@@ -1,0 +1,131 @@
+using Torc.Sql.Catalog;
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>Puts the items of FROM into a scope. Their SQL is written last, when it is known which columns are used.</summary>
+internal sealed class FromBinder(Translation translation, Scope scope, ExpressionBinder expressions)
+{
+    /// <summary>With one, SQLite wants the ids of rows.</summary>
+    private const string Stored = " LIMIT -1";
+
+    /// <summary>Joins it to what the scope has.</summary>
+    public Func<string> Add(Source source)
+    {
+        (Func<string> sql, List<Attribute> attributes) = Bind(source, isKept: false);
+        scope.Attributes = [.. scope.Attributes, .. attributes];
+        return sql;
+    }
+
+    /// <summary>A table of the store, whose reader the caller has.</summary>
+    public Func<string> Add(TableReader reader, string name, int at, bool areNamesQualified = false)
+    {
+        (Func<string> sql, List<Attribute> attributes) = Of(reader, new Alias(name), at, isKept: false);
+        scope.Attributes = [.. scope.Attributes, .. areNamesQualified ? [] : attributes];
+        return sql;
+    }
+
+    /// <param name="isKept">It is the right side of a RIGHT or FULL JOIN, of which SQLite notes the rows that found a partner.</param>
+    private (Func<string>, List<Attribute>) Bind(Source source, bool isKept)
+    {
+        string alias = translation.NewName();
+        switch (source)
+        {
+            case Join join:
+                return Joined(join);
+            case QuerySource inner:
+                BoundQuery query = new QueryBinder(translation).Bind(inner.Query, scope.Outer);
+                return Derived($"({query.Sql})", alias, inner.Alias ?? new Alias(alias), ColumnsOf(query), source.At);
+            case FunctionSource function:
+                return Called(function, alias);
+            case NamedSource { Table: { Schema: null } name } named when scope.FindCommonTable(name.Name) is { } common:
+                return Derived(common.Alias, alias, named.Alias ?? new Alias(name.Name), ColumnsOf(common.Query), source.At);
+            case NamedSource named when CatalogTables.Find(named.Table.Schema, named.Table.Name) is { } catalog:
+                JoinedRows rows = translation.Join(catalog.Open(translation.Session));
+                return (Lent(rows, alias, isKept), Derived("", alias, named.Alias ?? new Alias(named.Table.Name), catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}")), source.At).Item2);
+            default:
+                var table = (NamedSource)source;
+                return Of(translation.Session.NewReader(translation.Session.FindTable(table.Table)), table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
+        }
+    }
+
+    private IEnumerable<(string, SqlType, string)> ColumnsOf(BoundQuery query) => query.Columns.Select((column, place) => (column.Name, translation.Settled(query.Column(place)).Type, $"c{place}"));
+
+    private Func<string> Lent(JoinedRows rows, string alias, bool isKept) => () => isKept ? $"(SELECT * FROM {translation.Lend(rows)}{Stored}) AS {alias}" : $"{translation.Lend(rows)} AS {alias}";
+
+    private (Func<string>, List<Attribute>) Of(TableReader reader, Alias name, int at, bool isKept)
+    {
+        var relation = new Relation(name.Name, translation.NewName(), reader);
+        JoinedRows rows = translation.Join(reader);
+        translation.Readers.Add((name.Name, reader, rows));
+        return (Lent(rows, relation.Alias, isKept), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
+            .Select(column => new Attribute(column.Name, column.Type, () => relation.SqlOf(column)) { IsHidden = column.IsHidden, Relation = relation, Column = column })));
+    }
+
+    private (Func<string>, List<Attribute>) Derived(string sql, string alias, Alias name, IEnumerable<(string Name, SqlType Type, string Sql)> columns, int at) =>
+        (() => $"{sql} AS {alias}", Register(new Relation(name.Name, alias), name, at, columns.Select(column => new Attribute(column.Name, column.Type, () => $"({alias}.{column.Sql})"))));
+
+    private (Func<string>, List<Attribute>) Called(FunctionSource function, string alias)
+    {
+        Typed value = expressions.Within("FROM", () => translation.Settled(expressions.Calls.Plain(function.Call)));
+        Alias name = function.Alias ?? new Alias(function.Call.Name);
+        bool hasRows = CallBinder.ReturnsRows(function.Call);
+        (string, SqlType, string) item = (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name, hasRows ? value.Type.Element! : value.Type, "value");
+        (Func<string> sql, List<Attribute> attributes) = Derived(
+            $"json_each({(hasRows ? value.Sql : translation.Call("array", Arrays.Write, value.Sql))})", alias, name, function.IsNumbered ? [item, ("ordinality", SqlType.Int8, "key + 1")] : [item], function.At);
+        if (attributes[0].Name != name.Name && attributes.Count == 1) // the name of a function's table is its value, too
+            attributes.Add(attributes[0] with { Name = name.Name, IsHidden = true });
+        return (sql, attributes);
+    }
+
+    private List<Attribute> Register(Relation relation, Alias name, int at, IEnumerable<Attribute> attributes)
+    {
+        if (scope.Relations.Exists(other => other.Name == relation.Name))
+            throw new SqlException(SqlState.DuplicateAlias, $"table name {SqlException.Quote(relation.Name)} specified more than once", at);
+        relation.Attributes.AddRange(attributes.Select((attribute, place) => name.Columns?.ElementAtOrDefault(place) is { } other ? attribute with { Name = other } : attribute));
+        if (name.Columns?.Length > relation.Attributes.Count(static attribute => !attribute.IsHidden))
+            throw new SqlException(SqlState.BadReference, $"table {SqlException.Quote(relation.Name)} has fewer columns than are named", at);
+        scope.Relations.Add(relation);
+        return relation.Attributes;
+    }
+
+    private (Func<string>, List<Attribute>) Joined(Join join)
+    {
+        (List<Attribute> outside, int first) = (scope.Attributes, scope.Relations.Count);
+        (Func<string> left, List<Attribute> lefts) = Bind(join.Left, isKept: false);
+        (scope.Attributes, int middle) = ([.. outside, .. lefts], scope.Relations.Count);
+        (Func<string> right, List<Attribute> rights) = Bind(join.Right, isKept: join.Kind is "right" or "full");
+        scope.Attributes = [.. lefts, .. rights];
+
+        // ON may leave out rows of a side that is not kept whole.
+        Relation[] narrowed = [.. scope.Relations.Where((_, place) => place >= first && (join.Kind == "inner" || join.Kind == (place < middle ? "right" : "left")))];
+        List<string> conditions = join.On is null ? [] : expressions.Within("JOIN conditions", () => new Pushdown(translation, scope, expressions).Conditions(join.On, "JOIN/ON", narrowed));
+        List<Attribute> attributes = Merged(join, lefts, rights, conditions);
+        scope.Attributes = outside;
+        for (int place = first; place < scope.Relations.Count; place++)
+            scope.Relations[place].IsOptional |= join.Kind == "full" || join.Kind == (place < middle ? "right" : "left");
+        string on = conditions.Count == 0 ? "1" : ExpressionBinder.Balanced([.. conditions], "AND");
+        return (() => $"{left()} {join.Kind} JOIN {(join.Right is Join ? $"({right()})" : right())} ON {on}", attributes);
+    }
+
+    /// <summary>The columns of a join. Those of USING come first, and once.</summary>
+    private List<Attribute> Merged(Join join, List<Attribute> lefts, List<Attribute> rights, List<string> conditions)
+    {
+        string[] names = join.IsNatural ? [.. lefts.Where(static left => !left.IsHidden).Select(static left => left.Name).Intersect(rights.Where(static right => !right.IsHidden).Select(static right => right.Name))] : join.Using ?? [];
+        List<Attribute> merged = [];
+        foreach (string name in names)
+        {
+            Attribute Side(List<Attribute> side) => new Scope(null) { Attributes = side }.FindHere(new ColumnName(join.At, null, name))
+                ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} specified in USING clause does not exist in both tables", join.At);
+            (Attribute left, Attribute right) = (Side(lefts), Side(rights));
+            Typed[] both = translation.Unify([new Typed(left.Sql(), left.Type, join.At), new Typed(right.Sql(), right.Type, join.At)], "JOIN/USING");
+            conditions.Add($"({left.Sql()} = {right.Sql()})");
+            Attribute kept = join.Kind == "right" ? right : left;
+            merged.Add(join.Kind != "full" && kept.Type.Oid == both[0].Type.Oid ? kept with { IsHidden = false }
+                : new Attribute(name, both[0].Type, () => join.Kind == "full" ? $"coalesce({both[0].Sql}, {both[1].Sql})" : both[join.Kind == "right" ? 1 : 0].Sql));
+        }
+        return [.. merged, .. lefts.Concat(rights).Where(attribute => !names.Contains(attribute.Name))];
+    }
+}

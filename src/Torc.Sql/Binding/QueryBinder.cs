@@ -1,0 +1,115 @@
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>A query: its WITH, the operations on sets in it, VALUES, and its order and bounds.</summary>
+internal sealed class QueryBinder(Translation translation)
+{
+    public static string OrderBy(IEnumerable<string> keys, Ordering[] order) => order.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(order, ExpressionBinder.Ordered));
+
+    public static string Limit((long? Limit, long Offset) bounds) => bounds == (null, 0) ? "" : $" LIMIT {bounds.Limit ?? -1} OFFSET {bounds.Offset}";
+
+    /// <summary>The column of a result that a key names by its number or its name; null when it is neither.</summary>
+    public static int? PlaceOf(Expression key, IEnumerable<string> names, string clause)
+    {
+        if (key is Literal { Kind: LiteralKind.Number } literal)
+            return int.TryParse(literal.Text, out int number) && number >= 1 && number <= names.Count() ? number - 1 : throw new SqlException(SqlState.BadReference, $"{clause} position {literal.Text} is not in select list", key.At);
+        return key is ColumnName { Table: null } name && names.ToList().IndexOf(name.Column) is >= 0 and int place ? place : null;
+    }
+
+    /// <param name="mayLock">It is all of a statement.</param>
+    public BoundQuery Bind(Query query, Scope? outer, bool mayLock = false) => With(query.With, outer, scope =>
+    {
+        if (query.Locks && !(mayLock && query.Body is Select))
+            throw SqlException.NotSupported("FOR UPDATE within another query", query.At);
+        (long? Limit, long Offset) bounds = (Bound(query.Limit, "LIMIT"), Bound(query.Offset, "OFFSET") ?? 0);
+        if (query.Body is Select select)
+            return new SelectBinder(translation, scope).Bind(select, query, bounds);
+        BoundQuery body = query.Body switch
+        {
+            ValueRows rows => Values(rows.Rows, scope, (column, _) => translation.Unify(column, "VALUES")),
+            SetOperation operation => Combined(operation, Bind(operation.Left, scope), Bind(operation.Right, scope)),
+            _ => Bind(((Enclosed)query.Body).Query, scope),
+        };
+        IEnumerable<string> keys = query.Order.Select(by => $"c{PlaceOf(by.Key, body.Columns.Select(static column => column.Name), "ORDER BY")
+            ?? throw SqlException.NotSupported("ORDER BY with anything but a column of the result, behind UNION or VALUES,", by.Key.At, "Make the query a subquery in FROM.")}");
+        return body with { Sql = $"SELECT * FROM ({body.Sql}){OrderBy(keys, query.Order)}{Limit(bounds)}" };
+    });
+
+    /// <summary>Binds something that sees these tables.</summary>
+    public BoundQuery With(CommonTable[] tables, Scope? outer, Func<Scope?, BoundQuery> bind)
+    {
+        if (tables.Length == 0)
+            return bind(outer);
+        var scope = new Scope(outer);
+        List<string> definitions = [.. tables.Select(table => Define(table, scope))];
+        BoundQuery body = bind(scope);
+        return body with { Sql = $"WITH {string.Join(", ", definitions)} SELECT * FROM ({body.Sql})" };
+    }
+
+    /// <param name="unify">Gives the values of a column, with its place, one type.</param>
+    public BoundQuery Values(Expression[][] rows, Scope? outer, Func<Typed[], int, Typed[]> unify)
+    {
+        if (Array.Find(rows, row => row.Length != rows[0].Length) is { } other)
+            throw new SqlException(SqlState.Syntax, "VALUES lists must all be the same length", other[0].At);
+        var expressions = new ExpressionBinder(translation, new Scope(outer) { Clause = "VALUES" });
+        Typed[][] columns = [.. rows[0].Select((_, place) => unify([.. rows.Select(row => expressions.Bind(row[place]))], place))];
+        string list = string.Join(", ", rows.Select((_, row) => $"({string.Join(", ", columns.Select(column => column[row].Sql))})"));
+        return new BoundQuery(
+            $"SELECT {BoundQuery.List(columns.Select(static (_, place) => $"column{place + 1}"))} FROM (VALUES {list})",
+            [.. columns.Select(static (column, place) => ($"column{place + 1}", new Typed("", column[0].Type, column[0].At)))]);
+    }
+
+    private long? Bound(Expression? bound, string clause)
+    {
+        if (bound is null)
+            return null;
+        long? value = (long?)translation.Evaluate(translation.Coerce(new ExpressionBinder(translation, new Scope(null) { Clause = clause }).Bind(bound), SqlType.Int8, clause));
+        return value < 0 ? throw new SqlException(clause == "LIMIT" ? SqlState.BadLimit : "2201X", $"{clause} must not be negative", bound.At) : value;
+    }
+
+    /// <summary>SQLite wants the step that recurses to be a plain SELECT behind UNION.</summary>
+    private string Define(CommonTable table, Scope scope)
+    {
+        if (scope.CommonTables.ContainsKey(table.Name))
+            throw new SqlException(SqlState.DuplicateAlias, $"WITH query name {SqlException.Quote(table.Name)} specified more than once", table.At);
+        string alias = translation.NewName();
+        SetOperation? union = table is { MayRecurse: true, Query: { Body: SetOperation { Operator: "union" } operation, Order: [], Limit: null, Offset: null, With: [] } } ? operation : null;
+        BoundQuery first = Bind(union?.Left ?? table.Query, scope);
+        if (table.Columns?.Length > first.Columns.Count)
+            throw new SqlException(SqlState.BadReference, $"WITH query {SqlException.Quote(table.Name)} has fewer columns than are named", table.At);
+        Typed Kept(Typed column) => union is null ? column : column with { Type = translation.Settled(column).Type with { Length = 0, Scale = null } };
+        scope.CommonTables[table.Name] = (alias, first with { Columns = [.. first.Columns.Select((column, place) => (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))] });
+        if (union is null)
+            return $"{alias} AS ({first.Sql})";
+        BoundQuery next = Bind(union.Right, scope);
+        RequireSameWidth(union, first, next);
+        foreach ((SqlType wanted, Typed step) in first.Columns.Zip(next.Columns, (own, other) => (Kept(own.Value).Type, other.Value)))
+        {
+            if (step is not { IsKnown: true, Value: null } && step.Type.Family != wanted.Family && !Casts.IsFree(step.Type, wanted))
+                throw new SqlException(SqlState.TypeMismatch, $"recursive query {SqlException.Quote(table.Name)} has type {wanted.Title} in its first term, and {step.Type.Title} in the second", step.At) { Hint = "Cast one of them." };
+        }
+        return $"{alias} AS (SELECT * FROM ({first.Sql}) UNION {(union.IsAll ? "ALL " : "")}{next.Sql})";
+    }
+
+    private static void RequireSameWidth(SetOperation operation, BoundQuery left, BoundQuery right)
+    {
+        if (left.Columns.Count != right.Columns.Count)
+            throw new SqlException(SqlState.Syntax, $"each {operation.Operator.ToUpperInvariant()} query must have the same number of columns", operation.Right.At);
+    }
+
+    /// <summary>SQLite has no INTERSECT ALL or EXCEPT ALL: equal rows are told apart by their number.</summary>
+    private BoundQuery Combined(SetOperation operation, BoundQuery left, BoundQuery right)
+    {
+        RequireSameWidth(operation, left, right);
+        Typed[][] pairs = [.. left.Columns.Select((_, place) => translation.Unify([left.Column(place), right.Column(place)], operation.Operator.ToUpperInvariant()))];
+        string names = string.Join(", ", pairs.Select(static (_, place) => $"c{place}"));
+        bool isNumbered = operation.IsAll && operation.Operator != "union";
+        string Side(BoundQuery query, int side) => $"SELECT {BoundQuery.List(pairs.Select(pair => pair[side].Sql))} FROM ({query.Sql})" is var sql && isNumbered
+            ? $"SELECT *, row_number() OVER (PARTITION BY {names}) FROM ({sql})"
+            : sql;
+        string combined = $"{Side(left, 0)} {operation.Operator}{(operation.IsAll && !isNumbered ? " ALL" : "")} {Side(right, 1)}";
+        return new BoundQuery(isNumbered ? $"SELECT {names} FROM ({combined})" : combined, [.. left.Columns.Zip(pairs, static (column, pair) => (column.Name, new Typed("", pair[0].Type, pair[0].At)))]);
+    }
+}

@@ -1,0 +1,133 @@
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>One SELECT, with the ORDER BY and LIMIT of its query.</summary>
+internal sealed class SelectBinder
+{
+    /// <summary>SQLite's limit, less what is added for an order.</summary>
+    private const int ColumnsMax = 1_600;
+
+    private readonly Translation _translation;
+    private readonly Pushdown _pushdown;
+    private readonly List<Func<string>> _from = [];
+    private readonly List<(string Name, Func<Typed> Bind)> _items = [];
+    private List<string> _conditions = [];
+
+    public SelectBinder(Translation translation, Scope? outer)
+    {
+        (_translation, Scope) = (translation, new Scope(outer));
+        Expressions = new ExpressionBinder(translation, Scope);
+        _pushdown = new Pushdown(translation, Scope, Expressions);
+    }
+
+    public Scope Scope { get; }
+
+    public ExpressionBinder Expressions { get; }
+
+    /// <summary>A change names its table so, in front of those of FROM.</summary>
+    public Relation Add(TableReader reader, string name, int at, bool areNamesQualified = false)
+    {
+        _from.Add(new FromBinder(_translation, Scope, Expressions).Add(reader, name, at, areNamesQualified));
+        return Scope.Relations[^1];
+    }
+
+    /// <summary>A column in front of those of the select list.</summary>
+    public void Add(string name, Func<Typed> bind) => _items.Add((name, bind));
+
+    public BoundQuery Bind(Select select, Query query, (long? Limit, long Offset) bounds)
+    {
+        int volatileCalls = _translation.VolatileCalls;
+        Scope.Windows = select.Windows;
+        if (select.From is not null)
+            _from.Add(new FromBinder(_translation, Scope, Expressions).Add(select.From));
+        if (select.Where is not null)
+            _conditions = Expressions.Within("WHERE", () => _pushdown.Conditions(select.Where, "WHERE", Scope.Relations));
+        _items.AddRange(select.Items.SelectMany(Expanded));
+        if (_items.Count is 0 or > ColumnsMax)
+            throw new SqlException(_items.Count == 0 ? SqlState.Syntax : "54011", _items.Count == 0 ? "SELECT * with no tables specified is not valid" : $"a select list has at most {ColumnsMax} entries", select.At);
+        string[] groups = [.. (select.GroupBy ?? []).Select(key => Expressions.Within("GROUP BY", () => GroupKey(key)))];
+        Scope.Grouped.UnionWith(groups);
+        Scope.Loose.Clear();
+
+        Typed[] items = [.. _items.Select(static item => item.Bind())];
+        string? having = select.Having is null ? null : Expressions.Condition(select.Having, "HAVING");
+        string[] keys = [.. query.Order.Select(by => OutputKey(by.Key, items))], distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items))];
+        bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null, isSteady = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
+        Check(select, query, isAggregate, keys.Select(key => Array.Exists(items, item => item.Sql == key)));
+        TableReader[] locked = query.Locks ? Locked(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
+        string[] columns = [.. items.Select(static item => item.Sql), .. Scope.Relations.Where(relation => locked.Contains(relation.Reader)).Select(static relation => relation.SqlOf(Table.WholeKey))];
+
+        string head = $"SELECT {(select.IsDistinct ? "DISTINCT " : "")}{BoundQuery.List(distinct.Length == 0 ? columns : [.. columns, .. keys, .. distinct])}";
+        string tail = (groups.Length == 0 ? "" : $" GROUP BY {string.Join(", ", groups.Select(ExpressionBinder.Key))}") + (having is null ? "" : $" HAVING {having}")
+            + (distinct.Length == 0 ? QueryBinder.OrderBy(keys, query.Order) : "");
+        if (isAggregate && groups.Length == 0 && !Scope.HasAggregates) // SQLite knows an aggregate only by its functions
+            head += ", count(*)";
+        if (!isAggregate && isSteady && !Scope.HasWindows && !select.IsDistinct && distinct.Length == 0 && _conditions.Count == 0 && bounds.Limit is long limit)
+            _pushdown.Limit(keys, query.Order, Math.Min(limit, int.MaxValue) + Math.Min(bounds.Offset, int.MaxValue));
+        string[] sides = _pushdown.Aggregate($"{head}\n{tail}", mayGroup: isSteady && (isAggregate || (select.IsDistinct && !Scope.HasWindows))).Split('\n');
+        string sql = sides[0] + FromAndWhere() + sides[1];
+        if (distinct.Length > 0)
+            sql = FirstOfEach(sql, columns.Length, distinct.Length, query.Order);
+        else if (head.EndsWith(", count(*)", StringComparison.Ordinal))
+            sql = $"SELECT {BoundQuery.List(columns.Select(static (_, place) => $"c{place}"))} FROM ({sql})";
+        return new BoundQuery(sql + QueryBinder.Limit(bounds), [.. _items.Zip(items, static (item, value) => (item.Name, value))]) { Locked = locked };
+    }
+
+    /// <summary>DISTINCT ON. The query has its columns, then its keys of the order, then those that are to be distinct.</summary>
+    private static string FirstOfEach(string sql, int columns, int distinct, Ordering[] order)
+    {
+        static string[] Names(int first, int count) => [.. Enumerable.Range(first, count).Select(static place => $"c{place}")];
+        string ordered = QueryBinder.OrderBy(Names(columns, order.Length), order);
+        return $"SELECT {BoundQuery.List(Names(0, columns))} FROM (SELECT *, row_number() OVER (PARTITION BY {string.Join(", ", Names(columns + order.Length, distinct))}{ordered}) AS n FROM ({sql})) WHERE n = 1{ordered}";
+    }
+
+    private string FromAndWhere()
+    {
+        string[] from = [.. _from.Select((sql, place) => sql() is var joined && place > 0 && Scope.Relations.Count > _from.Count ? $"({joined})" : joined), .. Scope.Rows is { } rows ? [$"json_each({rows.Sql}) AS {rows.Alias}"] : (string[])[]];
+        return (from.Length == 0 ? "" : " FROM " + string.Join(" JOIN ", from)) + (_conditions.Count == 0 ? "" : " WHERE " + ExpressionBinder.Balanced([.. _conditions], "AND"));
+    }
+
+    private IEnumerable<(string, Func<Typed>)> Expanded(SelectItem item) => item.Value is not Star star
+        ? [(item.Alias ?? ExpressionBinder.NameOf(item.Value), () => Expressions.Bind(item.Value))]
+        : (star.Table is null ? Scope.Attributes : Scope.FindRelation(star.Table, star.At).Attributes).Where(static attribute => !attribute.IsHidden)
+            .Select(attribute => (attribute.Name, (Func<Typed>)(() => Scope.Use(attribute, star.At))));
+
+    /// <summary>A name means a column of FROM first, and one of the select list then.</summary>
+    private string GroupKey(Expression key) =>
+        _translation.Settled((key is ColumnName name && Scope.FindHere(name) is not null ? null : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY")) is int place ? _items[place].Bind() : Expressions.Bind(key)).Sql;
+
+    /// <summary>Here it is the other way round.</summary>
+    private string OutputKey(Expression key, Typed[] items)
+    {
+        if (QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "ORDER BY") is not int place)
+            return Expressions.Settled(key).Sql;
+        if (key is ColumnName name && items.Where((item, other) => _items[other].Name == name.Column && (item.Sql, item.Type) != (items[place].Sql, items[place].Type)).Any())
+            throw new SqlException(SqlState.Ambiguous, $"ORDER BY {SqlException.Quote(name.Column)} is ambiguous", key.At);
+        return items[place].Sql;
+    }
+
+    private void Check(Select select, Query query, bool isAggregate, IEnumerable<bool> areKeysShown)
+    {
+        if (select.IsDistinct && areKeysShown.ToList().IndexOf(false) is >= 0 and int hidden)
+            throw new SqlException(SqlState.BadReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list", query.Order[hidden].Key.At);
+        if (isAggregate && Scope.Rows is not null)
+            throw SqlException.NotSupported("a function that returns rows beside an aggregate", select.At, "Put it into FROM.");
+        foreach ((Attribute attribute, int at) in isAggregate ? Scope.Loose : [])
+        {
+            // The other columns of a row follow from its key.
+            if (attribute.Relation is not { Reader: { } reader } relation || !reader.Shown.Contains(reader.Table.Key) || !Scope.Grouped.Contains(relation.SqlOf(reader.Table.Key)))
+                throw new SqlException(SqlState.Grouping, $"column {SqlException.Quote(attribute.Name)} must appear in the GROUP BY clause or be used in an aggregate function", at);
+        }
+    }
+
+    private TableReader[] Locked(bool mergesRows, int at)
+    {
+        if (mergesRows)
+            throw SqlException.NotSupported("FOR UPDATE with DISTINCT, GROUP BY or an aggregate", at);
+        TableReader[] readers = [.. Scope.Relations.Select(static relation => relation.Reader).OfType<TableReader>()];
+        Array.ForEach(readers, static reader => reader.KeepDocuments());
+        return readers;
+    }
+}

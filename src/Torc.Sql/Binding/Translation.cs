@@ -1,0 +1,185 @@
+// One statement on its way into SQLite's SQL. No text and no name of the user's is ever part of that: a text is written as its bytes in hexadecimal, and all names are made here.
+// A statement is bound again each time that it runs, with the values of its parameters as constants.
+
+using System.Globalization;
+using System.Text;
+using Torc.Sql.Catalog;
+using Torc.Sql.Functions;
+using Torc.Sql.Sqlite;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>What binding needs of its session.</summary>
+internal interface IBindingSession : ISessionFacts
+{
+    Database Database { get; }
+
+    /// <exception cref="SqlException">There is none.</exception>
+    Table FindTable(Syntax.TableName name);
+
+    TableReader NewReader(Table table);
+}
+
+/// <param name="parameters">Their types, as far as they are known. Binding adds to them.</param>
+/// <param name="values">Null: it is only to be described, and nothing is read.</param>
+internal sealed class Translation(IBindingSession session, List<SqlType?> parameters, object?[]? values) : IDisposable
+{
+    /// <summary>BETWEEN, CASE and names in GROUP BY bind an operand more than once, which multiplies where they are nested.</summary>
+    private const long WorkMax = 400_000_000;
+
+    private const int WorkOfNode = 100;
+
+    private readonly List<VirtualTable> _lent = [];
+    private int _names;
+    private int _sources;
+    private long _work;
+
+    public IBindingSession Session => session;
+
+    public bool IsDescribing => values is null;
+
+    /// <summary>The tables that it reads, in the order in which it names them.</summary>
+    public List<(string Alias, TableReader Reader, JoinedRows Rows)> Readers { get; } = [];
+
+    /// <summary>Calls so far of functions whose result changes from call to call.</summary>
+    public int VolatileCalls { get; private set; }
+
+    public string NewName() => $"r{_names++}";
+
+    public void Count(Typed bound)
+    {
+        if ((_work += WorkOfNode + bound.Sql.Length) > WorkMax)
+            throw new SqlException(SqlState.TooComplex, "the statement is too complex", bound.At);
+    }
+
+    public JoinedRows Join(IRowSource source)
+    {
+        _sources++;
+        return new JoinedRows(source, session.Budget, () => _sources == 1);
+    }
+
+    /// <summary>The name of a table that shows the rows. Their width has to be settled.</summary>
+    public string Lend(JoinedRows rows)
+    {
+        if (IsDescribing)
+            return "";
+        _lent.Add(session.Database.Lend(rows));
+        return _lent[^1].Name;
+    }
+
+    public Typed Parameter(int number, int at)
+    {
+        if (!IsDescribing)
+            return number <= values!.Length ? Constant(values[number - 1], parameters[number - 1]!, at) : throw new SqlException(SqlState.NoParameter, $"there is no parameter ${number}", at);
+        parameters.AddRange(Enumerable.Repeat<SqlType?>(null, Math.Max(number - parameters.Count, 0)));
+        return new Typed($"?{number}", parameters[number - 1] ?? SqlType.Unknown, at) { Parameter = parameters[number - 1] is null ? number : 0 };
+    }
+
+    /// <summary>A double goes by its bits: SQLite does not read every decimal to the last one.</summary>
+    public Typed Constant(object? value, SqlType type, int at = -1) => new(
+        value switch
+        {
+            null => "NULL",
+            long whole => whole < 0 ? $"({whole})" : whole.ToString(CultureInfo.InvariantCulture),
+            double real => Call("bits", static bits => BitConverter.Int64BitsToDouble((long)bits[0]!), $"{BitConverter.DoubleToInt64Bits(real)}"),
+            string text => $"(+CAST(x'{System.Convert.ToHexString(Encoding.UTF8.GetBytes(text))}' AS TEXT))",
+            _ => $"x'{System.Convert.ToHexString((byte[])value)}'",
+        },
+        type,
+        at)
+    { IsKnown = true, Value = value };
+
+    /// <summary>Of an expression that names no column.</summary>
+    public object? Evaluate(Typed constant) => constant.IsKnown || IsDescribing ? constant.Value : session.Database.Rows($"SELECT {constant.Sql}").First()[0];
+
+    /// <param name="key">Says all on which the function depends.</param>
+    public string Call(string key, Func<object?[], object?> body, params IEnumerable<string> arguments) => session.Database.Call(key, body, isVolatile: false, arguments);
+
+    public string Call(Scalar function, Typed[] arguments)
+    {
+        SqlType[] types = [.. arguments.Select(static argument => argument.Type)];
+        ISessionFacts facts = session;
+        VolatileCalls += function.IsVolatile ? 1 : 0;
+        return session.Database.Call($"{function.Signature} {KeyOf(types)}", given => function.Run(new Arguments(given, types, facts)), function.IsVolatile, arguments.Select(static argument => argument.Sql));
+    }
+
+    public static string KeyOf(params IEnumerable<SqlType> types) => string.Join(' ', types.Select(static type => $"{type.Oid}/{type.Length}/{type.Scale}/{type.Element?.Scale}"));
+
+    /// <summary>The caller has seen that it can become the type.</summary>
+    public Typed Convert(Typed value, SqlType to)
+    {
+        SqlType from = value.Type;
+        if (value.Parameter > 0)
+            parameters[value.Parameter - 1] ??= to with { Length = 0, Scale = null };
+        if (from == to)
+            return value;
+        ISessionFacts facts = session;
+        Func<object?, object?>? change = to.IsReference && from.Family is Family.Text or Family.Unknown ? name => name is null ? null : CatalogFunctions.OidOf(to, (string)name, facts)
+            : from.IsReference && to.Family == Family.Text ? oid => oid is null ? null : CatalogFunctions.NameOf(from, (long)oid, facts)
+            : Casts.IsFree(from, to) ? null
+            : any => Casts.Convert(any, from, to);
+        if (change is null)
+            return value with { Type = to, Parameter = 0 };
+        if (!value.IsKnown)
+            return new Typed(Call($"cast {KeyOf(from, to)}", given => change(given[0]), value.Sql), to, value.At);
+        try
+        {
+            int months = 0;
+            if (to.Family == Family.Interval && value.Value is string text)
+                Times.ParseInterval(text, out months);
+            return Constant(change(value.Value), to, value.At) with { Months = months };
+        }
+        catch (SqlException refusal) when (refusal.At < 0)
+        {
+            refusal.At = value.At;
+            throw;
+        }
+    }
+
+    /// <param name="place">Says for the error where it stands.</param>
+    public Typed Coerce(Typed value, SqlType to, string place) => Casts.IsImplicit(value.Type, to) || (value.Type.IsNumber && to.IsNumber)
+        ? Convert(value, to)
+        : throw new SqlException(SqlState.TypeMismatch, $"argument of {place} must be type {to.Title}, not type {value.Type.Title}", value.At);
+
+    /// <summary>What has no type yet becomes a text.</summary>
+    public Typed Settled(Typed value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
+
+    /// <summary>The type that all can become without loss; null when there is none.</summary>
+    public static SqlType? Common(IEnumerable<SqlType> types)
+    {
+        SqlType? common = null;
+        foreach (SqlType type in types.Where(static type => type.Family != Family.Unknown))
+        {
+            if (common is not null && !Casts.IsImplicit(type, common) && !Casts.IsImplicit(common, type))
+                return null;
+            common = common is null ? type : Wider(common, type);
+        }
+        return common is null ? SqlType.Text : common with { Length = 0 };
+    }
+
+    public static int? ScaleOf(SqlType type) => type.Family == Family.Integer ? 0 : type.Scale;
+
+    public Typed[] Unify(IReadOnlyList<Typed> all, string place)
+    {
+        SqlType common = Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, place);
+        if (common.Family == Family.Numeric && all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsKnown: true, Value: null }))
+            common = SqlType.Numeric;
+        return [.. all.Select(value => Convert(value, common))];
+    }
+
+    public void Dispose() => _lent.ForEach(static table => table.Rows = null);
+
+    private static SqlException Mismatch(IReadOnlyList<Typed> all, string place) =>
+        new(SqlState.TypeMismatch, $"{place} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown).Select(static value => value.Type.Title).Distinct())} cannot be matched", all[^1].At);
+
+    private static SqlType Wider(SqlType one, SqlType other)
+    {
+        SqlType wider = one.Family != other.Family ? (one.Family > other.Family ? one : other)
+            : one.Element is { } element ? Wider(element, other.Element!).Array
+            : one.Family == Family.Text ? (one.Oid == other.Oid || one.Name == "varchar" ? one : SqlType.Text)
+            : (other.Size, other.Oid).CompareTo((one.Size, one.Oid)) > 0 ? other : one;
+        return wider.Family == Family.Numeric ? wider with { Scale = ScaleOf(one) is int own && ScaleOf(other) is int theirs ? Math.Max(own, theirs) : null } : wider;
+    }
+}

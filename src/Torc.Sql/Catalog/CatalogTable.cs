@@ -1,0 +1,58 @@
+using Torc.Base;
+using Torc.Search.Rows;
+using Torc.Sql.Functions;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Catalog;
+
+/// <summary>
+/// A table of PostgreSQL's catalogue. Its columns are declared in groups of one type: <c>oid: oid relam=2; text[]: relacl?</c>.
+/// A column with <c>=</c> has that value in every row, one with <c>?</c> is null, and a row gives the values of the others in their order.
+/// </summary>
+internal sealed class CatalogTable
+{
+    private static readonly object Given = new();
+
+    private readonly object?[] _constants;
+    private readonly Func<ISessionFacts, IEnumerable<object?[]>>? _rows;
+
+    /// <param name="rows">May give a bool or an int, beside what values are. Null: it has none.</param>
+    public CatalogTable(string name, string declaration, Func<ISessionFacts, IEnumerable<object?[]>>? rows = null)
+    {
+        (string[] Parts, SqlType Type)[] columns = [.. declaration.Split(';', StringSplitOptions.TrimEntries).Select(static group => group.Split(": "))
+            .SelectMany(static group => group[1].Split(' ').Select(column => (column.Split('='), SqlType.Named(group[0]))))];
+        (Name, _rows, Columns) = (name, rows, [.. columns.Select(static column => (column.Parts[0].TrimEnd('?'), column.Type))]);
+        _constants = [.. columns.Select(static column => column.Parts is [_, var value] ? TextForm.Parse(value, column.Type) : column.Parts[0][^1] == '?' ? null : Given)];
+    }
+
+    public string Name { get; }
+
+    public IReadOnlyList<(string Name, SqlType Type)> Columns { get; }
+
+    public IRowSource Open(ISessionFacts session) => new Source(this, session);
+
+    private ReadOnlyMemory<byte> Encode(object?[] given)
+    {
+        var row = new ByteWriter();
+        int taken = 0;
+        foreach (object? constant in _constants)
+            Casts.CellOf((constant == Given ? given[taken++] : constant) switch { bool truth => truth ? 1L : 0L, int number => (long)number, var value => value }).Write(row);
+        Check.That(taken == given.Length);
+        return row.Written.ToArray();
+    }
+
+    private sealed class Source(CatalogTable table, ISessionFacts session) : IRowSource
+    {
+        public int Width => table.Columns.Count;
+
+        public double Rows => table._rows is null ? 0 : 100;
+
+        public Lookup LookupBy(int[] columns) => Lookup.Scan;
+
+        public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values) =>
+            (table._rows?.Invoke(session) ?? []).Select(table.Encode).Where(row => columns.Index().All(column => AreEqual(Cell.At(row.Span, column.Item), Cell.At(values[column.Index]))));
+
+        private static bool AreEqual(Cell own, Cell wanted) => own.IsNumber ? wanted.IsNumber && own.Real == wanted.Real : !own.IsNull && own.Kind == wanted.Kind && own.Bytes.SequenceEqual(wanted.Bytes);
+    }
+}

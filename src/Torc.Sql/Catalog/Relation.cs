@@ -1,0 +1,61 @@
+using Torc.Sql.Functions;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Catalog;
+
+/// <summary>A table, a table of the catalogue or an index, as <c>pg_class</c> lists them.</summary>
+/// <param name="Owner">The table that it is or belongs to; null for one of the catalogue.</param>
+internal sealed record Relation(long Oid, string Name, long Namespace, IReadOnlyList<(string Name, SqlType Type)> Columns, Table? Owner)
+{
+    /// <summary>The numbers that PostgreSQL has for these.</summary>
+    public const long Catalog = 11, Public = 2_200, Information = 13_000, User = 10, Heap = 2, Btree = 403;
+
+    /// <summary>What is added to a table's number. The key has an index and a constraint; one more index stands for all indexed columns.</summary>
+    public const long KeyIndex = 1, KeyConstraint = 2, SearchIndex = 3;
+
+    public const string Database = "torc";
+
+    public static readonly (long Oid, string Name)[] Namespaces = [(Catalog, "pg_catalog"), (Public, "public"), (Information, "information_schema")];
+
+    public string Schema => Array.Find(Namespaces, schema => schema.Oid == Namespace).Name;
+
+    public bool IsIndex => Owner is not null && Oid != Owner.Oid;
+
+    public bool IsKeyIndex => Oid == Owner?.Oid + KeyIndex;
+
+    public string ColumnList => string.Join(", ", Columns.Select(static column => TextFunctions.QuoteName(column.Name)));
+
+    /// <summary>Of an index. psql shows what follows USING.</summary>
+    public string Definition =>
+        $"CREATE {(IsKeyIndex ? "UNIQUE " : "")}INDEX {TextFunctions.QuoteName(Name)} ON public.{TextFunctions.QuoteName(Owner!.Name)} USING {(IsKeyIndex ? "btree" : "search")} ({ColumnList})";
+
+    /// <summary>The places of an index's columns in its table, from 1, as an array.</summary>
+    public string Places => Arrays.Write(Columns.Select(column => (object)(1L + Owner!.Shown.TakeWhile(own => own.Name != column.Name).Count())));
+
+    public static IEnumerable<Relation> All(ISessionFacts session) => [.. session.Tables.SelectMany(Of), .. CatalogTables.Relations];
+
+    public static IEnumerable<Relation> Indexes(ISessionFacts session) => session.Tables.SelectMany(Of).Where(static relation => relation.IsIndex);
+
+    public static Relation? Find(long oid, ISessionFacts session) => CatalogTables.Relations.FirstOrDefault(relation => relation.Oid == oid)
+        ?? session.Tables.Where(table => oid - table.Oid is >= 0 and <= SearchIndex).SelectMany(Of).FirstOrDefault(relation => relation.Oid == oid);
+
+    /// <summary>Each column that * has, with its place from 1.</summary>
+    public static IEnumerable<(Table Table, TableColumn Column, int Place)> ColumnsOfTables(ISessionFacts session) =>
+        session.Tables.SelectMany(static table => table.Shown.Select((column, place) => (table, column, place + 1)));
+
+    /// <summary>Null for a column of an index or of the catalogue.</summary>
+    public TableColumn? FindColumn(string name) => IsIndex ? null : Owner?.Find(name, -1);
+
+    private static IEnumerable<Relation> Of(Table table)
+    {
+        Relation With(long offset, string suffix, IEnumerable<TableColumn> columns) => new(table.Oid + offset, table.Name + suffix, Public, [.. columns.Select(static column => (column.Name, column.Type))], table);
+
+        yield return With(0, "", table.Shown);
+        if (!table.Key.IsHidden)
+            yield return With(KeyIndex, "_pkey", [table.Key]);
+        HashSet<string> indexed = [.. table.Index!.Fields.Where(static field => field.IsIndexed).Select(static field => field.Name)];
+        if (With(SearchIndex, "_search", table.Shown.Where(column => !column.IsKey && indexed.Contains(column.Name))) is { Columns.Count: > 0 } search)
+            yield return search;
+    }
+}

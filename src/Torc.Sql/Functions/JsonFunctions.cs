@@ -1,0 +1,105 @@
+using System.Text.Json;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Functions;
+
+/// <summary>Of json and jsonb alike, and of arrays.</summary>
+internal static class JsonFunctions
+{
+    public static IEnumerable<Scalar> All =>
+    [
+        new("->(jsonb, text) jsonb", static a => Normal(At(a, [a[1]]))),
+        new("->(jsonb, int4) jsonb", static a => Normal(At(a, [a[1]]))),
+        new("->>(jsonb, text) text", static a => AsText(At(a, [a[1]]))),
+        new("->>(jsonb, int4) text", static a => AsText(At(a, [a[1]]))),
+        new("#>(jsonb, text[]) jsonb", static a => Normal(At(a, a.Items(1), isPath: true))),
+        new("#>>(jsonb, text[]) text", static a => AsText(At(a, a.Items(1), isPath: true))),
+        new("json_extract_path jsonb_extract_path(jsonb, text...) jsonb", static a => Normal(At(a, a.Values[1..], isPath: true))),
+        new("json_extract_path_text jsonb_extract_path_text(jsonb, text...) text", static a => AsText(At(a, a.Values[1..], isPath: true))),
+        new("? jsonb_exists(jsonb, text) bool", static a => Has(Root(a), a.Text(1))),
+        new("@>(jsonb, jsonb) bool", static a => Contains(Root(a), JsonValues.Parse(a.Text(1)), a.Session, isRoot: true)),
+        new("<@(jsonb, jsonb) bool", static a => Contains(JsonValues.Parse(a.Text(1)), Root(a), a.Session, isRoot: true)),
+        new("||(jsonb, jsonb) jsonb", static a => Merged(Root(a), JsonValues.Parse(a.Text(1)))),
+        new("json_typeof jsonb_typeof(jsonb) text", static a => Root(a).ValueKind is var kind && kind is JsonValueKind.True or JsonValueKind.False ? "boolean" : kind.ToString().ToLowerInvariant()),
+        new("json_array_length jsonb_array_length(jsonb) int4", static a => Of(Root(a), JsonValueKind.Array).GetArrayLength()),
+        new("json_array_elements jsonb_array_elements(jsonb) jsonb[]", static a => Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(JsonValues.Normal))) { ReturnsRows = true },
+        new("json_array_elements_text jsonb_array_elements_text(jsonb) text[]", static a => Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(JsonValues.AsText))) { ReturnsRows = true },
+        new("json_object_keys jsonb_object_keys(jsonb) text[]", static a => Arrays.Write(JsonValues.Members(Of(Root(a), JsonValueKind.Object)).Select(static member => member.Name))) { ReturnsRows = true },
+        new("to_json array_to_json(any) json", static a => JsonValues.Of(a[0], a.Types[0])),
+        new("to_jsonb(any) jsonb", static a => JsonValues.Of(a[0], a.Types[0])),
+        new("json_build_array(any...) json", static a => BuildArray(a)) { TakesNulls = true },
+        new("jsonb_build_array(any...) jsonb", static a => BuildArray(a)) { TakesNulls = true },
+        new("json_build_object(any...) json", static a => BuildObject(a)) { TakesNulls = true },
+        new("jsonb_build_object(any...) jsonb", static a => BuildObject(a)) { TakesNulls = true },
+
+        new("unnest(array) same", static a => a[0]) { ReturnsRows = true },
+        new("cardinality(array) int4", static a => a.Items(0).Length),
+        new("array_length array_upper(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length is > 0 and int length ? length : null),
+        new("array_lower(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length > 0 ? 1 : null),
+        new("array_position(array, any) int4", static a => a.Values[0] is not null && Array.IndexOf(a.Items(0), a.Values[1]) is >= 0 and int place ? place + 1 : null) { TakesNulls = true },
+        new("array_to_string(array, text, text?) text", static a => TextFunctions.Joined(a.Text(1), a.Items(0).Select(item => item is not null ? TextForm.Format(item, a.Types[0].Element!) : a.Count > 2 ? a.Text(2) : null))),
+        new("string_to_array(text, text) text[]", static a => Arrays.Write(a.Text(0).Length == 0 ? [] : a.Text(0).Split(a.Text(1)))),
+        new("@>(array, array) bool", static a => a.Items(0).OfType<object>().ToHashSet<object?>().IsSupersetOf(a.Items(1))),
+        new("<@(array, array) bool", static a => a.Items(1).OfType<object>().ToHashSet<object?>().IsSupersetOf(a.Items(0))),
+        new("&&(array, array) bool", static a => a.Items(0).OfType<object>().Intersect(a.Items(1)).Any()),
+        new("|| array_cat(array, array) same", static a => Arrays.Write([.. a.Items(0), .. a.Items(1)])),
+    ];
+
+    private static JsonElement Root(in Arguments a) => JsonValues.Parse(a.Text(0));
+
+    private static string? Normal(JsonElement? value) => value is { } found ? JsonValues.Normal(found) : null;
+
+    private static string? AsText(JsonElement? value) => value is { } found ? JsonValues.AsText(found) : null;
+
+    private static JsonElement Of(JsonElement value, JsonValueKind kind) => value.ValueKind == kind ? value : throw Scalar.Refusal($"the value is no {kind.ToString().ToLowerInvariant()}");
+
+    /// <param name="isPath">A text may spell the place in an array.</param>
+    private static JsonElement? At(in Arguments a, object?[] steps, bool isPath = false)
+    {
+        JsonElement value = Root(a);
+        if (steps is [0L or -1L] && value.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object))
+            return value; // jsonb keeps a scalar as an array of one item
+        foreach (object? step in steps)
+        {
+            long? place = step as long? ?? (isPath && long.TryParse(step as string, out long spelled) ? spelled : null);
+            if (value.ValueKind == JsonValueKind.Array && place is long at && value.GetArrayLength() is int length && at >= -length && at < length)
+                value = value[(int)(at < 0 ? length + at : at)];
+            else if (value.ValueKind != JsonValueKind.Object || step is not string name || !value.TryGetProperty(name, out value))
+                return null;
+        }
+        return value;
+    }
+
+    private static bool Has(JsonElement value, string name) => value.ValueKind switch
+    {
+        JsonValueKind.Object => value.TryGetProperty(name, out _),
+        JsonValueKind.Array => value.EnumerateArray().Any(item => item.ValueKind == JsonValueKind.String && item.ValueEquals(name)),
+        _ => value.ValueKind == JsonValueKind.String && value.ValueEquals(name),
+    };
+
+    private static bool Contains(JsonElement whole, JsonElement part, ISessionFacts session, bool isRoot = false)
+    {
+        session.Budget.Check();
+        return (whole.ValueKind, part.ValueKind) switch
+        {
+            (JsonValueKind.Object, JsonValueKind.Object) => part.EnumerateObject().All(member => whole.TryGetProperty(member.Name, out JsonElement own) && Contains(own, member.Value, session)),
+            (JsonValueKind.Array, JsonValueKind.Array) => part.EnumerateArray().All(item => whole.EnumerateArray().Any(own => Contains(own, item, session))),
+            (JsonValueKind.Array, not JsonValueKind.Object) when isRoot => whole.EnumerateArray().Any(own => JsonElement.DeepEquals(own, part)),
+            _ => JsonElement.DeepEquals(whole, part),
+        };
+    }
+
+    private static string Merged(JsonElement one, JsonElement other)
+    {
+        bool areObjects = one.ValueKind == JsonValueKind.Object && other.ValueKind == JsonValueKind.Object;
+        string Inner(JsonElement value) => areObjects || value.ValueKind == JsonValueKind.Array ? JsonValues.Normal(value)[1..^1] : JsonValues.Normal(value);
+        string inner = string.Join(", ", new[] { Inner(one), Inner(other) }.Where(static part => part.Length > 0));
+        return areObjects ? JsonValues.Normal(JsonValues.Parse($"{{{inner}}}")) : $"[{inner}]";
+    }
+
+    private static string BuildArray(Arguments a) => $"[{TextFunctions.Joined(", ", a.Values.Select((value, place) => JsonValues.Of(value, a.Types[place])))}]";
+
+    private static string BuildObject(Arguments a) => a.Count % 2 != 0 ? throw Scalar.Refusal("argument list must have even number of elements")
+        : $"{{{TextFunctions.Joined(", ", Enumerable.Range(0, a.Count / 2).Select(pair =>
+            $"{JsonValues.Quote(a.Shown(2 * pair) ?? throw Scalar.Refusal("a key must not be null"))} : {JsonValues.Of(a.Values[(2 * pair) + 1], a.Types[(2 * pair) + 1])}"))}}}";
+}

@@ -1,0 +1,131 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Functions;
+
+/// <summary>Places and lengths count code points.</summary>
+internal static partial class TextFunctions
+{
+    public static IEnumerable<Scalar> All =>
+    [
+        new("length char_length character_length(text) int4", static a => Letters(a.Text(0))),
+        new("length octet_length(bytea) int4", static a => ((byte[])a[0]).Length),
+        new("octet_length(text) int4", static a => Encoding.UTF8.GetByteCount(a.Text(0))),
+        new("lower(text) text", static a => a.Text(0).ToLowerInvariant()),
+        new("upper(text) text", static a => a.Text(0).ToUpperInvariant()),
+        new("initcap(text) text", static a => Word().Replace(a.Text(0), static word => char.ToUpperInvariant(word.Value[0]) + word.Value[1..].ToLowerInvariant())),
+        new("substring(text, text) text", static a => Patterns.Of(a.Text(1), "").Match(a.Text(0)) is { Success: true } found ? found.Groups[Math.Min(1, found.Groups.Count - 1)].Value : null),
+        new("substr substring(text, int4, int4?) text", static a => Part(a.Text(0), a.Integer(1) - 1, a.Count < 3 ? int.MaxValue : a.Integer(2) >= 0 ? a.Integer(1) - 1 + a.Integer(2) : throw new SqlException("22011", "negative substring length not allowed"))),
+        new("left(text, int4) text", static a => Part(a.Text(0), 0, a.Integer(1) >= 0 ? a.Integer(1) : Letters(a.Text(0)) + a.Integer(1))),
+        new("right(text, int4) text", static a => Part(a.Text(0), a.Integer(1) >= 0 ? Letters(a.Text(0)) - a.Integer(1) : -a.Integer(1), int.MaxValue)),
+        new("btrim(text, text?) text", static a => a.Text(0).AsSpan().Trim(a.Count > 1 ? a.Text(1) + '\0' : " ").ToString()),
+        new("ltrim(text, text?) text", static a => a.Text(0).AsSpan().TrimStart(a.Count > 1 ? a.Text(1) + '\0' : " ").ToString()),
+        new("rtrim(text, text?) text", static a => a.Text(0).AsSpan().TrimEnd(a.Count > 1 ? a.Text(1) + '\0' : " ").ToString()),
+        new("replace(text, text, text) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2))),
+        new("translate(text, text, text) text", static a => Translate(a.Text(0), a.Text(1), a.Text(2))),
+        new("strpos position(text, text) int4", static a => a.Text(0).IndexOf(a.Text(1), StringComparison.Ordinal) is >= 0 and var at ? Letters(a.Text(0)[..at]) + 1 : 0),
+        new("starts_with ^@(text, text) bool", static a => a.Text(0).StartsWith(a.Text(1), StringComparison.Ordinal)),
+        new("split_part(text, text, int4) text", static a => SplitPart(a.Text(0).Split(a.Text(1)), a.Integer(2))),
+        new("concat(any...) text", static a => Joined("", Enumerable.Range(0, a.Count).Select(a.Shown))) { TakesNulls = true },
+        new("concat_ws(text, any...) text", static a => a.Values[0] is string separator ? Joined(separator, Enumerable.Range(1, a.Count - 1).Select(a.Shown)) : null) { TakesNulls = true },
+        new("lpad(text, int4, text?) text", static a => Padding(a) + Part(a.Text(0), 0, a.Integer(1))),
+        new("rpad(text, int4, text?) text", static a => Part(a.Text(0), 0, a.Integer(1)) + Padding(a)),
+        new("repeat(text, int4) text", static a => Repeat(a.Text(0), a.Integer(1))),
+        new("reverse(text) text", static a => string.Concat(a.Text(0).EnumerateRunes().Reverse())),
+        new("ascii(text) int4", static a => a.Text(0).EnumerateRunes().FirstOrDefault().Value),
+        new("chr(int4) text", static a => a.Integer(0) > 0 && Rune.TryCreate((int)a.Integer(0), out Rune letter) ? letter.ToString() : throw Scalar.Refusal("that is no character")),
+#pragma warning disable CA5351 // It is what the function is asked for.
+        new("md5(text) text", static a => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(a.Text(0))))),
+#pragma warning restore CA5351
+        new("sha256(bytea) bytea", static a => SHA256.HashData((byte[])a[0])),
+        new("encode(bytea, text) text", static a => IsHex(a.Text(1)) ? Convert.ToHexStringLower((byte[])a[0]) : Convert.ToBase64String((byte[])a[0])),
+        new("decode(text, text) bytea", static a => IsHex(a.Text(1)) ? Convert.FromHexString(a.Text(0)) : Convert.FromBase64String(a.Text(0))),
+        new("quote_ident(text) text", static a => QuoteName(a.Text(0))),
+        new("quote_literal(any) text", static a => QuoteText(a.Shown(0)!)),
+        new("format(text, any...) text", static a => a.Values[0] is null ? null : Format(a)) { TakesNulls = true },
+        new("gen_random_uuid() uuid", static a => NewId(a.Session.Host)) { IsVolatile = true },
+        .. Patterns.All,
+    ];
+
+    public static string QuoteName(string name) => PlainName().IsMatch(name) && !Tokens.IsReserved(name) ? name : $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+
+    public static string QuoteText(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
+
+    /// <summary>A UUID of version 4.</summary>
+    public static string NewId(ISqlHost host)
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        host.FillRandom(bytes);
+        (bytes[6], bytes[8]) = ((byte)(0x40 | (bytes[6] & 0xf)), (byte)(0x80 | (bytes[8] & 0x3f)));
+        return new Guid(bytes, bigEndian: true).ToString();
+    }
+
+    /// <summary>Without the nulls.</summary>
+    public static string Joined(string separator, IEnumerable<string?> texts)
+    {
+        string[] parts = [.. texts.OfType<string>()];
+        Scalar.RequireRoom(parts.Sum(part => (double)part.Length + separator.Length));
+        return string.Join(separator, parts);
+    }
+
+    private static int Letters(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDBFF') ? text.EnumerateRunes().Count() : text.Length;
+
+    private static string Part(string text, long start, long end) => end <= start ? "" : text[TextForm.OffsetOf(text, start)..TextForm.OffsetOf(text, end)];
+
+    private static string SplitPart(string[] parts, long place) =>
+        place == 0 ? throw Scalar.Refusal("field position must not be zero") : Math.Abs(place) > parts.Length ? "" : parts[place > 0 ? place - 1 : parts.Length + place];
+
+    private static string Replace(string text, string old, string replacement)
+    {
+        Scalar.RequireRoom(old.Length == 0 ? 0 : (double)text.AsSpan().Count(old) * replacement.Length);
+        return old.Length == 0 ? text : text.Replace(old, replacement, StringComparison.Ordinal);
+    }
+
+    private static string Translate(string text, string from, string to)
+    {
+        Dictionary<Rune, string> changes = [];
+        foreach ((Rune old, string replacement) in from.EnumerateRunes().Zip(to.EnumerateRunes().Select(static letter => letter.ToString()).Concat(Enumerable.Repeat("", from.Length))))
+            changes.TryAdd(old, replacement);
+        return string.Concat(text.EnumerateRunes().Select(letter => changes.GetValueOrDefault(letter) ?? letter.ToString()));
+    }
+
+    private static string Repeat(string text, long times)
+    {
+        Scalar.RequireRoom((double)text.Length * times);
+        return times <= 0 || text.Length == 0 ? "" : new StringBuilder().Insert(0, text, (int)times).ToString();
+    }
+
+    private static string Padding(in Arguments a)
+    {
+        (string fill, long lacking) = (a.Count > 2 ? a.Text(2) : " ", a.Integer(1) - Letters(a.Text(0)));
+        return fill.Length == 0 ? "" : Part(Repeat(fill, (lacking / Letters(fill)) + 1), 0, lacking);
+    }
+
+    private static bool IsHex(string format) => format is "hex" or "base64" ? format == "hex" : throw Scalar.Refusal("the encodings are hex and base64");
+
+    private static string Format(Arguments a)
+    {
+        int next = 1;
+        return Specifier().Replace(a.Text(0), specifier => specifier.Value == "%%" ? "%"
+            : next >= a.Count ? throw Scalar.Refusal("too few arguments for format()")
+            : (specifier.Value, a.Shown(next++)) switch
+            {
+                ("%s", var text) => text ?? "",
+                ("%I", { } name) => QuoteName(name),
+                ("%L", var text) => text is null ? "NULL" : QuoteText(text),
+                _ => throw Scalar.Refusal("format() takes %s, %L, %%, and %I of a name that is not null"),
+            });
+    }
+
+    [GeneratedRegex(@"[\p{L}\p{Nd}]+")]
+    private static partial Regex Word();
+
+    [GeneratedRegex(@"^[a-z_][a-z0-9_]*\z")]
+    private static partial Regex PlainName();
+
+    [GeneratedRegex("%.?")]
+    private static partial Regex Specifier();
+}

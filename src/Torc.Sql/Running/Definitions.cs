@@ -1,0 +1,135 @@
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+using Torc.Sql.Binding;
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Running;
+
+/// <summary>A table is declared as an index, whose fields carry what was said of their columns. These statements take effect at once, also within BEGIN.</summary>
+internal sealed class Definitions(SqlSession session)
+{
+    private const int KeysAtOnce = 500;
+
+    /// <summary>Gives the tag.</summary>
+    public string Run(Statement statement)
+    {
+        string tag = statement switch { CreateTable => "CREATE TABLE", AddColumn => "ALTER TABLE", CreateIndex => "CREATE INDEX", DropTables => "DROP TABLE", _ => "TRUNCATE TABLE" };
+        session.RequireWritable(tag);
+        if (statement is CreateTable create)
+            Create(create);
+        else if (statement is AddColumn addition)
+            Add(addition);
+        else if (statement is CreateIndex index)
+            RequireIndexed(index);
+        else if (statement is DropTables drop)
+            Drop(drop);
+        else
+            Array.ForEach([.. ((Truncate)statement).Tables.Select(session.FindTable)], Empty);
+        if (session.Block.IsOpen && statement is not CreateIndex)
+            session.Tell("01000", $"{tag} is done, and ROLLBACK does not undo it", "WARNING");
+        return tag;
+    }
+
+    private Table? Declared(TableName name) => name.Schema is null or "public"
+        ? session.Tables.FirstOrDefault(table => table.Name == name.Name)
+        : throw new SqlException("3F000", $"schema {SqlException.Quote(name.Schema)} does not exist", name.At) { Hint = "All tables are in public." };
+
+    private bool IsPassedOver(bool mayBe, string code, string message, int at)
+    {
+        session.Tell(code, mayBe ? message + ", skipping" : throw new SqlException(code, message, at));
+        return true;
+    }
+
+    private void Create(CreateTable create)
+    {
+        if (Declared(create.Table) is not null && IsPassedOver(create.MayExist, SqlState.DuplicateTable, $"relation {SqlException.Quote(create.Table.Name)} already exists", create.Table.At))
+            return;
+        (string prefix, DocumentKind kind) = (create.Table.Name + ":", DocumentKind.Hash);
+        foreach (Option option in create.Options)
+        {
+            (prefix, kind) = (option.Name, option.Value.ToLowerInvariant()) switch
+            {
+                ("prefix", not "") => (option.Value, kind),
+                ("type", "hash" or "json" or "string") => (prefix, Enum.Parse<DocumentKind>(option.Value, ignoreCase: true)),
+                _ => throw new SqlException(SqlState.BadParameter, $"invalid option {SqlException.Quote(option.Name)}", option.At) { Hint = "There are prefix = 'text', which is not empty, and type = 'hash', 'json' or 'string'." },
+            };
+        }
+        if (create.Columns.Where(static column => column.Declaration.IsKey).Skip(1).FirstOrDefault() is { } second)
+            throw new SqlException(SqlState.BadDefinition, $"multiple primary keys for table {SqlException.Quote(create.Table.Name)} are not allowed", second.At);
+        if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } twice)
+            throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(twice.Name)} specified more than once", twice.At);
+        string[] words = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
+        session.Store.Call("FT.CREATE", words.Select(Store.Word));
+    }
+
+    private void Add(AddColumn addition)
+    {
+        Table table = Declared(addition.Table) ?? throw new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(addition.Table.Name)} has no declaration to change", addition.Table.At);
+        ColumnDefinition column = addition.Column;
+        if (table.Columns.Any(other => other.Name == column.Name) && IsPassedOver(addition.MayExist, SqlState.DuplicateColumn, $"column {SqlException.Quote(column.Name)} already exists", column.At))
+            return;
+        if (column.Declaration is { IsKey: true } or { IsNotNull: true } or { Default: not null } || !table.IsDeclared)
+            throw SqlException.NotSupported("to add a column with PRIMARY KEY, NOT NULL or DEFAULT, or to an index of FT.CREATE,", column.At, "The rows that are there have no value for it.");
+        session.Store.Call("FT.ALTER", ((string[])[table.Name, "SCHEMA", "ADD", .. FieldOf(column, table.Kind)]).Select(Store.Word));
+    }
+
+    /// <summary>A field that is a TEXT and not indexed costs no memory. The separator of a TAG is a letter that texts hardly have.</summary>
+    private string[] FieldOf(ColumnDefinition definition, DocumentKind kind)
+    {
+        ColumnDeclaration declaration = definition.Declaration;
+        TableColumn column = TableColumn.Of(definition.Name, SqlType.Of(declaration.Type), Origin.Field) with { Declaration = declaration };
+        Family family = column.Type.Family;
+        string? refused = declaration.IsKey && family is not (Family.Integer or Family.Text or Family.Uuid) ? $"a primary key of type {column.Type.Title}"
+            : declaration.IsCounted && !(declaration.IsKey && family == Family.Integer) ? "a serial column that is not the primary key"
+            : family == Family.Bytes && kind != DocumentKind.Hash ? "bytea in JSON"
+            : column.Type.IsReference ? $"a column of type {column.Type.Title}"
+            : null;
+        if (refused is not null)
+            throw SqlException.NotSupported(refused, definition.At);
+        using (var translation = new Translation(session, [], []))
+            ChangeBinder.DefaultOf(translation, column);
+        string[] type = declaration.IsKey || !declaration.IsIndexed || family is Family.Bytes or Family.Json or Family.Array ? ["TEXT", "NOINDEX"]
+            : family is Family.Text or Family.Uuid or Family.Boolean ? ["TAG", "CASESENSITIVE", .. kind == DocumentKind.Hash ? ["SEPARATOR", "\u001f"] : (string[])[]]
+            : ["NUMERIC"];
+        return [kind == DocumentKind.Hash ? definition.Name : Sample.PathOf(definition.Name), "AS", definition.Name, .. type, "SQLTYPE", definition.Text];
+    }
+
+    private void RequireIndexed(CreateIndex index)
+    {
+        Table table = session.FindTable(index.Table);
+        if (index.Columns.Select(name => table.Find(name, index.Table.At)).FirstOrDefault(column => !column.IsKey && (table.Index is null || IndexedFilters.KeptField(table.Index, column.Source) is null)) is { } bare)
+            throw SqlException.NotSupported($"to index column {SqlException.Quote(bare.Name)} later", index.Table.At, "CREATE TABLE indexes each column of a plain type that does not say NOINDEX.");
+        session.Tell("00000", "these columns are indexed already");
+    }
+
+    private void Drop(DropTables drop)
+    {
+        List<Table> tables = [];
+        foreach (TableName name in drop.Tables)
+        {
+            if (Declared(name) is not { } table)
+                IsPassedOver(drop.MayLack, SqlState.NoTable, $"table {SqlException.Quote(name.Name)} does not exist", name.At);
+            else
+                tables.Add(table.IsDeclared ? table : throw new SqlException("42809", $"{SqlException.Quote(name.Name)} is an index of FT.CREATE", name.At) { Hint = "FT.DROPINDEX drops it." });
+        }
+        foreach (Table table in tables.Distinct())
+        {
+            Empty(table);
+            if (table.Key.Declaration is { IsCounted: true })
+                session.Store.Call("DEL", table.Counter);
+            session.Store.Call("FT.DROPINDEX", Store.Word(table.Name));
+        }
+    }
+
+    private void Empty(Table table)
+    {
+        session.Pending.Restore([.. session.Pending.Rows.Where(row => !table.Covers(row.Key))]);
+        foreach (byte[][] keys in session.NewReader(table).Keys([]).Chunk(KeysAtOnce))
+        {
+            session.Budget.Check();
+            session.Store.Call("UNLINK", keys);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using Torc.Search.Rows;
+using Torc.Sql.Binding;
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Running;
+
+/// <summary>EXPLAIN: for each table what served, what the shards did, and how many rows were read. It does the reads; it writes only with ANALYZE.</summary>
+internal static class Explanation
+{
+    private static readonly ResultColumn[] Columns = [new("QUERY PLAN", SqlType.Text)];
+
+    public static ResultColumn[] Describe(SqlSession session, Translation translation, Explain explain)
+    {
+        if (explain.Statement is Change change)
+            new ChangeRun(session, change).Describe(translation);
+        else
+            Queries.Bind(translation, ((QueryStatement)explain.Statement).Query);
+        return Columns;
+    }
+
+    public static Result Run(SqlSession session, Func<Translation> translate, Explain explain)
+    {
+        List<string> lines = [];
+        void Tell(Translation translation) => lines = [.. translation.Readers.SelectMany(use => LinesOf(use.Alias, use.Reader, use.Rows, hasRun: explain.Analyzes != false))];
+        if (explain.Statement is not Change change)
+        {
+            using Translation translation = translate();
+            string sql = Queries.Bind(translation, ((QueryStatement)explain.Statement).Query).Sql;
+            long rows = explain.Analyzes == false ? 0 : session.Database.Rows(sql).LongCount();
+            Tell(translation);
+            lines.AddRange(explain.Analyzes == false ? [] : [$"Rows returned: {rows}"]);
+        }
+        else if (explain.Analyzes == true)
+        {
+            new ChangeRun(session, change).Make(translate, Tell);
+        }
+        else
+        {
+            int rows = new ChangeRun(session, change).Plan(translate, null, Tell).Count;
+            lines.Add($"Keys that it would change: {rows}");
+        }
+        lines.Add($"Time: {session.Budget.ElapsedMicros / 1_000.0:0.000} ms");
+        return new Result(static _ => "EXPLAIN", Columns, lines.Select(static line => (object?[])[line]));
+    }
+
+    private static IEnumerable<string> LinesOf(string alias, TableReader reader, JoinedRows rows, bool hasRun)
+    {
+        string ways = reader.Ways.Count > 0 ? string.Join(", and ", reader.Ways) : reader.WayOf(reader.Conditions);
+        yield return $"{reader.Table.Name}{(alias == reader.Table.Name ? "" : " " + alias)}: {ways}{(hasRun ? $" (rows read: {reader.RowsRead})" : "")}";
+        if (reader.Conditions.Count > 0)
+            yield return "  Filter: " + string.Join(" AND ", reader.Conditions.Select(static condition => $"{condition.Column.Name} {WordsOf(condition)}"));
+        if (reader.Sums.Count > 0)
+        {
+            yield return $"  Aggregated where the rows are: {string.Join(", ", reader.Sums.Select(static sum => sum.Column is null ? "count(*)" : $"{sum.Summing.ToString().ToLowerInvariant()}({sum.Column.Name})"))}"
+                + (reader.Shown.Count == 0 ? "" : $" by {string.Join(", ", reader.Shown.Select(static column => column.Name))}");
+        }
+        if (reader.Limit < long.MaxValue)
+            yield return $"  First {reader.Limit} of each shard{(reader.Order.Count == 0 ? "" : " by " + string.Join(", ", reader.Order.Select(by => reader.Shown[by.Column].Name + (by.IsDescending ? " DESC" : ""))))}";
+        if (rows.IsInMemory)
+            yield return "  Kept in memory for the join";
+    }
+
+    private static string WordsOf(Condition condition) => condition.Comparison switch
+    {
+        Comparison.In => condition.Values.Count == 1 ? "= ?" : $"IN ({condition.Values.Count} values)",
+        Comparison.NotIn => condition.Values.Count == 1 ? "<> ?" : $"NOT IN ({condition.Values.Count} values)",
+        Comparison.Less => "< ?",
+        Comparison.LessOrEqual => "<= ?",
+        Comparison.Greater => "> ?",
+        Comparison.GreaterOrEqual => ">= ?",
+        Comparison.IsNull => "IS NULL",
+        _ => "IS NOT NULL",
+    };
+}

@@ -1,0 +1,48 @@
+using System.Text;
+using Torc.Search.Words;
+using Torc.Sql.Functions;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Running;
+
+/// <summary>Makes keys and documents of the values of new rows, for INSERT and COPY.</summary>
+/// <param name="columns">Of the values.</param>
+internal sealed class NewRows(SqlSession session, Table table, TableColumn[] columns)
+{
+    private const int KeysAtOnce = 500, BytesOfEntry = 200;
+
+    public static SqlException Duplicate(Table table, byte[] key) =>
+        new(SqlState.Unique, $"duplicate key value violates unique constraint {SqlException.Quote(table.Name + "_pkey")}") { Hint = $"The key {SqlException.Quote(Encoding.UTF8.GetString(key))} exists." };
+
+    /// <summary>Each with what its key holds. One whose key an earlier one has finds that.</summary>
+    public IEnumerable<(PendingRow Row, Stored Found, bool IsRepeated)> Make(IEnumerable<object?[]> rows)
+    {
+        HashSet<byte[]> keys = new(BytesComparer.Instance);
+        int keyPlace = Array.IndexOf(columns, table.Key);
+        foreach (object?[][] some in rows.Chunk(KeysAtOnce))
+        {
+            session.Budget.Check();
+            int lacking = some.Count(values => keyPlace < 0 || values[keyPlace] is null);
+            long counted = lacking > 0 && table.Key.Declaration is { IsCounted: true } ? session.Store.Call("INCRBY", table.Counter, Store.Word($"{lacking}")).Integer - lacking : 0;
+            object? NewKey() => table.Key.Declaration is { IsCounted: true } ? Numbers.Fit(++counted, table.Key.Type) : table.Key.Declaration is null && keyPlace < 0 ? TextFunctions.NewId(session.Host) : null;
+            PendingRow[] made = [.. some.Select(values => Make((keyPlace < 0 ? null : values[keyPlace]) ?? NewKey(), values))];
+            foreach ((PendingRow row, Stored found) in made.Zip(session.Pending.Read(table.Kind, [.. made.Select(static row => row.Key)])))
+                yield return (row, found, !keys.Add(row.Key));
+        }
+    }
+
+    public static byte[] KeyOf(Table table, object? value)
+    {
+        RowEditor.Check(table, table.Key, value);
+        byte[] key = table.KeyOf(Casts.CellOf(value))!;
+        return table.Covers(key) ? key : throw new SqlException(SqlState.DataException, $"the key {SqlException.Quote(Encoding.UTF8.GetString(key))} has none of the prefixes of {SqlException.Quote(table.Name)}");
+    }
+
+    private PendingRow Make(object? keyValue, object?[] values)
+    {
+        byte[] key = KeyOf(table, keyValue), document = RowEditor.Edit(table, key, null, [.. columns.Zip(values).Where(static value => !value.First.IsKey)]);
+        session.Budget.Hold(key.Length + document.Length + BytesOfEntry);
+        return new PendingRow(key, table.Kind, null, document);
+    }
+}

@@ -1,0 +1,50 @@
+using Torc.Sql.Binding;
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Running;
+
+/// <summary>A query that is all of a statement.</summary>
+internal static class Queries
+{
+    public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Bind(Translation translation, Query query) =>
+        Shown(translation, new QueryBinder(translation).Bind(query, null, mayLock: true));
+
+    /// <summary>What has no type is a text for the client, and so is a reference to the catalogue.</summary>
+    public static (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader> Locked) Shown(Translation translation, BoundQuery query)
+    {
+        Typed[] columns = [.. query.Columns.Select((_, place) => query.Column(place) is var column && (column.Type.IsReference || column.Type.Family == Family.Unknown) ? translation.Convert(column, SqlType.Text) : column)];
+        string sql = query.Columns.Any(static column => column.Value.Type.IsReference)
+            ? $"SELECT {string.Join(", ", [.. columns.Select(static column => column.Sql), .. query.Locked.Select((_, place) => $"c{columns.Length + place}")])} FROM ({query.Sql})"
+            : query.Sql;
+        return (sql, [.. query.Columns.Zip(columns, static (named, column) => new ResultColumn(named.Name, column.Type))], query.Locked);
+    }
+
+    /// <summary>The result owns the translation.</summary>
+    public static Result Run(SqlSession session, Translation translation, Query query, string tag)
+    {
+        try
+        {
+            (string sql, ResultColumn[] columns, IReadOnlyList<TableReader> locked) = Bind(translation, query);
+            IEnumerable<object?[]> rows = session.Database.Rows(sql);
+            return new Result(count => $"{tag} {count}", columns, locked.Count == 0 ? rows : rows.Select(row => Watched(session, row, locked))) { Held = translation };
+        }
+        catch
+        {
+            translation.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>FOR UPDATE takes no lock: the commit fails if such a row has changed.</summary>
+    private static object?[] Watched(SqlSession session, object?[] row, IReadOnlyList<TableReader> locked)
+    {
+        foreach ((TableReader reader, object? cell) in locked.Zip(row[^locked.Count..]))
+        {
+            if (session.Block.IsOpen && cell is byte[] key && reader.Documents![key] is var document)
+                session.Block.Add([new PendingRow(key, reader.Table.Kind, document, document)]);
+        }
+        return row[..^locked.Count];
+    }
+}

@@ -1,0 +1,68 @@
+using Torc.Sql.Binding;
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Running;
+
+/// <summary>COPY FROM. Rows are written as they come, a unit at a time, so a file may be larger than memory. The time limit is for each unit.</summary>
+internal sealed class RowLoad
+{
+    private const long UnitBytesMax = 16 << 20;
+
+    private readonly SqlSession _session;
+    private readonly Table _table;
+    private readonly TableColumn[] _columns;
+    private readonly BoundChange _defaults;
+    private readonly List<object?[]> _rows = [];
+    private long _bytes, _written;
+
+    public RowLoad(SqlSession session, Copy copy)
+    {
+        session.RequireWritable("COPY FROM");
+        (_session, _table) = (session, session.FindTable(copy.Table!));
+        _columns = ChangeBinder.ColumnsOf(_table, copy.Columns, copy.Table!.At);
+        using var translation = new Translation(session, [], []);
+        _defaults = ChangeBinder.Defaults(translation, _table, _columns);
+    }
+
+    public int Width => _columns.Length;
+
+    public void Add(string?[] fields)
+    {
+        if (_rows.Count == ChangeRun.UnitRowsMax || _bytes > UnitBytesMax)
+            Write();
+        _rows.Add([.. _columns.Zip(fields, static (column, field) => field is null ? null : TextForm.Parse(field, column.Type))]);
+        _bytes += fields.Sum(static field => field?.Length ?? 0);
+    }
+
+    /// <summary>Gives the tag.</summary>
+    public string Finish()
+    {
+        Write();
+        return $"COPY {_written}";
+    }
+
+    /// <summary>The same error, which also says what stays.</summary>
+    public SqlException Told(SqlException failure) => _written > 0 && !_session.Block.IsOpen ? ChangeRun.Partly(failure, _written) : failure;
+
+    private void Write()
+    {
+        _session.Budget.Resume();
+        _session.Budget.Release();
+        IEnumerable<object?[]> rows = _defaults.Columns.Length == 0 || _rows.Count == 0 ? _rows
+            : _rows.Zip(_session.Database.Rows($"SELECT {_defaults.Sql} FROM json_each('{Arrays.Write(new object?[_rows.Count])}')"), static (given, rest) => (object?[])[.. given, .. rest]);
+        PendingRow[] made = [.. new NewRows(_session, _table, [.. _columns, .. _defaults.Columns]).Make(rows)
+            .Select(made => made.Found.Is(null) && !made.IsRepeated ? made.Row : throw NewRows.Duplicate(_table, made.Row.Key))];
+        if (_session.Block.IsOpen)
+            _session.Block.Add(made);
+        while (!_session.Block.IsOpen && _session.Pending.TryWrite(made) is { } changed)
+        {
+            if (changed.Count > 0)
+                throw NewRows.Duplicate(_table, changed[0].Key);
+            _session.Budget.Check();
+        }
+        (_written, _bytes) = (_written + made.Length, 0);
+        _rows.Clear();
+    }
+}

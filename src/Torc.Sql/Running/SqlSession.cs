@@ -1,0 +1,218 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Torc.Search.Definitions;
+using Torc.Sql.Binding;
+using Torc.Sql.Sqlite;
+using Torc.Sql.Syntax;
+using Torc.Sql.Tables;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Running;
+
+/// <summary>What one client has of SQL, whichever door it came by. One thread at a time uses it.</summary>
+internal sealed class SqlSession : IBindingSession, IDisposable
+{
+    private readonly SessionSettings _settings;
+    private readonly Schema _schema;
+    private Database? _database;
+    private long _statementMicros;
+
+    public SqlSession(ISqlHost host)
+    {
+        (Host, Store, _settings, Budget) = (host, new Store(host), new SessionSettings(host.User), new Budget(host, host.Limits.TimeoutMs));
+        (_schema, Pending) = (new Schema(host, Store), new Transaction(Store));
+        Block = new TransactionBlock(this);
+    }
+
+    public ISqlHost Host { get; }
+
+    public Store Store { get; }
+
+    public Transaction Pending { get; }
+
+    public TransactionBlock Block { get; }
+
+    public Budget Budget { get; private set; }
+
+    public Database Database => _database ??= new Database(() => Budget.Check());
+
+    public long NowMicros => Block.BeganMicros ?? _statementMicros;
+
+    public IReadOnlyList<Table> Tables => _schema.Tables;
+
+    public IEnumerable<(string Name, string Value)> Settings => _settings.Values;
+
+    public IEnumerable<(string Name, string Value)> Reported => _settings.Reported;
+
+    /// <summary>As ReadyForQuery tells it: idle, in a transaction, or in one that has failed.</summary>
+    public char Status => Block.Status;
+
+    public Queue<Notice> Notices { get; } = [];
+
+    /// <summary>Prepared statements by name.</summary>
+    public Dictionary<string, Prepared> Statements { get; } = [];
+
+    /// <summary>Of the statement that runs. Any thread may look.</summary>
+    public long RowsRead => Budget.RowsRead;
+
+    public void Start(string name, string value) => _settings.Start(name, value);
+
+    /// <param name="given">Types of parameters; the others come from where they stand.</param>
+    public Prepared Prepare(Statement? statement, SqlType?[] given)
+    {
+        Begin(statement);
+        List<SqlType?> parameters = [.. given.Select(static type => type?.Family == Family.Unknown ? null : type)];
+        ResultColumn[]? Describe()
+        {
+            using var translation = new Translation(this, parameters, null);
+            return statement switch
+            {
+                QueryStatement query => Queries.Bind(translation, query.Query).Columns,
+                Change change => new ChangeRun(this, change).Describe(translation),
+                Explain explain => Explanation.Describe(this, translation, explain),
+                ShowSetting show => Show(show).Columns,
+                _ => null,
+            };
+        }
+        ResultColumn[]? columns = Describe();
+        if (parameters.SequenceEqual(given) && !parameters.Contains(null))
+            return new Prepared(statement, [.. parameters.OfType<SqlType>()], columns);
+
+        // A parameter may have been used before the place that gave it its type.
+        parameters = [.. parameters.Select(static type => type ?? SqlType.Text)];
+        return new Prepared(statement, [.. parameters.OfType<SqlType>()], Describe());
+    }
+
+    public Result Execute(Statement statement) => Execute(statement, [], []);
+
+    public Result Execute(Prepared prepared, object?[] values)
+    {
+        Result result = Execute(prepared.Statement, prepared.Parameters, values);
+        if (result.Copy is not null || (result.Columns ?? []).Select(static column => column.Type.Oid).SequenceEqual((prepared.Columns ?? []).Select(static column => column.Type.Oid)))
+            return result;
+        result.Dispose();
+        throw new SqlException(SqlState.NotSupported, "cached plan must not change result type") { Hint = "The table has other columns now: prepare the statement again." };
+    }
+
+    /// <summary>For whatever a statement ended with. A transaction has failed then.</summary>
+    public SqlException Fail(Exception error)
+    {
+        Block.Fail();
+        return error switch
+        {
+            SqlException known => known,
+            OverflowException => new SqlException(SqlState.OutOfRange, "a number is out of range"),
+            FormatException or JsonException or SearchException => new SqlException(SqlState.BadText, error.Message),
+            RegexMatchTimeoutException => new SqlException(SqlState.LimitExceeded, "a regular expression takes too long on one value"),
+            OutOfMemoryException => new SqlException(SqlState.OutOfMemory, "out of memory"),
+            _ => new SqlException(SqlState.Internal, $"the statement failed in an unforeseen way: {error.GetType().Name}: {error.Message}"),
+        };
+    }
+
+    public Table FindTable(TableName name) => (name.Schema is null or "public" ? _schema.Find(name.Name, Budget) : null)
+        ?? throw new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(name.Schema is null ? name.Name : $"{name.Schema}.{name.Name}")} does not exist", name.At)
+        {
+            Hint = "A table is one of CREATE TABLE, an index of FT.CREATE, or a prefix that has keys: user and \"user:\" both are the keys user:*.",
+        };
+
+    public TableReader NewReader(Table table) => new(table, _schema, Store, Pending, Budget);
+
+    public string? FindSetting(string name) => _settings.Find(name);
+
+    public void Set(string name, string? value, bool isLocal)
+    {
+        if (name.ToLowerInvariant() is "torc.read_consistency" or "torc.write_consistency")
+            SetLevel(name.Split('.', '_')[1].ToLowerInvariant(), isLocal ? throw SqlException.NotSupported("SET LOCAL of a level") : value);
+        _settings.Set(name, value, isLocal);
+    }
+
+    public void Tell(string code, string message, string severity = "NOTICE") => Notices.Enqueue(new Notice(severity, code, message));
+
+    /// <summary>Before a statement that writes.</summary>
+    public void RequireWritable(string what)
+    {
+        if (Block.IsReadOnly ?? _settings.IsReadOnly)
+            throw new SqlException(SqlState.ReadOnly, $"cannot execute {what} in a read-only transaction");
+    }
+
+    public void Dispose() => _database?.Dispose();
+
+    /// <summary>The store can only take back both levels, so the other one is set again.</summary>
+    private void SetLevel(string side, string? level)
+    {
+        if (level is null)
+        {
+            Store.Call("TORC.CONSISTENCY", Store.Word("RESET"));
+            side = side == "read" ? "write" : "read";
+            level = FindSetting($"torc.{side}_consistency")!;
+            if (level.Length == 0)
+                return;
+        }
+        Store.Call("TORC.CONSISTENCY", Store.Word(side), Store.Word(level));
+    }
+
+    private void Begin(Statement? statement)
+    {
+        if (Status == 'E' && statement is not (null or Control { Step: TransactionStep.Commit or TransactionStep.Rollback or TransactionStep.RollbackTo }))
+            throw new SqlException(SqlState.Aborted, "current transaction is aborted, commands ignored until end of transaction block");
+        if (Status == 'I')
+            _settings.EndTransaction();
+        if (_database is { IsWorn: true })
+        {
+            _database.Dispose();
+            _database = null;
+        }
+        _schema.Refresh();
+        (_statementMicros, Budget) = (Host.WallMicros, new Budget(Host, _settings.TimeoutMs is > 0 and long own ? Math.Min(own, Host.Limits.TimeoutMs) : Host.Limits.TimeoutMs));
+    }
+
+    private Result Execute(Statement? statement, SqlType[] types, object?[] values)
+    {
+        Begin(statement);
+        Translation Translate() => new(this, [.. types], values);
+        Result result = statement switch
+        {
+            null => Result.Done(""),
+            QueryStatement query => Queries.Run(this, Translate(), query.Query, "SELECT"),
+            Change change => new ChangeRun(this, change).Run(Translate),
+            Explain explain => Explanation.Run(this, Translate, explain),
+            Copy { Rows: { } rows } => Queries.Run(this, Translate(), rows, "COPY"),
+            Copy copy => new Result(static _ => "COPY") { Load = new RowLoad(this, copy) },
+            Control control => Result.Done(Block.Run(control)),
+            SetSetting or DiscardAll or Deallocate => Result.Done(Adjust(statement)),
+            ShowSetting show => Show(show),
+            Idle idle => Result.Done(idle.Tag),
+            _ => Result.Done(new Definitions(this).Run(statement)),
+        };
+        Budget budget = Budget;
+        result.Copy = statement as Copy;
+        result.OnResume = () => (Budget = budget).Resume();
+        return result;
+    }
+
+    private string Adjust(Statement statement)
+    {
+        if (statement is SetSetting { Name: { } name } set)
+        {
+            Set(name, set.Value, set.IsLocal);
+            return set.Tag;
+        }
+        if (statement is Deallocate { Name: { } prepared })
+            return Statements.Remove(prepared) ? "DEALLOCATE" : throw new SqlException(SqlState.NoStatement, $"prepared statement {SqlException.Quote(prepared)} does not exist");
+        if (statement is not SetSetting)
+            Statements.Clear();
+        if (statement is Deallocate)
+            return "DEALLOCATE ALL";
+        foreach ((string level, _) in Settings.Where(static setting => setting.Name.StartsWith("torc.", StringComparison.Ordinal) && setting.Value.Length > 0).ToList())
+            Set(level, null, isLocal: false);
+        _settings.Reset();
+        return statement is DiscardAll ? "DISCARD ALL" : "RESET";
+    }
+
+    private Result Show(ShowSetting show) => show.Name switch
+    {
+        "all" => new Result(static _ => "SHOW", [new("name", SqlType.Text), new("setting", SqlType.Text)], Settings.Select(static setting => (object?[])[setting.Name, setting.Value])),
+        "transaction_read_only" => new Result(static _ => "SHOW", [new(show.Name, SqlType.Text)], [[Block.IsReadOnly ?? _settings.IsReadOnly ? "on" : "off"]]),
+        _ => new Result(static _ => "SHOW", [new(SessionSettings.NameOf(show.Name), SqlType.Text)], [[FindSetting(show.Name) ?? throw SessionSettings.Unknown(show.Name, show.At)]]),
+    };
+}

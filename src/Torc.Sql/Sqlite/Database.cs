@@ -1,0 +1,187 @@
+// One connection of SQLite, which executes what the binder wrote. It stores nothing: its tables are virtual, and its sorts stay in memory, so no value reaches a disk in clear.
+//
+// No exception may cross SQLite's frames. A callback keeps it here, fails, and the step that was running throws it.
+
+using System.Runtime.ExceptionServices;
+using System.Runtime.InteropServices;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Sqlite;
+
+public static class SqliteMemory
+{
+    /// <summary>SQLite counts the memory of all its connections together.</summary>
+    public static void Limit(long bytes) => Native.sqlite3_hard_heap_limit64(bytes);
+}
+
+internal sealed unsafe class Database : IDisposable
+{
+    /// <summary>Of one text or array.</summary>
+    public const int ValueBytesMax = 64 << 20;
+
+    private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, Utf8 = 1, Deterministic = 0x800, LimitOfLength = 0;
+    private const int StepsBetweenChecks = 10_000, NamesMax = 2_000;
+
+    private readonly Action _check;
+    private readonly List<Func<object?[], object?>> _functions = [];
+    private readonly Dictionary<string, int> _functionsByKey = [];
+    private readonly List<VirtualTable> _tables = [];
+    private readonly HashSet<nint> _statements = [];
+    private GCHandle _self;
+    private Exception? _failure;
+
+    /// <param name="check">Is called often while a statement runs, and throws to end it.</param>
+    public Database(Action check)
+    {
+        (_check, _self) = (check, GCHandle.Alloc(this));
+        try
+        {
+            int opened = Native.sqlite3_open_v2(":memory:", out nint handle, ReadWriteInMemoryWithoutLocks, 0);
+            Handle = handle;
+            Require(opened);
+            _ = Native.sqlite3_limit(Handle, LimitOfLength, ValueBytesMax);
+            Require(Native.sqlite3_create_function(Handle, "steady", -1, Utf8 | Deterministic, (nint)_self, &OnCall, 0, 0));
+            Require(Native.sqlite3_create_function(Handle, "changing", -1, Utf8, (nint)_self, &OnCall, 0, 0));
+            _ = Rows("PRAGMA temp_store = MEMORY").Count();
+            Native.sqlite3_progress_handler(Handle, StepsBetweenChecks, &OnProgress, (nint)_self);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    public nint Handle { get; private set; }
+
+    /// <summary>It has gathered many names, and nothing uses it.</summary>
+    public bool IsWorn => _functions.Count + _tables.Count > NamesMax && _statements.Count == 0 && _tables.TrueForAll(static table => table.Rows is null);
+
+    /// <summary>The SQL that calls a function of ours.</summary>
+    /// <param name="key">The same for the same function: equal expressions have to have equal SQL.</param>
+    public string Call(string key, Func<object?[], object?> body, bool isVolatile, IEnumerable<string> arguments)
+    {
+        if (_functionsByKey.TryAdd(key, _functions.Count))
+            _functions.Add(body);
+        return $"{(isVolatile ? "changing" : "steady")}({string.Join(", ", arguments.Prepend($"{_functionsByKey[key]}"))})";
+    }
+
+    /// <summary>A table with the columns c0, c1, … that shows these rows until it is given back by <see cref="VirtualTable.Rows"/>.</summary>
+    public VirtualTable Lend(IRowTable rows)
+    {
+        VirtualTable? table = _tables.Find(free => free.Rows is null && free.Width == rows.Width);
+        if (table is null)
+            _tables.Add(table = new VirtualTable(this, $"t{_tables.Count}", rows.Width));
+        table.Rows = rows;
+        return table;
+    }
+
+    public IEnumerable<object?[]> Rows(string sql)
+    {
+        nint statement = Prepare(sql);
+        try
+        {
+            while (Step(statement) is { } row)
+                yield return row;
+        }
+        finally
+        {
+            if (_statements.Remove(statement))
+                _ = Native.sqlite3_finalize(statement);
+        }
+    }
+
+    /// <summary>For a callback that caught something; gives the code that it returns.</summary>
+    public int Fail(Exception failure)
+    {
+        _failure ??= failure;
+        return Native.Error;
+    }
+
+    public void Require(int code)
+    {
+        (Exception? failure, _failure) = (_failure, null);
+        if (failure is not null)
+            ExceptionDispatchInfo.Throw(failure);
+        if (code is Native.Ok or Native.Row or Native.Done)
+            return;
+        string message = Marshal.PtrToStringUTF8(Native.sqlite3_errmsg(Handle)) ?? "";
+        throw code switch
+        {
+            Native.NoMemory => new SqlException(SqlState.OutOfMemory, "the statements of this node sort or group more than they may hold together (sql-memory-max)") { Hint = "Narrow it with WHERE, or ask for fewer columns." },
+            Native.TooBig => new SqlException(SqlState.LimitExceeded, $"a value has more than {ValueBytesMax} bytes"),
+            _ when message == "integer overflow" => Numbers.OutOfRange(SqlType.Int8),
+            _ when message.Contains("too many", StringComparison.Ordinal) || message.Contains("too large", StringComparison.Ordinal) || message.Contains("at most", StringComparison.Ordinal) => new SqlException(SqlState.TooComplex, message),
+            _ => new SqlException(SqlState.NotSupported, $"SQLite, which executes statements, cannot run this one: {message}"),
+        };
+    }
+
+    public void Dispose()
+    {
+        foreach (nint statement in _statements)
+            _ = Native.sqlite3_finalize(statement);
+        _statements.Clear();
+        _ = Native.sqlite3_close_v2(Handle);
+        _tables.ForEach(static table => table.Dispose());
+        _tables.Clear();
+        if (_self.IsAllocated)
+            _self.Free();
+        Handle = 0;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnProgress(nint state)
+    {
+        var database = (Database)GCHandle.FromIntPtr(state).Target!;
+        try
+        {
+            database._check();
+            return Native.Ok;
+        }
+        catch (Exception failure)
+        {
+            return database.Fail(failure);
+        }
+    }
+
+    [UnmanagedCallersOnly]
+    private static void OnCall(nint context, int count, nint* values)
+    {
+        var database = (Database)GCHandle.FromIntPtr(Native.sqlite3_user_data(context)).Target!;
+        try
+        {
+            object?[] arguments = new object?[count - 1];
+            for (int place = 1; place < count; place++)
+                arguments[place - 1] = NativeValues.ObjectOf(values[place]);
+            object? result = database._functions[(int)Native.sqlite3_value_int64(values[0])](arguments);
+            if (result is string { Length: > StepsBetweenChecks } || arguments is [string { Length: > StepsBetweenChecks }, ..])
+                database._check();
+            NativeValues.Answer(context, Casts.CellOf(result));
+        }
+        catch (Exception failure)
+        {
+            Native.sqlite3_result_error_code(context, database.Fail(failure));
+        }
+    }
+
+    private nint Prepare(string sql)
+    {
+        int code = Native.sqlite3_prepare_v2(Handle, sql, -1, out nint statement, 0);
+        if (statement != 0)
+            _statements.Add(statement);
+        Require(code);
+        return statement;
+    }
+
+    private object?[]? Step(nint statement)
+    {
+        int code = Native.sqlite3_step(statement);
+        Require(code);
+        if (code == Native.Done)
+            return null;
+        object?[] row = new object?[Native.sqlite3_column_count(statement)];
+        for (int column = 0; column < row.Length; column++)
+            row[column] = NativeValues.ObjectOf(Native.sqlite3_column_value(statement, column));
+        return row;
+    }
+}

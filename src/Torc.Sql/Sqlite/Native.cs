@@ -1,0 +1,90 @@
+using System.Runtime.InteropServices;
+
+namespace Torc.Sql.Sqlite;
+
+/// <summary>What is used of SQLite's interface for C (sqlite.org/c3ref), under its own names. Calls that never call back skip the runtime's transition.</summary>
+internal static unsafe partial class Native
+{
+    public const int Ok = 0, Error = 1, NoMemory = 7, TooBig = 18, Row = 100, Done = 101;
+    public const int Integer = 1, Float = 2, Text = 3, Blob = 4;
+
+    /// <summary>SQLite is to copy what it is given.</summary>
+    public const nint Transient = -1;
+
+    private const string Library = "e_sqlite3";
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_open_v2(string name, out nint database, int flags, nint system);
+
+    [LibraryImport(Library)]
+    public static partial int sqlite3_close_v2(nint database);
+
+    [LibraryImport(Library)]
+    public static partial nint sqlite3_errmsg(nint database);
+
+    [LibraryImport(Library)]
+    public static partial int sqlite3_limit(nint database, int which, int value);
+
+    [LibraryImport(Library)]
+    public static partial long sqlite3_hard_heap_limit64(long bytes);
+
+    [LibraryImport(Library)]
+    public static partial void sqlite3_progress_handler(nint database, int steps, delegate* unmanaged<nint, int> handler, nint state);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_create_function(nint database, string name, int arguments, int flags, nint state, delegate* unmanaged<nint, int, nint*, void> function, nint step, nint final);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_create_module(nint database, string name, nint* module, nint state);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_declare_vtab(nint database, string table);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_prepare_v2(nint database, string text, int length, out nint statement, nint rest);
+
+    [LibraryImport(Library)]
+    public static partial int sqlite3_step(nint statement);
+
+    [LibraryImport(Library)]
+    public static partial int sqlite3_finalize(nint statement);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial int sqlite3_column_count(nint statement);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial nint sqlite3_column_value(nint statement, int column);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial nint sqlite3_user_data(nint context);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial int sqlite3_value_type(nint value);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial long sqlite3_value_int64(nint value);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial double sqlite3_value_double(nint value);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial byte* sqlite3_value_blob(nint value);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial int sqlite3_value_bytes(nint value);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial void sqlite3_result_int64(nint context, long value);
+
+    [LibraryImport(Library), SuppressGCTransition]
+    public static partial void sqlite3_result_double(nint context, double value);
+
+    [LibraryImport(Library)]
+    public static partial void sqlite3_result_text(nint context, byte* text, int length, nint free);
+
+    [LibraryImport(Library)]
+    public static partial void sqlite3_result_blob(nint context, byte* bytes, int length, nint free);
+
+    [LibraryImport(Library)]
+    public static partial void sqlite3_result_error_code(nint context, int code);
+}

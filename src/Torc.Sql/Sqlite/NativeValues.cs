@@ -1,0 +1,46 @@
+using System.Text;
+using Torc.Search.Rows;
+
+namespace Torc.Sql.Sqlite;
+
+/// <summary>Values on their way from and to SQLite.</summary>
+internal static unsafe class NativeValues
+{
+    /// <summary>Valid until SQLite goes on.</summary>
+    public static Cell CellOf(nint value) => Native.sqlite3_value_type(value) switch
+    {
+        Native.Integer => Cell.Of(Native.sqlite3_value_int64(value)),
+        Native.Float => Cell.Of(Native.sqlite3_value_double(value)),
+        Native.Text => Cell.OfText(BytesOf(value)),
+        Native.Blob => Cell.OfBytes(BytesOf(value)),
+        _ => default,
+    };
+
+    /// <summary>Bytes of a text that are no UTF-8 become U+FFFD.</summary>
+    public static object? ObjectOf(nint value) => CellOf(value) switch
+    {
+        { Kind: CellKind.Integer } cell => cell.Integer,
+        { Kind: CellKind.Real } cell => cell.Real,
+        { Kind: CellKind.Text } cell => Encoding.UTF8.GetString(cell.Bytes),
+        { Kind: CellKind.Bytes } cell => (object)cell.Bytes.ToArray(),
+        _ => null,
+    };
+
+    public static void Answer(nint context, in Cell cell)
+    {
+        byte nothing = 0; // a pointer to no bytes would be a null
+        fixed (byte* bytes = cell.Bytes)
+        {
+            if (cell.Kind == CellKind.Integer)
+                Native.sqlite3_result_int64(context, cell.Integer);
+            else if (cell.Kind == CellKind.Real)
+                Native.sqlite3_result_double(context, cell.Real);
+            else if (cell.Kind == CellKind.Text)
+                Native.sqlite3_result_text(context, bytes is null ? &nothing : bytes, cell.Bytes.Length, Native.Transient);
+            else if (cell.Kind == CellKind.Bytes)
+                Native.sqlite3_result_blob(context, bytes is null ? &nothing : bytes, cell.Bytes.Length, Native.Transient);
+        }
+    }
+
+    private static ReadOnlySpan<byte> BytesOf(nint value) => new(Native.sqlite3_value_blob(value), Native.sqlite3_value_bytes(value));
+}

@@ -1,0 +1,259 @@
+using System.Runtime.InteropServices;
+using Torc.Base;
+using Torc.Search.Rows;
+
+namespace Torc.Sql.Sqlite;
+
+/// <summary>Rows as SQLite reads them: all, or those that have given values in some columns, as a join asks.</summary>
+internal interface IRowTable
+{
+    /// <summary>Cells of a row; at least one.</summary>
+    int Width { get; }
+
+    /// <summary>Of one read. The cost is in rows that come from a scan.</summary>
+    (double Cost, double Rows) Estimate(int[] columns);
+
+    /// <summary>Pieces of whole rows.</summary>
+    /// <param name="values">An encoded cell for each of the columns. None is null.</param>
+    IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values);
+}
+
+/// <summary>
+/// An eponymous virtual table of SQLite (sqlite.org/vtab.html), which shows the rows that it was lent for. Its rows have no ids. SQLite wants those to join the two sides of an OR,
+/// and for the right side of a RIGHT JOIN; the binder writes neither.
+/// </summary>
+internal sealed unsafe class VirtualTable : IDisposable
+{
+    private const byte Equal = 2;
+    private const int ModuleSlots = 25;
+
+    private static readonly nint* Module = MakeModule();
+
+    private readonly Database _database;
+    private readonly List<int[]> _plans = [];
+    private GCHandle _self;
+
+    public VirtualTable(Database database, string name, int width)
+    {
+        (_database, Name, Width, _self) = (database, name, width, GCHandle.Alloc(this));
+        database.Require(Native.sqlite3_create_module(database.Handle, name, Module, (nint)_self));
+    }
+
+    public string Name { get; }
+
+    public int Width { get; }
+
+    /// <summary>Null: it is free.</summary>
+    public IRowTable? Rows
+    {
+        get;
+        set
+        {
+            field = value;
+            _plans.Clear();
+        }
+    }
+
+    /// <summary>After its database was closed.</summary>
+    public void Dispose() => _self.Free();
+
+    /// <summary>sqlite3_module: a version, then its functions. Without xCreate the table is there under the module's name.</summary>
+    private static nint* MakeModule()
+    {
+        nint* module = (nint*)NativeMemory.AllocZeroed(ModuleSlots, (nuint)sizeof(nint));
+        module[2] = (nint)(delegate* unmanaged<nint, nint, int, nint, NativeTable**, nint, int>)&OnConnect;
+        module[3] = (nint)(delegate* unmanaged<NativeTable*, IndexInfo*, int>)&OnBestIndex;
+        module[4] = module[5] = (nint)(delegate* unmanaged<NativeTable*, int>)&OnDisconnect;
+        module[6] = (nint)(delegate* unmanaged<NativeTable*, NativeCursor**, int>)&OnOpen;
+        module[7] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnClose;
+        module[8] = (nint)(delegate* unmanaged<NativeCursor*, int, nint, int, nint*, int>)&OnFilter;
+        module[9] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnNext;
+        module[10] = (nint)(delegate* unmanaged<NativeCursor*, int>)&OnEnd;
+        module[11] = (nint)(delegate* unmanaged<NativeCursor*, nint, int, int>)&OnColumn;
+        module[12] = (nint)(delegate* unmanaged<NativeCursor*, long*, int>)&OnRowId;
+        return module;
+    }
+
+    private static VirtualTable Of(NativeTable* table) => (VirtualTable)GCHandle.FromIntPtr(table->State).Target!;
+
+    private static Cursor Of(NativeCursor* cursor) => (Cursor)GCHandle.FromIntPtr(cursor->State).Target!;
+
+    [UnmanagedCallersOnly]
+    private static int OnConnect(nint database, nint state, int count, nint arguments, NativeTable** table, nint error)
+    {
+        int width = ((VirtualTable)GCHandle.FromIntPtr(state).Target!).Width;
+        int code = Native.sqlite3_declare_vtab(database, $"CREATE TABLE x({string.Join(", ", Enumerable.Range(0, width).Select(static column => $"c{column}"))})");
+        if (code != Native.Ok)
+            return code;
+        *table = (NativeTable*)NativeMemory.AllocZeroed((nuint)sizeof(NativeTable));
+        (*table)->State = state;
+        return Native.Ok;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnDisconnect(NativeTable* table)
+    {
+        NativeMemory.Free(table);
+        return Native.Ok;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnBestIndex(NativeTable* native, IndexInfo* info)
+    {
+        VirtualTable table = Of(native);
+        try
+        {
+            List<int> columns = [];
+            for (int place = 0; place < info->ConstraintCount; place++)
+            {
+                if (info->Constraints[place] is not { Operator: Equal, IsUsable: not 0, Column: >= 0 and var column })
+                    continue;
+                columns.Add(column);
+                info->Uses[place] = new ConstraintUse { Argument = columns.Count, IsOmitted = 1 };
+            }
+            info->Plan = table._plans.Count;
+            table._plans.Add([.. columns]);
+            (info->Cost, double rows) = table.Rows!.Estimate(table._plans[^1]);
+            info->Rows = (long)rows;
+            return Native.Ok;
+        }
+        catch (Exception failure)
+        {
+            return table._database.Fail(failure);
+        }
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnOpen(NativeTable* table, NativeCursor** cursor)
+    {
+        *cursor = (NativeCursor*)NativeMemory.AllocZeroed((nuint)sizeof(NativeCursor));
+        (*cursor)->State = (nint)GCHandle.Alloc(new Cursor(Of(table).Width));
+        return Native.Ok;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnClose(NativeCursor* cursor)
+    {
+        GCHandle.FromIntPtr(cursor->State).Free();
+        NativeMemory.Free(cursor);
+        return Native.Ok;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnFilter(NativeCursor* cursor, int plan, nint planText, int count, nint* arguments)
+    {
+        VirtualTable table = Of(cursor->Table);
+        try
+        {
+            byte[][] values = new byte[count][];
+            for (int place = 0; place < count; place++)
+                values[place] = NativeValues.CellOf(arguments[place]).Encode();
+            Of(cursor).Begin(Array.Exists(values, static value => Cell.At(value).IsNull) ? [] : table.Rows!.Read(table._plans[plan], values));
+            return Native.Ok;
+        }
+        catch (Exception failure)
+        {
+            return table._database.Fail(failure);
+        }
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnNext(NativeCursor* cursor)
+    {
+        try
+        {
+            Of(cursor).Next();
+            return Native.Ok;
+        }
+        catch (Exception failure)
+        {
+            return Of(cursor->Table)._database.Fail(failure);
+        }
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnEnd(NativeCursor* cursor) => Of(cursor).IsOver ? 1 : 0;
+
+    [UnmanagedCallersOnly]
+    private static int OnColumn(NativeCursor* cursor, nint context, int column)
+    {
+        NativeValues.Answer(context, Of(cursor)[column]);
+        return Native.Ok;
+    }
+
+    [UnmanagedCallersOnly]
+    private static int OnRowId(NativeCursor* cursor, long* id) => Of(cursor->Table)._database.Fail(SqlException.NotSupported("a plan that needs ids of rows"));
+
+    private sealed class Cursor(int width)
+    {
+        private readonly int[] _starts = new int[width + 1];
+        private IEnumerator<ReadOnlyMemory<byte>> _pieces = null!;
+        private ReadOnlyMemory<byte> _piece;
+
+        public bool IsOver { get; private set; }
+
+        public Cell this[int column] => Cell.At(_piece.Span[_starts[column]..]);
+
+        public void Begin(IEnumerable<ReadOnlyMemory<byte>> pieces)
+        {
+            (_pieces, _piece, _starts[width]) = (pieces.GetEnumerator(), default, 0);
+            Next();
+        }
+
+        public void Next()
+        {
+            for (IsOver = false; !IsOver && _starts[width] == _piece.Length; _starts[width] = 0)
+                _piece = (IsOver = !_pieces.MoveNext()) ? default : _pieces.Current;
+            var cells = new ByteReader(_piece.Span[_starts[width]..]);
+            for (int column = 0; column < width; column++)
+            {
+                _starts[column] = _piece.Length - cells.Remaining;
+                Cell.Read(ref cells);
+            }
+            _starts[width] = _piece.Length - cells.Remaining;
+            Check.That(IsOver || !cells.Failed);
+        }
+    }
+
+#pragma warning disable CS0649 // SQLite fills them.
+    /// <summary>sqlite3_vtab, and what is ours behind it.</summary>
+    private struct NativeTable
+    {
+        public nint Module, References, Error, State;
+    }
+
+    private struct NativeCursor
+    {
+        public NativeTable* Table;
+        public nint State;
+    }
+
+    /// <summary>sqlite3_index_info, as far as it is used.</summary>
+    private struct IndexInfo
+    {
+        public int ConstraintCount;
+        public Constraint* Constraints;
+        public int OrderCount;
+        public nint Order;
+        public ConstraintUse* Uses;
+        public int Plan;
+        public nint PlanText;
+        public int FreesPlanText, IsOrdered;
+        public double Cost;
+        public long Rows;
+    }
+
+    private struct Constraint
+    {
+        public int Column;
+        public byte Operator, IsUsable;
+        public int Term;
+    }
+
+    private struct ConstraintUse
+    {
+        public int Argument;
+        public byte IsOmitted;
+    }
+#pragma warning restore CS0649
+}

@@ -1,0 +1,98 @@
+namespace Torc.Sql.Syntax;
+
+/// <summary>A call from its parenthesis on: arguments, the keywords that some functions have between them, and what aggregates and windows have behind.</summary>
+internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
+{
+    public Call Read(int at, string name)
+    {
+        Call call = tokens.InParentheses(() => WithKeywords(at, name) ?? Plain(at, name));
+        if (tokens.Take("within", "group"))
+            call = call with { IsWithinGroup = true, Order = tokens.InParentheses(Order) };
+        if (tokens.Take("filter", "(", "where"))
+        {
+            call = call with { Filter = expressions.Read() };
+            tokens.Expect(")");
+        }
+        if (tokens.Take("over"))
+            call = call with { Over = tokens.Is("(") ? ReadWindow() : new Window(tokens.At, tokens.Name("a window"), [], [], null) };
+        return call;
+    }
+
+    /// <summary>None, if ORDER BY does not come.</summary>
+    public Ordering[] Order() => !tokens.Take("order", "by") ? [] : tokens.List(() =>
+    {
+        Expression key = expressions.Read();
+        bool isDescending = tokens.TakeAny("asc", "desc") == "desc";
+        return new Ordering(key, isDescending, tokens.Take("nulls", "first") || (!tokens.Take("nulls", "last") && isDescending));
+    });
+
+    public Window ReadWindow() => tokens.InParentheses(() => new Window(
+        tokens.At,
+        tokens.IsName && tokens.Next is not { Kind: TokenKind.Word, Text: "partition" or "rows" or "range" or "groups" } ? tokens.Take().Text : null,
+        tokens.Take("partition", "by") ? expressions.List() : [],
+        Order(),
+        tokens.TakeAny("rows", "range", "groups") is { } unit ? ReadFrame(unit) : null));
+
+    private Call Plain(int at, string name)
+    {
+        if (tokens.Is(")") || (name == "count" && tokens.Take("*")))
+            return new Call(at, name);
+        bool isDistinct = tokens.TakeAny("distinct", "all") == "distinct";
+        return new Call(at, name, expressions.List()) { IsDistinct = isDistinct, Order = Order() };
+    }
+
+    private Call? WithKeywords(int at, string name) => name switch
+    {
+        "extract" => new Call(at, name, new Literal(tokens.At, LiteralKind.Text, tokens.Next.Kind == TokenKind.Text ? tokens.Take().Text : tokens.Label("a part of a time")), Behind("from")),
+        "position" => Position(at, expressions.ReadTight()),
+        "substring" => Substring(at),
+        "trim" => Trim(at),
+        _ => null,
+    };
+
+    private Expression Behind(string word)
+    {
+        tokens.Expect(word);
+        return expressions.Read();
+    }
+
+    private Call Position(int at, Expression sought) => new(at, "position", Behind("in"), sought);
+
+    private Call Substring(int at)
+    {
+        Expression[] arguments = expressions.List();
+        if (arguments.Length == 1)
+            arguments = [arguments[0], tokens.Is("for") ? new Literal(at, LiteralKind.Number, "1") : Behind("from")];
+        return new Call(at, "substring", tokens.Take("for") ? [.. arguments, expressions.Read()] : arguments);
+    }
+
+    private Call Trim(int at)
+    {
+        string name = tokens.TakeAny("leading", "trailing", "both") switch { "leading" => "ltrim", "trailing" => "rtrim", _ => "btrim" };
+        Expression[] first = tokens.Is("from") ? [] : expressions.List();
+        return new Call(at, name, tokens.Take("from") ? [.. expressions.List(), .. first] : first);
+    }
+
+    private Frame ReadFrame(string unit)
+    {
+        bool hasEnd = tokens.Take("between");
+        FrameBound start = Bound();
+        if (hasEnd)
+            tokens.Expect("and");
+        FrameBound end = hasEnd ? Bound() : new FrameBound(null, "current row");
+        string? exclusion = !tokens.Take("exclude") ? null
+            : tokens.Take("current", "row") ? "current row"
+            : tokens.Take("no", "others") ? "no others"
+            : tokens.TakeAny("group", "ties") ?? throw tokens.Expected("CURRENT ROW, GROUP, TIES or NO OTHERS");
+        return new Frame(unit, start, end, exclusion);
+    }
+
+    private FrameBound Bound()
+    {
+        if (tokens.Take("current", "row"))
+            return new FrameBound(null, "current row");
+        Expression? offset = tokens.Take("unbounded") ? null : expressions.ReadTight();
+        string side = tokens.TakeAny("preceding", "following") ?? throw tokens.Expected("PRECEDING or FOLLOWING");
+        return new FrameBound(offset, offset is null ? "unbounded " + side : side);
+    }
+}

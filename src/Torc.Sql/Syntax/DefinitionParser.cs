@@ -1,0 +1,149 @@
+namespace Torc.Sql.Syntax;
+
+/// <summary>CREATE, ALTER, DROP and TRUNCATE. What a store of keys cannot keep, such as a foreign key, is refused and not passed over.</summary>
+internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
+{
+    private const string OnlyTheKey = "A table keeps PRIMARY KEY on one column, NOT NULL and DEFAULT.";
+
+    /// <summary>Of <see cref="ColumnDefinition.Text"/>.</summary>
+    public static ColumnDeclaration Parse(string declaration)
+    {
+        var tokens = new Tokens(declaration);
+        ColumnDeclaration read = new DefinitionParser(tokens, new QueryParser(tokens)).Declaration();
+        return tokens.Next.Kind == TokenKind.End ? read : throw tokens.Expected("the end");
+    }
+
+    public Statement Read(int at, string word)
+    {
+        if (word == "truncate")
+        {
+            tokens.Take("table");
+            return new Truncate(Tables());
+        }
+        if (word == "create" && tokens.Take("index"))
+            return ReadIndex();
+        if (!tokens.Take("table"))
+            throw SqlException.NotSupported($"{word} {tokens.Label("TABLE")}".ToUpperInvariant(), at, tokens.Is("index") ? OnlyTheKey : null);
+        return word switch
+        {
+            "create" => ReadTable(tokens.Take("if", "not", "exists")),
+            "alter" => ReadAddition(queries.Table()),
+            _ => new DropTables(MayLack: tokens.Take("if", "exists"), Tables: Tables()),
+        };
+    }
+
+    /// <summary>In parentheses: names, each with a value that may be left out and may stand behind =.</summary>
+    public Option[] Options() => tokens.InParentheses(() => tokens.List(() =>
+    {
+        (int at, string name) = (tokens.At, tokens.Label("the name of an option"));
+        tokens.Take("=");
+        return new Option(at, name, tokens.Next.Kind is TokenKind.Sign or TokenKind.End ? "true" : tokens.Take().Text);
+    }));
+
+    private TableName[] Tables()
+    {
+        TableName[] tables = tokens.List(queries.Table);
+        tokens.TakeAny("cascade", "restrict");
+        return tables;
+    }
+
+    private CreateIndex ReadIndex()
+    {
+        tokens.Take("concurrently");
+        tokens.Take("if", "not", "exists");
+        if (tokens.IsName)
+            tokens.Take();
+        tokens.Expect("on");
+        TableName table = queries.Table();
+        tokens.Take("using", "btree");
+        return new CreateIndex(table, tokens.InParentheses(() => tokens.List(() =>
+        {
+            string column = tokens.Name("a column");
+            tokens.TakeAny("asc", "desc");
+            return column;
+        })));
+    }
+
+    private AddColumn ReadAddition(TableName table)
+    {
+        if (!tokens.Take("add"))
+            throw SqlException.NotSupported("ALTER TABLE with anything but ADD COLUMN", tokens.At, "FT.DROPINDEX drops the definition and keeps the rows; CREATE TABLE then declares them anew.");
+        tokens.Take("column");
+        return new AddColumn(table, tokens.Take("if", "not", "exists"), Column());
+    }
+
+    private CreateTable ReadTable(bool mayExist)
+    {
+        TableName table = queries.Table();
+        if (tokens.Is("as"))
+            throw SqlException.NotSupported("CREATE TABLE AS", tokens.At, "Create the table, then INSERT INTO it SELECT.");
+        List<(int At, string Name)> keys = [];
+        ColumnDefinition[] columns = [.. tokens.InParentheses(() => tokens.List(() => tokens.IsName ? Column() : TableConstraint(keys))).OfType<ColumnDefinition>()];
+        foreach ((int at, string name) in keys)
+        {
+            int place = Array.FindIndex(columns, column => column.Name == name);
+            if (place < 0)
+                throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} named in key does not exist", at);
+            columns[place] = columns[place] with { Declaration = columns[place].Declaration with { IsKey = true }, Text = columns[place].Text + " PRIMARY KEY" };
+        }
+        return new CreateTable(table, mayExist, columns, tokens.Take("with") ? Options() : []);
+    }
+
+    private ColumnDefinition? TableConstraint(List<(int At, string Name)> keys)
+    {
+        if (tokens.Take("constraint"))
+            tokens.Name("a name");
+        RefuseOtherConstraints();
+        int at = tokens.At;
+        if (!tokens.Take("primary", "key"))
+            throw tokens.Expected("the name of a column");
+        keys.Add((at, tokens.Names() is [var only] ? only : throw SqlException.NotSupported("a primary key of several columns", at, "Join them in one column of type text.")));
+        return null;
+    }
+
+    private ColumnDefinition Column()
+    {
+        (int at, string name, int start) = (tokens.At, tokens.Name("the name of a column"), tokens.At);
+        return new ColumnDefinition(at, name, Declaration(), tokens.Since(start));
+    }
+
+    private ColumnDeclaration Declaration()
+    {
+        TypeName type = TypeNames.Read(tokens);
+        string? counted = type.Name switch { "smallserial" => "int2", "serial" or "serial4" => "int4", "bigserial" or "serial8" => "int8", _ => null };
+        var declaration = new ColumnDeclaration(type with { Name = counted ?? type.Name }) { IsCounted = counted is not null };
+        while (WithConstraint(declaration) is { } longer)
+            declaration = longer;
+        return declaration;
+    }
+
+    private ColumnDeclaration? WithConstraint(ColumnDeclaration declaration)
+    {
+        if (tokens.Take("constraint"))
+            tokens.Name("a name");
+        if (tokens.Take("collate"))
+            OperandParser.SkipCollation(tokens);
+        RefuseOtherConstraints();
+        int start = tokens.Peek(1).At;
+        return tokens.Take("primary", "key") ? declaration with { IsKey = true }
+            : tokens.Take("not", "null") ? declaration with { IsNotNull = true }
+            : tokens.Take("null") ? declaration
+            : tokens.Take("noindex") ? declaration with { IsIndexed = false }
+            : tokens.Take("generated", "by", "default", "as", "identity") || tokens.Take("generated", "always", "as", "identity") ? declaration with { IsCounted = true }
+            : tokens.Take("default") ? declaration with { Default = Default(start), DefaultText = tokens.Since(start) }
+            : null;
+    }
+
+    /// <summary>A subquery would read with the rights of whoever inserts.</summary>
+    private Expression Default(int at)
+    {
+        (int terms, Expression value) = (queries.Terms, queries.Expressions.ReadTight());
+        return queries.Terms == terms ? value : throw SqlException.NotSupported("a subquery in DEFAULT", at);
+    }
+
+    private void RefuseOtherConstraints()
+    {
+        if (tokens.Next is { Kind: TokenKind.Word, Text: "unique" or "check" or "references" or "foreign" } word)
+            throw SqlException.NotSupported($"a constraint with {word.Text.ToUpperInvariant()}", word.At, OnlyTheKey);
+    }
+}

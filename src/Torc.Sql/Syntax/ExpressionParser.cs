@@ -1,0 +1,134 @@
+namespace Torc.Sql.Syntax;
+
+/// <summary>Operators, by PostgreSQL's precedence. BETWEEN and the negated forms become what they mean.</summary>
+internal sealed class ExpressionParser
+{
+    private readonly Tokens _tokens;
+    private readonly OperandParser _operands;
+
+    public ExpressionParser(Tokens tokens, QueryParser queries) => (_tokens, _operands) = (tokens, new OperandParser(tokens, this, queries));
+
+    /// <summary>From the weakest to the strongest.</summary>
+    private enum Level
+    {
+        Not,
+        Is,
+        Comparison,
+        Pattern,
+        Other,
+        Sum,
+        Product,
+        Power,
+        Zone,
+        Sign,
+    }
+
+    public OperandParser Operands => _operands;
+
+    public Expression Read() => Chain(isAnd: false);
+
+    public Expression[] List() => _tokens.List(Read);
+
+    /// <summary>Where IN, NOT and NULL mean something else behind it.</summary>
+    public Expression ReadTight() => Read(Level.Other);
+
+    private static Expression Negated(Expression test, bool isNegated) => isNegated ? new Unary(test.At, "not", test) : test;
+
+    private static Level? LevelOf(string sign) => sign switch
+    {
+        "=" or "<>" or "<" or "<=" or ">" or ">=" => Level.Comparison,
+        "+" or "-" => Level.Sum,
+        "*" or "/" or "%" => Level.Product,
+        "^" => Level.Power,
+        "(" or ")" or "[" or "]" or "," or ";" or "." or ":" => null,
+        _ => Level.Other,
+    };
+
+    private Expression Chain(bool isAnd)
+    {
+        int at = _tokens.At;
+        List<Expression> operands = [];
+        do
+            operands.Add(isAnd ? Read(Level.Not) : Chain(isAnd: true));
+        while (_tokens.Take(isAnd ? "and" : "or"));
+        return operands.Count == 1 ? operands[0] : new Logic(at, isAnd, [.. operands]);
+    }
+
+    private Expression Read(Level least) => _tokens.Nested(() =>
+    {
+        Expression left = Prefixed();
+        while (Continued(left, least) is { } longer)
+        {
+            _tokens.Deepen();
+            left = longer;
+        }
+        return left;
+    });
+
+    private Expression Prefixed()
+    {
+        int at = _tokens.At;
+        if (_tokens.Take("not"))
+            return new Unary(at, "not", Read(Level.Not));
+        if (_tokens.TakeAny("-", "+", "~") is not { } sign)
+            return _operands.Read();
+        Expression operand = Read(Level.Sign);
+        return sign == "-" && operand is Literal { Kind: LiteralKind.Number, Text: [not '-', ..] } number ? number with { At = at, Text = "-" + number.Text } : new Unary(at, sign, operand);
+    }
+
+    /// <summary>Null: no operator of that strength follows.</summary>
+    private Expression? Continued(Expression left, Level least)
+    {
+        int at = _tokens.At;
+        if (_tokens.Next.Kind == TokenKind.Sign)
+            return LevelOf(_tokens.Next.Text) is { } level && level >= least ? Operated(at, _tokens.Take().Text, left, level) : null;
+        if (least <= Level.Other && _tokens.Take("operator", "("))
+        {
+            _tokens.Take("pg_catalog", ".");
+            string sign = _tokens.Next.Kind == TokenKind.Sign ? _tokens.Take().Text : throw _tokens.Expected("an operator");
+            _tokens.Expect(")");
+            return Operated(at, sign, left, Level.Other);
+        }
+        if (least <= Level.Zone && _tokens.Take("at", "time", "zone"))
+            return new Call(at, "timezone", Read(Level.Sign), left);
+        if (least <= Level.Is && _tokens.TakeAny("is", "isnull", "notnull") is { } word)
+            return word == "is" ? Test(at, left) : Negated(new Unary(at, "is null", left), word == "notnull");
+        int distance = _tokens.Is("not") ? 1 : 0;
+        if (least > Level.Pattern || _tokens.Peek(distance) is not { Kind: TokenKind.Word, Text: "in" or "between" or "like" or "ilike" or "similar" })
+            return null;
+        return Pattern(at, left, _tokens.Take("not"), _tokens.Take().Text);
+    }
+
+    private Expression Operated(int at, string sign, Expression left, Level level) =>
+        _tokens.TakeAny("any", "some", "all") is { } quantifier
+            ? new Quantified(at, sign, quantifier == "all", left, _operands.Enclosed())
+            : new Binary(at, sign, left, Read(level + 1));
+
+    private Expression Test(int at, Expression left)
+    {
+        bool isNegated = _tokens.Take("not");
+        if (_tokens.Take("distinct", "from"))
+            return Negated(new Binary(at, "is not distinct from", left, Read(Level.Comparison)), !isNegated);
+        string what = _tokens.TakeAny("null", "true", "false", "unknown") ?? throw _tokens.Expected("NULL, TRUE, FALSE or DISTINCT FROM");
+        return Negated(new Unary(at, what == "unknown" ? "is null" : "is " + what, left), isNegated);
+    }
+
+    private Expression Pattern(int at, Expression left, bool isNegated, string word)
+    {
+        switch (word)
+        {
+            case "in":
+                Expression items = _operands.Enclosed();
+                return Negated(items is Subquery { Kind: SubqueryKind.Value } ? new Quantified(at, "=", false, left, items) : new InList(at, left, items is RowOf row && (left is not RowOf || row.Items[0] is RowOf) ? row.Items : [items]), isNegated);
+            case "between":
+                Expression low = Read(Level.Other);
+                _tokens.Expect("and");
+                return Negated(new Logic(at, true, [new Binary(at, ">=", left, low), new Binary(at, "<=", left, Read(Level.Other))]), isNegated);
+            case "similar":
+                throw SqlException.NotSupported("SIMILAR TO", at, "Use LIKE, or ~ with a regular expression.");
+            default:
+                Expression like = Operated(at, (isNegated ? "!" : "") + (word == "like" ? "~~" : "~~*"), left, Level.Pattern);
+                return like is Binary plain && _tokens.Take("escape") ? plain with { Right = new Call(at, "like_escape", plain.Right, Read(Level.Other)) } : like;
+        }
+    }
+}

@@ -1,0 +1,177 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+
+namespace Torc.Sql.Syntax;
+
+internal enum TokenKind
+{
+    End,
+
+    /// <summary>A keyword or a name without quotes, in lower case.</summary>
+    Word,
+    QuotedName,
+    Text,
+    Number,
+    Parameter,
+    Sign,
+}
+
+/// <param name="At">Where it begins in the statement's text.</param>
+internal readonly record struct Token(TokenKind Kind, string Text, int At, int End);
+
+/// <summary>Cuts PostgreSQL's SQL into tokens, with <c>standard_conforming_strings</c> on.</summary>
+internal sealed class Lexer(string text, int at = 0)
+{
+    private const string OperatorLetters = "+-*/<>=~!@#%^&|`?";
+    private const int OperatorLengthMax = 8;
+
+    private static readonly SearchValues<char> LettersOfStandard = SearchValues.Create("+-*/<>=");
+
+    private int _at = at;
+
+    /// <summary>False: escapes are passed over, and none is a mistake.</summary>
+    public bool ReadsEscapes { get; init; } = true;
+
+    public Token Next()
+    {
+        SkipBlanks();
+        int start = _at;
+        (TokenKind kind, string value) = _at >= text.Length ? (TokenKind.End, "") : Read(text[_at]);
+        return new Token(kind, value, start, _at);
+    }
+
+    private static bool IsLetter(char letter) => char.IsAsciiLetter(letter) || letter is '_' or > '\x7f';
+
+    private char Ahead(int distance) => _at + distance < text.Length ? text[_at + distance] : '\0';
+
+    private (TokenKind, string) Read(char first) => first switch
+    {
+        '\'' => (TokenKind.Text, Quoted('\'', hasEscapes: false)),
+        '"' => (TokenKind.QuotedName, Quoted('"', hasEscapes: false) is { Length: > 0 } name ? name : throw Mistake("zero-length delimited identifier", _at - 2)),
+        'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, Quoted(text[++_at], hasEscapes: first is 'e' or 'E')),
+        '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, While(_at + 1, char.IsAsciiDigit)),
+        '$' => (TokenKind.Text, DollarQuoted()),
+        _ when char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(Ahead(1))) => (TokenKind.Number, Number()),
+        _ when IsLetter(first) => (TokenKind.Word, Folded(While(_at, static letter => IsLetter(letter) || char.IsAsciiDigit(letter) || letter == '$'))),
+        _ => (TokenKind.Sign, Sign(first)),
+    };
+
+    private static string Folded(string word) => word.AsSpan().ContainsAnyInRange('A', 'Z') ? new([.. word.Select(static letter => char.IsAsciiLetterUpper(letter) ? (char)(letter | 0x20) : letter)]) : word;
+
+    private string While(int start, Func<char, bool> belongs)
+    {
+        for (_at = start; _at < text.Length && belongs(text[_at]);)
+            _at++;
+        return text[start.._at];
+    }
+
+    private void SkipBlanks()
+    {
+        while (_at < text.Length)
+        {
+            if (text[_at] is ' ' or (>= '\t' and <= '\r') or '\uFEFF')
+                _at++;
+            else if (text[_at] == '-' && Ahead(1) == '-')
+                While(_at, static letter => letter is not ('\n' or '\r'));
+            else if (text[_at] == '/' && Ahead(1) == '*')
+                SkipComment();
+            else
+                return;
+        }
+    }
+
+    private void SkipComment()
+    {
+        int start = _at, depth = 0;
+        do
+        {
+            if (_at >= text.Length)
+                throw Mistake("unterminated /* comment", start);
+            int step = (text[_at], Ahead(1)) switch { ('/', '*') => 1, ('*', '/') => -1, _ => 0 };
+            depth += step;
+            _at += step == 0 ? 1 : 2;
+        }
+        while (depth > 0);
+    }
+
+    private string Number()
+    {
+        int start = _at;
+        While(_at, char.IsAsciiDigit);
+        if (Ahead(0) == '.')
+            While(_at + 1, char.IsAsciiDigit);
+        if (Ahead(0) is 'e' or 'E' && char.IsAsciiDigit(Ahead(Ahead(1) is '+' or '-' ? 2 : 1)))
+            While(_at + 2, char.IsAsciiDigit);
+        return IsLetter(Ahead(0)) ? throw Mistake("trailing junk after numeric literal", start) : text[start.._at];
+    }
+
+    /// <summary>An operator ends before a comment, and with + or - only if it has a letter that SQL's own operators lack.</summary>
+    private string Sign(char first)
+    {
+        int length = first == ':' && Ahead(1) == ':' ? 2 : 1;
+        if (OperatorLetters.Contains(first, StringComparison.Ordinal))
+        {
+            while (length < OperatorLengthMax && OperatorLetters.Contains(Ahead(length), StringComparison.Ordinal) && (Ahead(length), Ahead(length + 1)) is not (('-', '-') or ('/', '*')))
+                length++;
+            while (length > 1 && Ahead(length - 1) is '+' or '-' && !text.AsSpan(_at, length).ContainsAnyExcept(LettersOfStandard))
+                length--;
+        }
+        string sign = text.Substring(_at, length);
+        _at += length;
+        return sign == "!=" ? "<>" : sign;
+    }
+
+    private string Quoted(char quote, bool hasEscapes)
+    {
+        var value = new StringBuilder();
+        for (int start = _at++; ; _at++)
+        {
+            if (_at >= text.Length)
+                throw Mistake(quote == '"' ? "unterminated quoted identifier" : "unterminated quoted string", start);
+            if (hasEscapes && text[_at] == '\\')
+                Unescape(value);
+            else if (text[_at] != quote || (++_at < text.Length && text[_at] == quote))
+                value.Append(text[_at]);
+            else
+                return value.ToString();
+        }
+    }
+
+    /// <summary>From the backslash to the last letter of the escape.</summary>
+    private void Unescape(StringBuilder value)
+    {
+        int start = _at;
+        char kind = Ahead(1);
+        (int skip, int most, int radix) = kind switch { 'x' => (2, 2, 16), 'u' => (2, 4, 16), 'U' => (2, 8, 16), >= '0' and <= '7' => (1, 3, 8), _ => (0, 0, 0) };
+        int digits = 0;
+        while (digits < most && (radix == 16 ? char.IsAsciiHexDigit(Ahead(skip + digits)) : Ahead(skip + digits) is >= '0' and <= '7'))
+            digits++;
+        if (digits == 0 || !ReadsEscapes)
+        {
+            value.Append(kind switch { 'b' => '\b', 'f' => '\f', 'n' => '\n', 'r' => '\r', 't' => '\t', _ => kind });
+            _at++;
+            return;
+        }
+        long code = radix == 16 ? long.Parse(text.AsSpan(_at + skip, digits), NumberStyles.HexNumber) : Convert.ToInt64(text.Substring(_at + skip, digits), radix);
+        if (code == 0 || code > (most < 4 ? 0x7f : 0x10ffff))
+            throw Mistake("invalid escape: write a character beyond ASCII as \\uXXXX", start);
+        value.Append(code > char.MaxValue ? char.ConvertFromUtf32((int)code) : $"{(char)code}");
+        _at += skip + digits - 1;
+    }
+
+    private string DollarQuoted()
+    {
+        int start = _at;
+        string tag = $"${While(_at + 1, static letter => IsLetter(letter) || char.IsAsciiDigit(letter))}$";
+        if (Ahead(0) != '$')
+            throw Mistake("syntax error at or near \"$\"", start);
+        int first = _at + 1, end = text.IndexOf(tag, first, StringComparison.Ordinal);
+        if (end < 0)
+            throw Mistake("unterminated dollar-quoted string", start);
+        _at = end + tag.Length;
+        return text[first..end];
+    }
+
+    private static SqlException Mistake(string message, int at) => new(SqlState.Syntax, message, at);
+}

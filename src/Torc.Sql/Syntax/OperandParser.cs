@@ -1,0 +1,155 @@
+namespace Torc.Sql.Syntax;
+
+/// <summary>What stands between operators: literals, names, calls and the forms that have keywords of their own, with the casts and subscripts behind them.</summary>
+internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions, QueryParser queries)
+{
+    public const int ParametersMax = 65_535;
+
+    private readonly CallParser _calls = new(tokens, expressions);
+
+    public CallParser Calls => _calls;
+
+    public Expression Read()
+    {
+        Expression operand = Plain();
+        for (int at = tokens.At; ; at = tokens.At)
+        {
+            if (tokens.Take("::"))
+            {
+                operand = new Cast(at, operand, TypeNames.Read(tokens));
+            }
+            else if (tokens.Take("["))
+            {
+                operand = new Subscript(at, operand, expressions.Read());
+                tokens.Expect("]");
+            }
+            else if (tokens.Take("collate"))
+            {
+                SkipCollation(tokens);
+            }
+            else
+            {
+                return operand;
+            }
+            tokens.Deepen();
+        }
+    }
+
+    /// <summary>There is one collation: by bytes.</summary>
+    public static void SkipCollation(Tokens tokens)
+    {
+        tokens.Take("pg_catalog", ".");
+        int at = tokens.At;
+        if (tokens.Label("a collation") is not ("default" or "C" or "POSIX" or "ucs_basic") and var name)
+            throw new SqlException(SqlState.NoObject, $"collation {SqlException.Quote(name)} does not exist", at) { Hint = "Texts are ordered by their bytes, as with COLLATE \"C\"." };
+    }
+
+    /// <summary>A query, an expression or a row, in parentheses.</summary>
+    public Expression Enclosed()
+    {
+        int at = tokens.At;
+        return tokens.InParentheses(() =>
+        {
+            if (queries.IsQuery)
+                return new Subquery(at, SubqueryKind.Value, queries.Read());
+            Expression[] items = expressions.List();
+            if (items is [Subquery { Kind: SubqueryKind.Value } first] && !tokens.Is(")"))
+                return first with { Query = queries.ReadBehind(first.Query) };
+            return items.Length == 1 ? items[0] : new RowOf(at, items);
+        });
+    }
+
+    private Expression Plain()
+    {
+        Token next = tokens.Next;
+        return next.Kind switch
+        {
+            TokenKind.Number => new Literal(next.At, LiteralKind.Number, tokens.Take().Text),
+            TokenKind.Text => new Literal(next.At, LiteralKind.Text, tokens.Take().Text),
+            TokenKind.Parameter => int.TryParse(tokens.Take().Text, out int number) && number is > 0 and <= ParametersMax
+                ? new Parameter(next.At, number)
+                : throw new SqlException(SqlState.NoParameter, $"parameters are $1 to ${ParametersMax}", next.At),
+            TokenKind.Sign when next.Text == "(" => Enclosed(),
+            TokenKind.Word when Keyword(next.At, next.Text) is { } form => form,
+            _ => Named(next.At),
+        };
+    }
+
+    private Expression? Keyword(int at, string word)
+    {
+        bool isCalled = tokens.Is("(", 1);
+        if (TypeNames.BeginsLiteral(tokens))
+            return TypedLiteral(at);
+        Func<Expression>? read = word switch
+        {
+            "null" => () => new Literal(at, LiteralKind.Null),
+            "true" or "false" => () => new Literal(at, LiteralKind.Truth, word),
+            "default" => () => new DefaultValue(at),
+            "case" => () => Branches(at),
+            "cast" => () => tokens.InParentheses(() => CastOf(at, expressions.Read())),
+            "array" => () => tokens.Is("(") ? new Subquery(at, SubqueryKind.Array, tokens.InParentheses(queries.Read)) : Items(at),
+            "exists" when isCalled => () => new Subquery(at, SubqueryKind.Exists, tokens.InParentheses(queries.Read)),
+            "row" when isCalled => () => new RowOf(at, tokens.InParentheses(expressions.List)),
+            "current_date" or "current_timestamp" or "localtimestamp" or "current_user" or "session_user" or "current_role" or "current_catalog" or "current_schema" when !isCalled => () => new Call(at, word),
+            "left" or "right" or "current_schema" when isCalled => () => _calls.Read(at, word),
+            _ => null,
+        };
+        if (read is not null)
+            tokens.Take();
+        return read?.Invoke();
+    }
+
+    private Cast TypedLiteral(int at)
+    {
+        TypeName type = TypeNames.Read(tokens);
+        int textAt = tokens.At;
+        string text = tokens.Text("a text in quotes");
+        if (type.Name == "interval" && tokens.TakeAny("year", "month", "day", "hour", "minute", "second") is { } unit)
+            text += " " + unit;
+        return new Cast(at, new Literal(textAt, LiteralKind.Text, text), type);
+    }
+
+    private Cast CastOf(int at, Expression operand)
+    {
+        tokens.Expect("as");
+        return new Cast(at, operand, TypeNames.Read(tokens));
+    }
+
+    private ArrayOf Items(int at)
+    {
+        tokens.Expect("[");
+        Expression[] items = tokens.Is("]") ? [] : expressions.List();
+        tokens.Expect("]");
+        return new ArrayOf(at, items);
+    }
+
+    private Case Branches(int at)
+    {
+        Expression? operand = tokens.Is("when") ? null : expressions.Read();
+        List<(Expression, Expression)> branches = [];
+        do
+        {
+            tokens.Expect("when");
+            Expression when = expressions.Read();
+            tokens.Expect("then");
+            branches.Add((operand is null ? when : new Binary(when.At, "=", operand, when), expressions.Read()));
+        }
+        while (tokens.Is("when"));
+        Expression? otherwise = tokens.Take("else") ? expressions.Read() : null;
+        tokens.Expect("end");
+        return new Case(at, [.. branches], otherwise);
+    }
+
+    /// <summary>Schemas in front of a table or a function say nothing here.</summary>
+    private Expression Named(int at)
+    {
+        (string? table, string name) = (null, tokens.Name("an expression"));
+        while (tokens.Take("."))
+        {
+            if (tokens.Take("*"))
+                return new Star(at, name);
+            (table, name) = (name, tokens.Label("a name"));
+        }
+        return tokens.Is("(") ? _calls.Read(at, name) : new ColumnName(at, table, name);
+    }
+}

@@ -1,0 +1,70 @@
+namespace Torc.Sql.Syntax;
+
+internal sealed record Query(int At, QueryBody Body)
+{
+    public CommonTable[] With { get; init; } = [];
+
+    public Ordering[] Order { get; init; } = [];
+
+    public Expression? Limit { get; init; }
+
+    public Expression? Offset { get; init; }
+
+    /// <summary>FOR UPDATE, and its like.</summary>
+    public bool Locks { get; init; }
+}
+
+internal sealed record CommonTable(int At, string Name, string[]? Columns, Query Query, bool MayRecurse);
+
+internal abstract record QueryBody(int At);
+
+internal sealed record Select(int At, SelectItem[] Items) : QueryBody(At)
+{
+    public bool IsDistinct { get; init; }
+
+    public Expression[] DistinctOn { get; init; } = [];
+
+    /// <summary>Tables with commas between them are inner joins without a condition.</summary>
+    public Source? From { get; init; }
+
+    public Expression? Where { get; init; }
+
+    public Expression[]? GroupBy { get; init; }
+
+    public Expression? Having { get; init; }
+
+    public (string Name, Window Window)[] Windows { get; init; } = [];
+}
+
+internal sealed record SelectItem(Expression Value, string? Alias = null);
+
+internal sealed record ValueRows(int At, Expression[][] Rows) : QueryBody(At);
+
+/// <param name="Operator">"union", "intersect" or "except".</param>
+internal sealed record SetOperation(int At, string Operator, bool IsAll, Query Left, Query Right) : QueryBody(At);
+
+/// <summary>A query in parentheses, with more clauses behind them.</summary>
+internal sealed record Enclosed(int At, Query Query) : QueryBody(At);
+
+internal sealed record TableName(int At, string? Schema, string Name);
+
+internal sealed record Alias(string Name, string[]? Columns = null);
+
+/// <summary>What stands behind FROM.</summary>
+internal abstract record Source(int At);
+
+internal sealed record NamedSource(TableName Table, Alias? Alias = null) : Source(Table.At);
+
+internal sealed record QuerySource(int At, Query Query, Alias? Alias) : Source(At);
+
+internal sealed record FunctionSource(Call Call, bool IsNumbered, Alias? Alias) : Source(Call.At);
+
+/// <param name="Kind">"inner", "left", "right" or "full".</param>
+internal sealed record Join(int At, string Kind, Source Left, Source Right) : Source(At)
+{
+    public Expression? On { get; init; }
+
+    public string[]? Using { get; init; }
+
+    public bool IsNatural { get; init; }
+}

@@ -1,0 +1,189 @@
+namespace Torc.Sql.Syntax;
+
+/// <summary>SELECT, VALUES, WITH and what joins them.</summary>
+internal sealed class QueryParser
+{
+    private readonly Tokens _tokens;
+
+    public QueryParser(Tokens tokens) => (_tokens, Expressions) = (tokens, new ExpressionParser(tokens, this));
+
+    public ExpressionParser Expressions { get; }
+
+    /// <summary>Terms of queries that were read.</summary>
+    public int Terms { get; private set; }
+
+    /// <summary>One that begins with a parenthesis is known only behind it.</summary>
+    public bool IsQuery => _tokens.Is("select") || _tokens.Is("with") || _tokens.Is("table") || (_tokens.Is("values") && _tokens.Is("(", 1));
+
+    public Query Read() => Read(With());
+
+    public Query Read(CommonTable[] with) => _tokens.Nested(() => ReadBehind(Term()) is var query && with.Length == 0 ? query : (query.With.Length == 0 ? query : Around(query)) with { With = with });
+
+    /// <summary>Goes on behind the first term of a query.</summary>
+    public Query ReadBehind(Query first)
+    {
+        Query query = Intersected(first);
+        for (int at = _tokens.At; _tokens.TakeAny("union", "except") is { } word; at = _tokens.At)
+            query = Operated(at, word, query, () => Intersected(Term()));
+        if (_tokens.Next is not { Kind: TokenKind.Word, Text: "order" or "limit" or "offset" or "fetch" or "for" })
+            return query;
+        if (query is not { Order: [], Limit: null, Offset: null })
+            query = Around(query);
+        query = query with { Order = Expressions.Operands.Calls.Order() };
+        while (WithBound(query) is { } bounded)
+            query = bounded;
+        return query;
+    }
+
+    /// <summary>None, if WITH does not come.</summary>
+    public CommonTable[] With()
+    {
+        if (!_tokens.Take("with"))
+            return [];
+        bool mayRecurse = _tokens.Take("recursive");
+        return _tokens.List(() =>
+        {
+            (int at, string name, string[]? columns) = (_tokens.At, _tokens.Name("a name"), _tokens.Names());
+            _tokens.Expect("as");
+            _ = _tokens.Take("not", "materialized") || _tokens.Take("materialized");
+            return _tokens.Is("insert", 1) || _tokens.Is("update", 1) || _tokens.Is("delete", 1)
+                ? throw SqlException.NotSupported("a change within WITH", _tokens.Peek(1).At, "Run it as a statement of its own, in the same transaction.")
+                : new CommonTable(at, name, columns, _tokens.InParentheses(Read), mayRecurse);
+        });
+    }
+
+    public SelectItem[] Items() => _tokens.List(() => _tokens.Is("*")
+        ? new SelectItem(new Star(_tokens.Take().At, null))
+        : new SelectItem(Expressions.Read(), _tokens.Take("as") ? _tokens.Label("a name") : _tokens.IsName ? _tokens.Take().Text : null));
+
+    /// <summary>What follows a keyword, if that comes.</summary>
+    public Expression? Behind(string word) => _tokens.Take(word) ? Expressions.Read() : null;
+
+    public Source From() => _tokens.Nested(() =>
+    {
+        Source sources = Joined(Single());
+        for (int at = _tokens.At; _tokens.Take(","); at = _tokens.At)
+        {
+            _tokens.Deepen();
+            sources = new Join(at, "inner", sources, Joined(Single()));
+        }
+        return sources;
+    });
+
+    public TableName Table()
+    {
+        _tokens.Take("only");
+        var table = new TableName(_tokens.At, null, _tokens.Name("a table"));
+        while (_tokens.Take("."))
+            table = table with { Schema = table.Name, Name = _tokens.Label("a table") };
+        return table;
+    }
+
+    public Alias? ReadAlias() => _tokens.Take("as") || _tokens.IsName ? new Alias(_tokens.Name("a name"), _tokens.Names()) : null;
+
+    private static Query Around(Query query) => new(query.At, new Enclosed(query.At, query));
+
+    private Query Intersected(Query query)
+    {
+        for (int at = _tokens.At; _tokens.Take("intersect"); at = _tokens.At)
+            query = Operated(at, "intersect", query, Term);
+        return query;
+    }
+
+    private Query Operated(int at, string word, Query left, Func<Query> right)
+    {
+        _tokens.Deepen();
+        return new Query(left.At, new SetOperation(at, word, _tokens.TakeAny("all", "distinct") == "all", left, right()));
+    }
+
+    private Query? WithBound(Query query)
+    {
+        if (query.Limit is null && _tokens.Take("limit"))
+            return query with { Limit = _tokens.Take("all") ? new Literal(_tokens.At, LiteralKind.Null) : Expressions.Read() };
+        if (query.Offset is null && Behind("offset") is { } offset)
+        {
+            _tokens.TakeAny("row", "rows");
+            return query with { Offset = offset };
+        }
+        if (query.Limit is null && (_tokens.Take("fetch", "first") || _tokens.Take("fetch", "next")))
+        {
+            Expression count = _tokens.Is("row") || _tokens.Is("rows") ? new Literal(_tokens.At, LiteralKind.Number, "1") : Expressions.ReadTight();
+            _tokens.TakeAny("row", "rows");
+            _tokens.Expect("only");
+            return query with { Limit = count };
+        }
+        if (query.Locks || !_tokens.Take("for"))
+            return null;
+        return _tokens.Take("update") || _tokens.Take("share") || _tokens.Take("no", "key", "update") || _tokens.Take("key", "share") ? query with { Locks = true } : throw _tokens.Expected("UPDATE or SHARE");
+    }
+
+    private Query Term()
+    {
+        Terms++;
+        int at = _tokens.At;
+        if (_tokens.Is("("))
+            return _tokens.InParentheses(Read);
+        if (_tokens.Take("values"))
+            return new Query(at, new ValueRows(at, _tokens.List(() => _tokens.InParentheses(Expressions.List))));
+        if (_tokens.Take("table"))
+            return new Query(at, new Select(at, [new SelectItem(new Star(at, null))]) { From = new NamedSource(Table()) });
+        if (!_tokens.Take("select"))
+            throw _tokens.Expected("SELECT");
+        bool isDistinct = _tokens.TakeAny("distinct", "all") == "distinct";
+        Expression[] on = isDistinct && _tokens.Take("on") ? _tokens.InParentheses(Expressions.List) : [];
+        return new Query(at, new Select(at, Items())
+        {
+            IsDistinct = isDistinct && on.Length == 0,
+            DistinctOn = on,
+            From = _tokens.Take("from") ? From() : null,
+            Where = Behind("where"),
+            GroupBy = !_tokens.Take("group", "by") ? null : _tokens.Take("(", ")") ? [] : Expressions.List(),
+            Having = Behind("having"),
+            Windows = _tokens.Take("window") ? _tokens.List(NamedWindow) : [],
+        });
+    }
+
+    private (string, Window) NamedWindow()
+    {
+        string name = _tokens.Name("a name");
+        _tokens.Expect("as");
+        return (name, Expressions.Operands.Calls.ReadWindow());
+    }
+
+    private Source Joined(Source left)
+    {
+        while (true)
+        {
+            (int at, bool isNatural, string? kind) = (_tokens.At, _tokens.Take("natural"), _tokens.TakeAny("inner", "left", "right", "full", "cross"));
+            if (!isNatural && kind is null && !_tokens.Is("join"))
+                return left;
+            _tokens.Take("outer");
+            _tokens.Expect("join");
+            _tokens.Deepen();
+            bool hasCondition = !isNatural && kind != "cross";
+            var join = new Join(at, kind is null or "cross" ? "inner" : kind, left, hasCondition ? Joined(Single()) : Single()) { IsNatural = isNatural };
+            left = !hasCondition ? join
+                : _tokens.Take("using") ? join with { Using = _tokens.Names() ?? throw _tokens.Expected("\"(\"") }
+                : join with { On = Behind("on") ?? throw _tokens.Expected("ON or USING") };
+        }
+    }
+
+    private Source Single()
+    {
+        int at = _tokens.At;
+        if (_tokens.Take("lateral") && _tokens.Is("("))
+            throw SqlException.NotSupported("LATERAL with a subquery", at, "Use a subquery in the select list, or a window function.");
+        if (_tokens.Is("("))
+            return _tokens.InParentheses(() => InnerSource(at)) is var inner && inner is QuerySource { Alias: null } query ? query with { Alias = ReadAlias() } : inner;
+        TableName table = Table();
+        return _tokens.Is("(") ? new FunctionSource(Expressions.Operands.Calls.Read(at, table.Name), _tokens.Take("with", "ordinality"), ReadAlias()) : new NamedSource(table, ReadAlias());
+    }
+
+    private Source InnerSource(int at)
+    {
+        if (IsQuery)
+            return new QuerySource(at, Read(), null);
+        Source first = Single();
+        return first is QuerySource { Alias: null } query ? query with { Query = ReadBehind(query.Query) } : Joined(first);
+    }
+}

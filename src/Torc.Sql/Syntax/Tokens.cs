@@ -1,0 +1,127 @@
+using System.Collections.Frozen;
+
+namespace Torc.Sql.Syntax;
+
+/// <summary>The parsers' place in a text.</summary>
+internal sealed class Tokens(string text)
+{
+    /// <summary>Of expressions and queries within each other. Parsers and binders recurse as deep.</summary>
+    public const int DepthMax = 200;
+
+    /// <summary>Words that are a name only in quotes, or behind a dot or AS.</summary>
+    private static readonly FrozenSet<string> Reserved = (
+        "all analyze and any array as asc both case cast check collate column constraint create cross current_catalog current_date current_role current_schema current_time current_timestamp "
+        + "current_user default desc distinct do else end except false fetch for foreign from full grant group having ilike in inner intersect into is isnull join lateral leading left like limit "
+        + "localtimestamp natural not notnull null offset on only or order outer primary references returning right select session_user similar some symmetric table then to trailing true union "
+        + "unique using when where window with").Split(' ').ToFrozenSet();
+
+    private readonly Lexer _lexer = new(text);
+    private readonly List<Token> _ahead = [];
+    private int _depth;
+
+    public Token Next => Peek(0);
+
+    public int At => Next.At;
+
+    /// <summary>Of the token that was taken last.</summary>
+    public int End { get; private set; }
+
+    public bool IsName => Next.Kind == TokenKind.QuotedName || (Next.Kind == TokenKind.Word && !Reserved.Contains(Next.Text));
+
+    public static bool IsReserved(string word) => Reserved.Contains(word);
+
+    public Token Peek(int distance)
+    {
+        while (_ahead.Count <= distance)
+            _ahead.Add(_lexer.Next());
+        return _ahead[distance];
+    }
+
+    /// <summary>The text from a place to the end of what was taken.</summary>
+    public string Since(int at) => text[at..End];
+
+    /// <summary>Whether a keyword or a sign comes.</summary>
+    public bool Is(string word, int distance = 0) => Peek(distance) is { Kind: TokenKind.Word or TokenKind.Sign } token && token.Text == word;
+
+    public Token Take()
+    {
+        Token token = Next;
+        _ahead.RemoveAt(0);
+        End = token.End;
+        return token;
+    }
+
+    /// <summary>Takes all of these keywords and signs, or none.</summary>
+    public bool Take(params ReadOnlySpan<string> words)
+    {
+        for (int distance = 0; distance < words.Length; distance++)
+        {
+            if (!Is(words[distance], distance))
+                return false;
+        }
+        for (int left = words.Length; left > 0; left--)
+            Take();
+        return true;
+    }
+
+    /// <summary>Takes one of them; null when none comes.</summary>
+    public string? TakeAny(params ReadOnlySpan<string> words) => Next.Kind is TokenKind.Word or TokenKind.Sign && words.Contains(Next.Text) ? Take().Text : null;
+
+    public void Expect(params ReadOnlySpan<string> words)
+    {
+        foreach (string word in words)
+        {
+            if (!Take(word))
+                throw Expected(char.IsAsciiLetter(word[0]) ? word.ToUpperInvariant() : $"\"{word}\"");
+        }
+    }
+
+    public string Name(string what) => IsName ? Take().Text : throw Expected(what);
+
+    /// <summary>A name where reserved words are names too.</summary>
+    public string Label(string what) => Next.Kind is TokenKind.Word or TokenKind.QuotedName ? Take().Text : throw Expected(what);
+
+    public string Text(string what) => Next.Kind == TokenKind.Text ? Take().Text : throw Expected(what);
+
+    public int Integer(string what) => Next.Kind == TokenKind.Number && int.TryParse(Next.Text, out _) ? int.Parse(Take().Text) : throw Expected(what);
+
+    /// <summary>One or more, with commas between them.</summary>
+    public T[] List<T>(Func<T> read)
+    {
+        List<T> items = [];
+        do
+            items.Add(read());
+        while (Take(","));
+        return [.. items];
+    }
+
+    public T InParentheses<T>(Func<T> read)
+    {
+        Expect("(");
+        T inner = Nested(read);
+        Expect(")");
+        return inner;
+    }
+
+    /// <summary>Names in parentheses, if a parenthesis comes.</summary>
+    public string[]? Names() => Is("(") ? InParentheses(() => List(() => Name("the name of a column"))) : null;
+
+    public T Nested<T>(Func<T> read)
+    {
+        int depth = _depth;
+        Deepen();
+        T inner = read();
+        _depth = depth;
+        return inner;
+    }
+
+    /// <summary>What was read becomes the child of another node. It counts until the <see cref="Nested"/> around it ends.</summary>
+    public void Deepen()
+    {
+        if (++_depth > DepthMax)
+            throw new SqlException(SqlState.TooComplex, $"the statement is nested more than {DepthMax} deep", At);
+    }
+
+    public SqlException Expected(string what) =>
+        new(SqlState.Syntax, Next.Kind == TokenKind.End ? "syntax error at end of input" : $"syntax error at or near {SqlException.Quote(text[At..Next.End])}", At) { Hint = $"Expected {what}." };
+}

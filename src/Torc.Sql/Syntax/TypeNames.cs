@@ -1,0 +1,23 @@
+namespace Torc.Sql.Syntax;
+
+/// <summary>Reads the name of a type. One of several words gets the one word that PostgreSQL has for it.</summary>
+internal static class TypeNames
+{
+    /// <summary>As in <c>date '2026-01-31'</c>.</summary>
+    public static bool BeginsLiteral(Tokens tokens) =>
+        (tokens.IsName && tokens.Peek(1).Kind == TokenKind.Text) || (tokens.Is("timestamp") && (tokens.Is("with", 1) || tokens.Is("without", 1)) && tokens.Is("time", 2)) || (tokens.Is("double") && tokens.Is("precision", 1));
+
+    public static TypeName Read(Tokens tokens)
+    {
+        int at = tokens.At;
+        tokens.Take("pg_catalog", ".");
+        string name = tokens.Take("double", "precision") ? "float8"
+            : tokens.Take("character", "varying") || tokens.Take("char", "varying") ? "varchar"
+            : tokens.TakeAny("character", "char") is not null ? "bpchar"
+            : tokens.Name("a type");
+        int[] modifiers = tokens.Is("(") ? tokens.InParentheses(() => tokens.List(() => tokens.Integer("a number"))) : [];
+        if (!tokens.Take("without", "time", "zone") && tokens.Take("with", "time", "zone"))
+            name += "tz";
+        return new TypeName(at, name, modifiers, tokens.Take("[", "]"));
+    }
+}

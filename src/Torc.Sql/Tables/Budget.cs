@@ -1,0 +1,44 @@
+namespace Torc.Sql.Tables;
+
+/// <summary>What one statement has taken, held against its limits.</summary>
+/// <param name="timeoutMs">The host's limit, or the session's own if that is lower.</param>
+internal sealed class Budget(ISqlHost host, long timeoutMs)
+{
+    private long _startMicros = host.MonotonicMicros;
+    private long _heldBytes;
+
+    /// <summary>Another thread may look.</summary>
+    public long RowsRead { get; private set; }
+
+    public long ElapsedMicros => host.MonotonicMicros - _startMicros;
+
+    public long MsLeft => timeoutMs - (ElapsedMicros / 1_000);
+
+    public long BytesLeft => host.Limits.MemoryBytesMax - _heldBytes;
+
+    /// <summary>It waited for its client, whose time does not count.</summary>
+    public void Resume() => _startMicros = host.MonotonicMicros;
+
+    public void Check()
+    {
+        if (host.IsCancelled)
+            throw new SqlException(SqlState.Cancelled, "canceling statement due to user request");
+        if (MsLeft <= 0)
+            throw new SqlException(SqlState.Cancelled, $"canceling statement due to statement timeout: it has {timeoutMs} ms ({(timeoutMs < host.Limits.TimeoutMs ? "statement_timeout" : "sql-timeout-ms")})");
+    }
+
+    public void CountRows(long rows)
+    {
+        if ((RowsRead += rows) > host.Limits.RowsReadMax)
+            throw new SqlException(SqlState.LimitExceeded, $"the statement reads more than {host.Limits.RowsReadMax} rows (sql-rows-read-max)") { Hint = "Narrow it with WHERE on an indexed column." };
+    }
+
+    public void Hold(long bytes)
+    {
+        if ((_heldBytes += bytes) > host.Limits.MemoryBytesMax)
+            throw new SqlException(SqlState.OutOfMemory, $"the statement holds more than {host.Limits.MemoryBytesMax} bytes of rows (sql-memory-max)") { Hint = "Narrow it with WHERE or LIMIT, or ask for fewer columns." };
+    }
+
+    /// <summary>All that it held was let go.</summary>
+    public void Release() => _heldBytes = 0;
+}

@@ -1,0 +1,114 @@
+using Torc.Base;
+using Torc.Search.Rows;
+using Torc.Search.Words;
+using Torc.Sql.Sqlite;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>How rows with given values are found.</summary>
+internal enum Lookup
+{
+    Scan,
+    Index,
+    Key,
+}
+
+internal interface IRowSource
+{
+    int Width { get; }
+
+    /// <summary>About how many it has. To ask may cost a call.</summary>
+    double Rows { get; }
+
+    Lookup LookupBy(int[] columns);
+
+    /// <inheritdoc cref="IRowTable.Read"/>
+    IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values);
+}
+
+/// <summary>
+/// SQLite joins by reading the inner table again for each outer row. This asks the store for the rows of the first values, and when that has cost as much as reading all,
+/// it reads all into a table of hashes.
+/// </summary>
+/// <param name="isAlone">The statement reads no other table, so no estimate decides anything.</param>
+internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> isAlone) : IRowTable
+{
+    /// <summary>A call of the store costs as much as so many rows of a scan.</summary>
+    private const double CallRows = 500;
+
+    private const double SmallRowsMax = 20_000, UnknownRows = 1_000;
+    private const int BytesOfRow = 100;
+
+    private readonly Dictionary<string, Dictionary<byte[], List<ReadOnlyMemory<byte>>>> _hashed = [];
+    private readonly ByteWriter _key = new();
+    private (int[] Columns, Dictionary<byte[], List<ReadOnlyMemory<byte>>> Rows)? _last;
+    private List<ReadOnlyMemory<byte>>? _pieces;
+    private long _reads;
+
+    public int Width => source.Width;
+
+    public bool IsInMemory => _pieces is not null;
+
+    public (double Cost, double Rows) Estimate(int[] columns)
+    {
+        double rows = Math.Max(isAlone() ? UnknownRows : source.Rows, 1);
+        if (columns.Length == 0)
+            return (rows + 1, rows);
+        Lookup lookup = source.LookupBy(columns);
+        double found = lookup == Lookup.Key ? 1 : Math.Sqrt(rows) / 4;
+        return (rows <= SmallRowsMax ? 1 + (rows / SmallRowsMax) : lookup == Lookup.Scan ? rows / 10 : CallRows + found, Math.Max(found, 1));
+    }
+
+    public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values)
+    {
+        if (_pieces is null && IsWorthAsking(columns))
+            return source.Read(columns, values);
+        _pieces ??= [.. source.Read([], []).Select(Held)];
+        if (columns.Length == 0)
+            return _pieces;
+        if (_last?.Columns != columns)
+            _last = (columns, Hashed(columns));
+        _key.Clear();
+        foreach (byte[] value in values)
+            AddToKey(Cell.At(value));
+        return _last.Value.Rows.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(_key.Written, out List<ReadOnlyMemory<byte>>? rows) ? rows : [];
+    }
+
+    private bool IsWorthAsking(int[] columns) => ++_reads == 1
+        || (columns.Length > 0 && source.LookupBy(columns) != Lookup.Scan && (_reads * CallRows < source.Rows || source.Rows * 2 * BytesOfRow > budget.BytesLeft));
+
+    private ReadOnlyMemory<byte> Held(ReadOnlyMemory<byte> piece)
+    {
+        budget.Hold(piece.Length);
+        return piece;
+    }
+
+    private void AddToKey(in Cell cell) => (cell.Kind == CellKind.Real ? Cell.OfNumber(cell.Real) : cell).Write(_key);
+
+    private Dictionary<byte[], List<ReadOnlyMemory<byte>>> Hashed(int[] columns)
+    {
+        string name = string.Join(',', columns);
+        if (_hashed.TryGetValue(name, out Dictionary<byte[], List<ReadOnlyMemory<byte>>>? known))
+            return known;
+        Dictionary<byte[], List<ReadOnlyMemory<byte>>> hashed = _hashed[name] = new(BytesComparer.Instance);
+        foreach (ReadOnlyMemory<byte> piece in _pieces!)
+        {
+            budget.Check();
+            for (var cells = new ByteReader(piece.Span); cells.Remaining > 0;)
+            {
+                int start = piece.Length - cells.Remaining;
+                for (int left = Width; left > 0; left--)
+                    Cell.Read(ref cells);
+                ReadOnlyMemory<byte> row = piece[start..^cells.Remaining];
+                _key.Clear();
+                foreach (int column in columns)
+                    AddToKey(Cell.At(row.Span, column));
+                if (!hashed.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(_key.Written, out List<ReadOnlyMemory<byte>>? rows))
+                    hashed[_key.Written.ToArray()] = rows = new(1);
+                rows.Add(row);
+                budget.Hold(rows.Count == 1 ? BytesOfRow + _key.Length : BytesOfRow / 4);
+            }
+        }
+        return hashed;
+    }
+}

@@ -1,0 +1,114 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>Puts values into a document, as its columns read them again. A null is a field that is not there; what is no column stays as it is.</summary>
+internal static partial class RowEditor
+{
+    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = JsonValues.DepthMax, AllowDuplicateProperties = false };
+    private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, MaxDepth = 3 * JsonValues.DepthMax };
+
+    /// <param name="before">Null for a new row.</param>
+    /// <param name="values">Those of the key are only checked.</param>
+    public static byte[] Edit(Table table, byte[] key, byte[]? before, IReadOnlyList<(TableColumn Column, object? Value)> values)
+    {
+        foreach ((TableColumn column, object? value) in values)
+            Check(table, column, value);
+        (TableColumn Column, object? Value)[] fields = [.. values.Where(value => value.Column.Source.Origin == Origin.Field && (before ?? value.Value) is not null)];
+        if (values.FirstOrDefault(static value => value.Column.Source.Origin == Origin.Document) is ({ } whole, var document))
+        {
+            if (table.Kind == DocumentKind.Hash || document is null)
+                throw SqlException.NotSupported($"to write {whole.Name} of a hash, or a null to it,", hint: "Write the other columns, or delete the row.");
+            before = Encoding.UTF8.GetBytes((string)document);
+            if (fields.Length == 0)
+                return before;
+        }
+        return table.Kind == DocumentKind.Hash ? EditHash(table, key, before, fields) : EditJson(before, fields);
+    }
+
+    public static void Check(Table table, TableColumn column, object? value)
+    {
+        if (value is null && column.IsNotNull)
+            throw new SqlException(SqlState.NotNull, $"null value in column {SqlException.Quote(column.Name)} of relation {SqlException.Quote(table.Name)} violates not-null constraint");
+        if (value is string text && column.Type is { Family: Family.Text, Length: > 0 } && TextForm.OffsetOf(text, column.Type.Length) < text.Length)
+            throw new SqlException(SqlState.TooLong, $"value too long for type {column.Type}");
+        if (value is not null && column.Type.IsTime)
+            Times.ToDateTime(TextForm.Micros(value));
+        if (value is double real && !double.IsFinite(real) && table.Kind != DocumentKind.Hash)
+            throw new SqlException(SqlState.OutOfRange, "JSON has no infinite number");
+    }
+
+    private static byte[] EditHash(Table table, byte[] key, byte[]? before, (TableColumn Column, object? Value)[] values)
+    {
+        SortedDictionary<byte[], byte[]> fields = HashFields.Read(before);
+        foreach ((TableColumn column, object? value) in values)
+        {
+            if (value is null)
+                fields.Remove(Store.Word(column.Source.Path));
+            else
+                fields[Store.Word(column.Source.Path)] = value as byte[] ?? Store.Word(TextOf(column, value, out _));
+        }
+        if (fields.Count == 0) // there is no empty hash
+            fields[Store.Word(table.Key.Name)] = key[table.Prefix.Length..];
+        return HashFields.Write(fields);
+    }
+
+    private static byte[] EditJson(byte[]? before, (TableColumn Column, object? Value)[] values)
+    {
+        try
+        {
+            JsonObject root = before is null ? [] : ObjectOf(JsonNode.Parse(before, documentOptions: Deep));
+            foreach ((TableColumn column, object? value) in values)
+            {
+                string[] names = NamesOf(column);
+                JsonObject? parent = root;
+                foreach (string name in names[..^1])
+                    parent = parent?[name] is null && value is null ? null : ObjectOf(parent![name] ??= new JsonObject());
+                if (value is null)
+                    parent?.Remove(names[^1]);
+                else
+                    parent![names[^1]] = TextOf(column, value, out bool isString) is var text && isString ? text : JsonNode.Parse(text, documentOptions: Deep);
+            }
+            return JsonSerializer.SerializeToUtf8Bytes(root, Plain);
+        }
+        catch (JsonException)
+        {
+            throw new SqlException(SqlState.DataException, "a row's document is no JSON, or has a name twice, so a column of it cannot be written");
+        }
+    }
+
+    private static JsonObject ObjectOf(JsonNode? node) => node as JsonObject ?? throw new SqlException(SqlState.DataException, "a row's document has no object where the path of a column needs one");
+
+    private static string[] NamesOf(TableColumn column) => MemberPath().Match(column.Source.Path) is { Success: true } path
+        ? [.. path.Groups["name"].Captures.Select(static name => name.Value[0] switch { '"' => JsonValues.Parse(name.Value).GetString()!, '\'' => name.Value[1..^1], _ => name.Value })]
+        : throw SqlException.NotSupported($"to write column {SqlException.Quote(column.Name)}, whose path is {column.Source.Path},", hint: $"Write {Table.DocumentColumn}, or use JSON.SET.");
+
+    /// <summary>A time is a number of seconds where the index has it, which knows no other ranges.</summary>
+    private static string TextOf(TableColumn column, object value, out bool isString)
+    {
+        SqlType type = column.Type;
+        bool isIso = type.IsTime && column.Declaration is { IsIndexed: false };
+        isString = isIso || type.Family is Family.Text or Family.Uuid;
+        return type.Family switch
+        {
+            _ when isIso => Times.FormatIso((long)value, type),
+            Family.Date or Family.Timestamp => ((decimal)(long)value / Times.Second).ToString(CultureInfo.InvariantCulture),
+            Family.Interval => TextForm.Micros(value).ToString(CultureInfo.InvariantCulture),
+            Family.Boolean => JsonValues.Of(value, type),
+            Family.Real => Numbers.Real(value).ToString("R", CultureInfo.InvariantCulture).Replace("Infinity", "inf", StringComparison.Ordinal),
+            Family.Integer or Family.Numeric => Numbers.Format(value, type).Replace("Infinity", "inf", StringComparison.Ordinal),
+            _ => (string)value,
+        };
+    }
+
+    [GeneratedRegex("""^(?:\$|(?<name>[^$.\[\]*]+))?(?:\.(?<name>[^.\[\]*]+)|\[(?<name>"(?:[^"\\]|\\.)*"|'[^'\\]*')\])*(?<=[^$])\z""")]
+    private static partial Regex MemberPath();
+}

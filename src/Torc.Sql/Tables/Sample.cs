@@ -1,0 +1,72 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>Columns from a look at some documents: their fields by name, each with the narrowest type that fits all its values. The most common kind of key is the table's.</summary>
+internal static partial class Sample
+{
+    private const int DocumentsMax = 200;
+
+    public static RowScan Scan { get; } = new([new RowColumn(Origin.Kind, Reading.Integer), new RowColumn(Origin.Document, Reading.Text)], Shown: 2) { Limit = DocumentsMax };
+
+    /// <summary>Null when the prefix has no key.</summary>
+    public static Table? Look(string name, byte[] prefix, IEnumerable<ReadOnlyMemory<byte>> pieces)
+    {
+        if (pieces.SelectMany(Documents).Take(DocumentsMax).GroupBy(static document => document.Kind, static document => document.Object).MaxBy(static kind => kind.Count()) is not { } common)
+            return null;
+        if (common.Key != DocumentKind.Hash && common.Count(static document => document is null) * 2 > common.Count())
+            return new Table(name, prefix, common.Key, [TableColumn.Of("value", common.Key == DocumentKind.Json ? SqlType.Jsonb : SqlType.Text, Origin.Document)]);
+        bool isHash = common.Key == DocumentKind.Hash;
+        return new Table(name, prefix, common.Key, [.. common.OfType<JsonElement>().SelectMany(static document => document.EnumerateObject())
+            .GroupBy(static field => field.Name, field => TypeOf(field.Value, isHash))
+            .OrderByDescending(static field => field.Count()).Take(IndexDefinition.FieldsMax).OrderBy(static field => field.Key, StringComparer.Ordinal)
+            .Select(field => TableColumn.Of(field.Key, Common([.. field.OfType<SqlType>().Distinct()]), Origin.Field, isHash ? field.Key : PathOf(field.Key)))]);
+    }
+
+    /// <summary>The JSONPath of a member of the root.</summary>
+    public static string PathOf(string name) => PlainName().IsMatch(name) ? "$." + name : $"$[{JsonValues.Quote(name)}]";
+
+    private static List<(DocumentKind Kind, JsonElement? Object)> Documents(ReadOnlyMemory<byte> piece)
+    {
+        List<(DocumentKind, JsonElement?)> documents = [];
+        for (var cells = new ByteReader(piece.Span); cells.Remaining > 0;)
+            documents.Add(((DocumentKind)Cell.Read(ref cells).Integer, ObjectOf(Encoding.UTF8.GetString(Cell.Read(ref cells).Bytes))));
+        return documents;
+    }
+
+    private static JsonElement? ObjectOf(string text)
+    {
+        try
+        {
+            return text.AsSpan().TrimStart() is ['{', ..] ? JsonValues.Parse(text) : null;
+        }
+        catch (SqlException)
+        {
+            return null;
+        }
+    }
+
+    private static SqlType? TypeOf(JsonElement value, bool isOfHash) => value.ValueKind switch
+    {
+        JsonValueKind.Null => null,
+        JsonValueKind.String => isOfHash && PlainNumber().IsMatch(value.GetString()!) ? SqlType.Numeric : SqlType.Text,
+        JsonValueKind.Number => SqlType.Numeric,
+        JsonValueKind.True or JsonValueKind.False => SqlType.Boolean,
+        _ => SqlType.Jsonb,
+    };
+
+    private static SqlType Common(SqlType[] types) => types is [var only] ? only : types.Contains(SqlType.Jsonb) ? SqlType.Jsonb : SqlType.Text;
+
+    /// <summary>A postal code with a leading zero is none, nor is an id that is too long to be kept exactly.</summary>
+    [GeneratedRegex(@"^-?(0|[1-9][0-9]{0,17})(\.[0-9]+)?\z")]
+    private static partial Regex PlainNumber();
+
+    [GeneratedRegex(@"^[A-Za-z_][A-Za-z0-9_]*\z")]
+    private static partial Regex PlainName();
+}

@@ -1,0 +1,86 @@
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>The tables of a session. Each statement asks the node for its indexes again; a look at the documents of a prefix is kept for a while.</summary>
+internal sealed class Schema(ISqlHost host, Store store)
+{
+    private const long LookLifeMicros = 30_000_000;
+    private const int LooksMax = 256;
+
+    /// <summary>Of one shard's answer. More is asked for in smaller ranges of partitions.</summary>
+    private const int ReplyBytesMax = 4 << 20, PartitionBytesMax = 32 << 20, RangeDivisor = 8;
+
+    private readonly Dictionary<string, (Table Table, long AtMicros)> _looks = [];
+    private Dictionary<(long Birth, int Length), Table> _decoded = [];
+    private List<Table>? _indexed;
+
+    /// <summary>Those that have an index, and that the user may read.</summary>
+    public IReadOnlyList<Table> Tables => _indexed ?? Load();
+
+    public int Partitions
+    {
+        get
+        {
+            _ = Tables;
+            return field;
+        }
+
+        private set;
+    }
+
+    /// <summary>A statement begins.</summary>
+    public void Refresh() => _indexed = null;
+
+    public Table? FindIndexed(string name) => Tables.FirstOrDefault(table => table.Name == name);
+
+    /// <summary>An index of that name; or the prefix that the name is, with a colon behind it if it ends with a letter or a digit.</summary>
+    public Table? Find(string name, Budget budget)
+    {
+        if (FindIndexed(name) is { } indexed)
+            return indexed;
+        if (_looks.TryGetValue(name, out (Table Table, long AtMicros) look) && host.MonotonicMicros - look.AtMicros < LookLifeMicros)
+            return look.Table;
+        byte[] prefix = Store.Word(name[^1] == '*' ? name[..^1] : char.IsLetterOrDigit(name[^1]) ? name + ":" : name);
+        if (Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { })) is not { } table)
+            return null;
+        if (_looks.Count == LooksMax)
+            _looks.Clear();
+        _looks[name] = (table, host.MonotonicMicros);
+        return table;
+    }
+
+    /// <summary>Pieces of rows. Only one reply is held at a time, so a table may be larger than memory.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Scan(IndexDefinition? index, byte[] prefix, RowScan scan, Budget budget, Action<long> onRead)
+    {
+        for (int first = 0, end = Partitions, range = end; first < end;)
+        {
+            range = Math.Min(range, end - first);
+            if (store.Scan(index, prefix, scan with { BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax }, first, range, budget) is not { } partials)
+            {
+                range = range > 1 ? Math.Max(range / RangeDivisor, 1)
+                    : throw new SqlException(SqlState.LimitExceeded, $"the rows of one partition have more than {PartitionBytesMax} bytes, or than search-memory-max") { Hint = "Narrow it with WHERE, or ask for fewer columns." };
+                continue;
+            }
+            first += range;
+            long read = partials.Sum(static partial => partial.Read);
+            onRead(read);
+            budget.CountRows(read);
+            foreach ((_, ReadOnlyMemory<byte> rows) in partials)
+                yield return rows;
+        }
+    }
+
+    /// <summary>A definition only grows, so its length tells its revisions apart.</summary>
+    private List<Table> Load()
+    {
+        IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Word("INDEXES")).Items;
+        Partitions = (int)reply[0].Integer;
+        _decoded = reply.Skip(1).Chunk(2).ToDictionary(
+            static index => (index[0].Integer, index[1].Bytes.Length),
+            index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length)) ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
+        return _indexed = [.. _decoded.Values];
+    }
+}

@@ -1,0 +1,94 @@
+using System.Text;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Rows;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>What a key holds, as a table of one kind sees it.</summary>
+/// <param name="Bytes">Of a <see cref="Document"/>; those of a hash have its fields in order. Null: there is none.</param>
+/// <param name="IsForeign">The key has a value of another kind.</param>
+internal readonly record struct Stored(byte[]? Bytes, bool IsForeign = false)
+{
+    public static Document View(DocumentKind kind, byte[] bytes) => kind == DocumentKind.Hash ? Document.OfPairs(bytes) : Document.OfJson(bytes);
+
+    public bool Is(byte[]? other) => !IsForeign && (Bytes is null ? other is null : other is not null && Bytes.AsSpan().SequenceEqual(other));
+}
+
+/// <summary>The commands that SQL sends, and their errors in PostgreSQL's codes. They are judged by the user's rights as those of any client.</summary>
+internal sealed class Store(ISqlHost host)
+{
+    private const int KeptBytesMax = 64 << 10;
+
+    private readonly ByteWriter _commands = new();
+    private int _count;
+
+    public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
+
+    public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw new SqlException(
+        reply.Text.Split(' ')[0] switch
+        {
+            "NOPERM" or "NOAUTH" => SqlState.NoPrivilege,
+            "UNAVAILABLE" or "LOADING" or "BUSY" or "CLUSTERDOWN" => SqlState.Unavailable,
+            "TIMEOUT" or "UNBLOCKED" => SqlState.Cancelled,
+            "OOM" => SqlState.OutOfMemory,
+            "DISKFULL" => SqlState.DiskFull,
+            _ => reply.Text.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed,
+        },
+        reply.Text.StartsWith("ERR ", StringComparison.Ordinal) ? reply.Text[4..] : reply.Text);
+
+    public static Stored DocumentOf(RespValue reply)
+    {
+        if (reply.IsError && reply.Text.StartsWith("WRONGTYPE", StringComparison.Ordinal))
+            return new Stored(null, IsForeign: true);
+        if (Checked(reply).Kind != RespKind.Array)
+            return new Stored(reply.IsNull ? null : reply.Bytes.ToArray());
+        return new Stored(reply.Items.Count == 0 ? null : HashFields.Write(HashFields.Of(reply.Items.Chunk(2).Select(static pair => (pair[0].Bytes.ToArray(), pair[1].Bytes.ToArray())))));
+    }
+
+    /// <summary>Adds a command to those that the next <see cref="Send"/> sends.</summary>
+    public void Add(string command, params IEnumerable<byte[]> arguments)
+    {
+        byte[][] words = [Word(command), .. arguments];
+        _commands.ArrayHeader(words.Length);
+        foreach (byte[] word in words)
+            _commands.Bulk(word);
+        _count++;
+    }
+
+    public void AddRead(DocumentKind kind, byte[] key) => Add(kind switch { DocumentKind.Hash => "HGETALL", DocumentKind.Json => "JSON.GET", _ => "GET" }, key);
+
+    /// <summary>Errors are among the replies.</summary>
+    public RespValue[] Send()
+    {
+        try
+        {
+            return _count == 0 ? [] : host.Call(_commands.Written, _count);
+        }
+        finally
+        {
+            _count = 0;
+            _commands.ClearAndKeep(KeptBytesMax);
+        }
+    }
+
+    public RespValue Call(string command, params IEnumerable<byte[]> arguments)
+    {
+        Add(command, arguments);
+        return Checked(Send()[0]);
+    }
+
+    /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
+    public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
+    {
+        budget.Check();
+        Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name), scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
+        RespValue reply = Send()[0];
+        budget.Check();
+        if (reply.IsError && reply.Text == RowScan.TooMuch)
+            return null;
+        return [.. Checked(reply).Items.Select(static partial => (new ByteReader(partial.Bytes.Span).ReadInt64(), partial.Bytes[sizeof(long)..]))];
+    }
+}

@@ -1,0 +1,115 @@
+using System.Globalization;
+using System.Text;
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Tables;
+
+internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
+{
+    /// <summary>It is not among the columns of *.</summary>
+    public bool IsHidden { get; init; }
+
+    /// <summary>Null: CREATE TABLE did not make it.</summary>
+    public ColumnDeclaration? Declaration { get; init; }
+
+    public bool IsKey => Source.Origin == Origin.Key;
+
+    public bool IsNotNull => IsKey || Declaration is { IsNotNull: true };
+
+    public static TableColumn Of(string name, SqlType type, Origin origin, string path = "") => new(name, type, new RowColumn(origin, type.Family switch
+    {
+        Family.Boolean => Reading.Truth,
+        Family.Integer or Family.Interval => Reading.Integer,
+        Family.Numeric => Reading.Number,
+        Family.Real => Reading.Real,
+        Family.Date or Family.Timestamp => Reading.Time,
+        Family.Bytes => Reading.Bytes,
+        Family.Json or Family.Array => Reading.Json,
+        _ => Reading.Text,
+    }, path));
+}
+
+/// <summary>The keys of a prefix that are of one kind, and the columns by which SQL sees them.</summary>
+internal sealed class Table
+{
+    public const string DocumentColumn = "_document";
+
+    /// <summary>As bytes. It names a row within a statement, and is no column that a user can name.</summary>
+    public static readonly TableColumn WholeKey = TableColumn.Of("the key", SqlType.Bytes, Origin.WholeKey);
+
+    /// <summary>PostgreSQL numbers what users make from here on. A table takes a number for its key's index and one for its constraint, too.</summary>
+    private const long FirstOid = 16_384, OidsOfTable = 4;
+
+    /// <param name="fields">The key is put in front, unless one of them is the key.</param>
+    public Table(string name, byte[] prefix, DocumentKind kind, IReadOnlyList<TableColumn> fields)
+    {
+        (Name, Prefix, Kind) = (name, prefix, kind);
+        IsDeclared = fields.Any(static column => column.Declaration is not null);
+        List<TableColumn> columns = [.. fields];
+        if (!columns.Exists(static column => column.IsKey))
+            columns.Insert(0, TableColumn.Of(columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.Key) with { IsHidden = IsDeclared });
+        if (!columns.Exists(static column => column.Name == DocumentColumn || column.Source.Origin == Origin.Document))
+            columns.Add(TableColumn.Of(DocumentColumn, SqlType.Jsonb, Origin.Document) with { IsHidden = true });
+        (Columns, Key) = (columns, columns.First(static column => column.IsKey));
+    }
+
+    public string Name { get; }
+
+    public byte[] Prefix { get; }
+
+    public DocumentKind Kind { get; }
+
+    public IReadOnlyList<TableColumn> Columns { get; }
+
+    public IEnumerable<TableColumn> Shown => Columns.Where(static column => !column.IsHidden);
+
+    public TableColumn Key { get; }
+
+    public bool IsDeclared { get; }
+
+    /// <summary>Null: its columns come from a look at its documents.</summary>
+    public IndexDefinition? Index { get; private init; }
+
+    public long Oid { get; private init; }
+
+    /// <summary>The key that counts the numbers of a serial column.</summary>
+    public byte[] Counter => [.. Prefix, .. "#serial"u8];
+
+    /// <param name="birth">No other index has had it.</param>
+    public static Table Of(IndexDefinition index, long birth) =>
+        new(index.Name, index.Prefixes is [var only] ? only : [], index.On, [.. index.Fields.Where(static field => field.Type != FieldType.Vector).Select(ColumnOf)])
+        {
+            Index = index,
+            Oid = FirstOid + (birth * OidsOfTable),
+        };
+
+    public TableColumn Find(string column, int at) => Columns.FirstOrDefault(own => own.Name == column)
+        ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(column)} of relation {SqlException.Quote(Name)} does not exist", at);
+
+    public bool Covers(ReadOnlySpan<byte> key) => Index?.Covers(key) ?? key.StartsWith(Prefix);
+
+    /// <summary>Of the row that has this value in its key column; null when no row can.</summary>
+    public byte[]? KeyOf(in Cell value) => (value.Kind == CellKind.Real ? Cell.OfNumber(value.Real) : value) switch
+    {
+        { Kind: CellKind.Integer } whole => [.. Prefix, .. Encoding.ASCII.GetBytes(whole.Integer.ToString(CultureInfo.InvariantCulture))],
+        { Kind: CellKind.Text } text => [.. Prefix, .. text.Bytes],
+        _ => null,
+    };
+
+    private static TableColumn ColumnOf(Field field)
+    {
+        try
+        {
+            if (field.Declaration is { } text && DefinitionParser.Parse(text) is var declared)
+                return TableColumn.Of(field.Name, SqlType.Of(declared.Type), declared.IsKey ? Origin.Key : Origin.Field, declared.IsKey ? "" : field.Path.Text) with { Declaration = declared };
+        }
+        catch (SqlException)
+        {
+            // FT.CREATE takes any text behind SQLTYPE. One that is no declaration must not hide all other tables.
+        }
+        return TableColumn.Of(field.Name, field.Type == FieldType.Numeric ? SqlType.Numeric : SqlType.Text, Origin.Field, field.Path.Text);
+    }
+}

@@ -1,0 +1,178 @@
+using Torc.Base;
+using Torc.Search.Rows;
+using Torc.Search.Words;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>A condition that the rows of a table are read with.</summary>
+internal sealed record Condition(TableColumn Column, Comparison Comparison, IReadOnlyCollection<byte[]> Values);
+
+/// <summary>
+/// One place where a statement reads a table. The binder tells it what is wanted of the rows; it has that done by the shards, or reads the rows by their keys and does it here.
+/// Rows that the transaction has changed are left out of a scan, and added here.
+/// </summary>
+internal sealed class TableReader(Table table, Schema schema, Store store, Transaction transaction, Budget budget) : IRowSource
+{
+    private const int KeysAtOnce = 500, BytesOfEntry = 100;
+
+    /// <summary>So many times more partitions than are counted for an estimate.</summary>
+    private const int EstimateDivisor = 32;
+
+    private const double RowsInGroup = 30;
+
+    private static readonly TableColumn AnyCell = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
+
+    private readonly List<TableColumn> _shown = [];
+    private double? _rows;
+
+    public Table Table => table;
+
+    public IReadOnlyList<TableColumn> Shown => _shown;
+
+    public List<Condition> Conditions { get; } = [];
+
+    /// <summary>With any, a row stands for a group, and has these behind its shown columns.</summary>
+    public List<(Summing Summing, TableColumn? Column)> Sums { get; } = [];
+
+    public List<RowOrder> Order { get; } = [];
+
+    public long Limit { get; set; } = long.MaxValue;
+
+    /// <summary>Not null: whole documents are read, and kept here by key. The statement is to change them.</summary>
+    public Dictionary<byte[], byte[]>? Documents { get; private set; }
+
+    /// <summary>Not null: it shows these, and nothing of the store.</summary>
+    public IEnumerable<(byte[] Key, byte[] Document)>? Given { get; set; }
+
+    public long RowsRead { get; private set; }
+
+    /// <summary>How it went about its reads, for EXPLAIN.</summary>
+    public SortedSet<string> Ways { get; } = new(StringComparer.Ordinal);
+
+    public int Width => Math.Max(_shown.Count + Sums.Count, 1);
+
+    public double Rows => _rows ??= Count() / (Sums.Count > 0 ? RowsInGroup : 1);
+
+    /// <summary>The place of a column in the rows.</summary>
+    public int Show(TableColumn column)
+    {
+        if (!_shown.Contains(column))
+            _shown.Add(column);
+        return _shown.IndexOf(column);
+    }
+
+    public void KeepDocuments() => Documents = new(BytesComparer.Instance);
+
+    public Lookup LookupBy(int[] columns) => Given is not null || Sums.Count > 0 ? Lookup.Scan
+        : columns.Any(place => IsKey(_shown[place])) ? Lookup.Key
+        : columns.Any(place => IsIndexed(new Condition(_shown[place], Comparison.In, [_shown[place].Type.Family == Values.Family.Text ? Cell.OfText("x"u8).Encode() : Cell.Of(0L).Encode()]))) ? Lookup.Index
+        : Lookup.Scan;
+
+    public IEnumerable<ReadOnlyMemory<byte>> Read(int[] columns, byte[][] values)
+    {
+        List<Condition> conditions = [.. Conditions, .. columns.Zip(values, (place, value) => new Condition(_shown[place], Comparison.In, [value]))];
+        RowScan scan = ScanOf(_shown.Count + Sums.Count == 0 ? [AnyCell] : _shown, conditions, isWhole: true);
+        if (Given is not null)
+            return [Sift(scan, Given)];
+        Ways.Add(WayOf(conditions));
+        if (KeysOf(conditions) is { } keys)
+            return Fetch(scan, keys);
+        PendingRow[] pending = [.. transaction.Rows.Where(row => table.Covers(row.Key))];
+        if (pending.Length > 0)
+            conditions.Add(new Condition(Table.WholeKey, Comparison.NotIn, [.. pending.Select(static row => Cell.OfBytes(row.Key).Encode())]));
+        IEnumerable<ReadOnlyMemory<byte>> stored = Documents is not null ? Fetch(scan, Keys(conditions)) : Scan(pending.Length == 0 ? scan : ScanOf([.. _shown.DefaultIfEmpty(AnyCell).Take(scan.Shown)], conditions, isWhole: true));
+        return pending.Length == 0 ? stored : stored.Concat(Fetch(scan, pending.Select(static row => row.Key)));
+    }
+
+    /// <summary>Of the stored rows that meet the conditions.</summary>
+    public IEnumerable<byte[]> Keys(List<Condition> conditions) => Scan(ScanOf([Table.WholeKey], conditions, isWhole: false)).SelectMany(static piece =>
+    {
+        List<byte[]> keys = [];
+        for (var cells = new ByteReader(piece.Span); cells.Remaining > 0;)
+            keys.Add(Cell.Read(ref cells).Bytes.ToArray());
+        return keys;
+    });
+
+    public string WayOf(List<Condition> conditions) => conditions.Exists(IsByKey) ? "by key"
+        : table.Index is null ? $"all keys of the prefix {System.Text.Encoding.UTF8.GetString(table.Prefix)}"
+        : conditions.FindAll(IsIndexed) is { Count: > 0 } served ? $"index {table.Index.Name} on {string.Join(", ", served.Select(static condition => condition.Column.Name).Distinct())}"
+        : $"all rows of index {table.Index.Name}";
+
+    /// <summary>An index that leaves keys out has to be asked whether it has one.</summary>
+    private bool IsKey(TableColumn column) => column == Table.WholeKey || (column.IsKey && table.Index is not { IsChoosy: true });
+
+    private bool IsByKey(Condition condition) => condition.Comparison == Comparison.In && IsKey(condition.Column);
+
+    private bool IsIndexed(Condition condition) => table.Index is { } index && IndexedFilters.Serves(index, condition.Column.Source, RowFilter.Of(0, condition.Comparison, condition.Values));
+
+    private IEnumerable<byte[]>? KeysOf(List<Condition> conditions) => conditions.Where(IsByKey).MinBy(static condition => condition.Values.Count) is { } byKey
+        ? byKey.Values.Select(value => byKey.Column.IsKey ? table.KeyOf(Cell.At(value)) : Cell.At(value).Bytes.ToArray()).OfType<byte[]>().Where(key => table.Covers(key)).Distinct(BytesComparer.Instance)
+        : null;
+
+    /// <param name="isWhole">With sums, order and limit.</param>
+    private RowScan ScanOf(IReadOnlyList<TableColumn> shown, List<Condition> conditions, bool isWhole)
+    {
+        List<TableColumn> columns = [.. shown];
+        int PlaceOf(TableColumn column)
+        {
+            if (!columns.Contains(column))
+                columns.Add(column);
+            return columns.IndexOf(column);
+        }
+        List<RowFilter> filters = [.. conditions.Select(condition => RowFilter.Of(PlaceOf(condition.Column), condition.Comparison, condition.Values))];
+        if (table.Key.Source.Reading != Reading.Text) // user:7:cart is no row of a table whose keys are numbers
+            filters.Add(new RowFilter(PlaceOf(table.Key), Comparison.IsNotNull, []));
+        RowSum[] sums = isWhole ? [.. Sums.Select(sum => new RowSum(sum.Summing, sum.Column is null ? 0 : PlaceOf(sum.Column)))] : [];
+        return new RowScan([.. columns.Select(static column => column.Source)], shown.Count)
+        {
+            Kind = table.Kind,
+            PrefixLength = table.Prefix.Length,
+            Filters = filters,
+            Sums = sums,
+            Order = isWhole ? Order : [],
+            Limit = isWhole ? Limit : long.MaxValue,
+        };
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> Scan(RowScan scan) => schema.Scan(table.Index, table.Prefix, scan, budget, read => RowsRead += read);
+
+    private IEnumerable<ReadOnlyMemory<byte>> Fetch(RowScan scan, IEnumerable<byte[]> keys)
+    {
+        foreach (byte[][] some in keys.Chunk(KeysAtOnce))
+        {
+            budget.Check();
+            List<(byte[] Key, byte[] Document)> found = [];
+            foreach ((byte[] key, Stored stored) in some.Zip(transaction.Read(table.Kind, some)))
+            {
+                if (stored.Bytes is { } document && Documents?.TryAdd(key, document) == true)
+                    budget.Hold(key.Length + document.Length + BytesOfEntry);
+                if ((Documents is null ? stored.Bytes : Documents.GetValueOrDefault(key)) is { } seen)
+                    found.Add((key, seen));
+            }
+            RowsRead += found.Count;
+            budget.CountRows(found.Count);
+            yield return Sift(scan, found);
+        }
+    }
+
+    private byte[] Sift(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
+    {
+        var sieve = new RowSieve(scan);
+        foreach ((byte[] key, byte[] document) in documents)
+            sieve.Add(key, table.Kind, Stored.View(table.Kind, document));
+        using var rows = new ByteWriter();
+        sieve.WriteRows(rows);
+        return rows.Written.ToArray();
+    }
+
+    /// <summary>Keys are spread evenly, so a few partitions tell of all.</summary>
+    private double Count()
+    {
+        if (Given is not null || KeysOf(Conditions) is not null)
+            return Given?.Count() ?? KeysOf(Conditions)!.Count();
+        int partitions = Math.Max(schema.Partitions / EstimateDivisor, 1);
+        RowScan counting = ScanOf([], Conditions, isWhole: false) with { Sums = [new RowSum(Summing.Rows, 0)] };
+        long counted = store.Scan(table.Index, table.Prefix, counting, 0, partitions, budget)?.Sum(static partial => Cell.At(partial.Rows.Span).Integer) ?? 0;
+        return Math.Min((counted + 0.5) * schema.Partitions / partitions, Limit);
+    }
+}

@@ -1,0 +1,91 @@
+// Rows that a session has changed and the store has not got yet. Nothing is locked. A commit watches their keys, reads them again, and writes them in one unit
+// (docs/design/units.md) if each is as it was read. So no update is lost, and others see all of a commit or nothing.
+
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Words;
+
+namespace Torc.Sql.Tables;
+
+/// <param name="Before">As it was read; null: there was none.</param>
+/// <param name="After">Null: it is deleted. The same array as before: it is only to be unchanged.</param>
+/// <param name="IsReplaced">It was deleted in between, and its expiry with it.</param>
+internal sealed record PendingRow(byte[] Key, DocumentKind Kind, byte[]? Before, byte[]? After, bool IsReplaced = false);
+
+internal sealed class Transaction(Store store)
+{
+    /// <summary>Of one unit.</summary>
+    public const int RowsMax = 10_000;
+
+    private Dictionary<byte[], PendingRow> _rows = new(BytesComparer.Instance);
+
+    public IReadOnlyCollection<PendingRow> Rows => _rows.Values;
+
+    /// <summary>The keys of a table as this session sees them.</summary>
+    public Stored[] Read(DocumentKind kind, IReadOnlyList<byte[]> keys)
+    {
+        foreach (byte[] key in keys.Where(key => !_rows.ContainsKey(key)))
+            store.AddRead(kind, key);
+        var replies = new Queue<RespValue>(store.Send());
+        return [.. keys.Select(key => !_rows.TryGetValue(key, out PendingRow? row) ? Store.DocumentOf(replies.Dequeue()) : row.Kind == kind ? new Stored(row.After) : new Stored(null, IsForeign: true))];
+    }
+
+    public void Add(PendingRow row) =>
+        _rows[row.Key] = _rows.TryGetValue(row.Key, out PendingRow? earlier) ? earlier with { After = row.After, IsReplaced = earlier.IsReplaced || earlier.After is null } : row;
+
+    /// <summary>Drops all changes but these.</summary>
+    public void Restore(IEnumerable<PendingRow> rows) => _rows = rows.ToDictionary(static row => row.Key, BytesComparer.Instance);
+
+    /// <summary>Null: all are written. Otherwise none is, and these had changed; which ones may be unknown.</summary>
+    public List<PendingRow>? TryWrite(IReadOnlyCollection<PendingRow> rows)
+    {
+        if (rows.Count == 0)
+            return null;
+        store.Add("UNWATCH");
+        store.Add("WATCH", rows.Select(static row => row.Key));
+        foreach (PendingRow row in rows)
+            store.AddRead(row.Kind, row.Key);
+        RespValue[] replies = store.Send();
+        Store.Checked(replies[1]);
+        List<PendingRow> changed = [.. rows.Where((row, place) => !Store.DocumentOf(replies[2 + place]).Is(row.Before))];
+        if (changed.Count > 0)
+            return changed;
+
+        // Without the right to begin a unit, the writes behind MULTI would be made one by one.
+        store.Call("MULTI");
+        foreach (PendingRow row in rows.Where(static row => row.After != row.Before))
+            AddWrite(row);
+        store.Add("EXEC");
+        replies = store.Send();
+        if (replies[^1].IsError && replies[^1].Text.StartsWith("TIMEOUT", StringComparison.Ordinal))
+            throw new SqlException(SqlState.OutcomeUnknown, $"the rows may have been written, or some of them: {replies[^1].Text}") { Hint = "Read them before you write again." };
+        foreach (RespValue reply in replies.Concat(replies[^1].Items))
+            Store.Checked(reply);
+        return replies[^1].IsNull ? [] : null;
+    }
+
+    /// <summary>Expiry stays, and so do the fields of a hash that are as they were.</summary>
+    private void AddWrite(PendingRow row)
+    {
+        if (row.Before is not null && (row.After is null || row.IsReplaced))
+            store.Add("DEL", row.Key);
+        if (row.After is null)
+            return;
+        if (row.Kind == DocumentKind.Json)
+            store.Add("JSON.SET", row.Key, Store.Word("$"), row.After);
+        else if (row.Kind == DocumentKind.String)
+            store.Add("SET", row.Key, row.After, Store.Word("KEEPTTL"));
+        else
+            AddFields(row.Key, HashFields.Read(row.IsReplaced ? null : row.Before), HashFields.Read(row.After));
+    }
+
+    private void AddFields(byte[] key, SortedDictionary<byte[], byte[]> before, SortedDictionary<byte[], byte[]> after)
+    {
+        byte[][] set = [.. after.Where(field => !new Stored(field.Value).Is(before.GetValueOrDefault(field.Key))).SelectMany(static field => (byte[][])[field.Key, field.Value])];
+        byte[][] removed = [.. before.Keys.Where(name => !after.ContainsKey(name))];
+        if (set.Length > 0)
+            store.Add("HSET", [key, .. set]);
+        if (removed.Length > 0)
+            store.Add("HDEL", [key, .. removed]);
+    }
+}

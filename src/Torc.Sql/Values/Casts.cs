@@ -1,0 +1,57 @@
+using System.Text;
+using Torc.Search.Rows;
+
+namespace Torc.Sql.Values;
+
+/// <summary>Which types become which, and how.</summary>
+internal static class Casts
+{
+    /// <summary>Without being asked for. PostgreSQL is stricter between types of numbers.</summary>
+    public static bool IsImplicit(SqlType from, SqlType to) => from.Family == Family.Unknown
+        || (from.Family == Family.Array ? to.Element is { } element && IsImplicit(from.Element!, element) : from.Family == to.Family)
+        || (from.IsNumber && to.Family is Family.Numeric or Family.Real)
+        || (from.Family, to.Family) is (Family.Date, Family.Timestamp);
+
+    /// <summary>For the value of a column.</summary>
+    public static bool IsAssignable(SqlType from, SqlType to) => IsImplicit(from, to) || (from.IsNumber && to.IsNumber) || (from.IsTime && to.IsTime) || to.Family == Family.Text
+        || (from.Element is { } element && to.Element is not null && IsAssignable(element, to.Element));
+
+    public static bool IsPossible(SqlType from, SqlType to) => IsAssignable(from, to) || from.Family == Family.Text
+        || (from.Family, to.Family) is (Family.Boolean, Family.Integer) or (Family.Integer, Family.Boolean)
+        || (from.Family == Family.Json && (to.IsNumber || to.Family == Family.Boolean))
+        || (from.Element is { } element && to.Element is not null && IsPossible(element, to.Element));
+
+    /// <summary>Every value stays what it is.</summary>
+    public static bool IsFree(SqlType from, SqlType to) => (from.Family, to.Family) switch
+    {
+        (Family.Unknown or Family.Text or Family.Uuid, Family.Text) => to.Length == 0 || (from.Length > 0 && from.Length <= to.Length),
+        (Family.Integer, Family.Integer) => to.Size > from.Size || (to.Size == from.Size && to.Oid != SqlType.Int4.Oid),
+        (Family.Integer or Family.Numeric, Family.Numeric) => to.Length == 0 && (to.Scale is null || to.Scale >= (from.Family == Family.Integer ? 0 : from.Scale)),
+        (Family.Real, Family.Real) => to.Size >= from.Size,
+        (Family.Date or Family.Timestamp, Family.Timestamp) => true,
+        (Family.Array, Family.Array) => from.Element!.Oid == to.Element!.Oid || IsFree(from.Element, to.Element),
+        _ => from.Oid == to.Oid && from.Family != Family.Numeric,
+    };
+
+    public static object? Convert(object? value, SqlType from, SqlType to) => value is null ? null : (from.Family, to.Family) switch
+    {
+        (_, Family.Text) => Cut(from.Family == Family.Boolean ? JsonValues.Of(value, from) : TextForm.Format(value, from), to),
+        (Family.Json, Family.Integer) when Numbers.Parse((string)value) is { } number => Numbers.Fit(number, to),
+        (Family.Unknown or Family.Text or Family.Json, _) => TextForm.Parse((string)value, to),
+        (Family.Array, _) => Arrays.Write(Arrays.Read((string)value).Select(item => Convert(item, from.Element!, to.Element!))),
+        (_, Family.Boolean) => Numbers.Real(value) != 0 ? 1L : 0L,
+        (_, Family.Date) => Times.Floor(TextForm.Micros(value), Times.Day),
+        _ => to.IsNumber ? Numbers.Fit(value, to, isReal: from.Family == Family.Real) : value,
+    };
+
+    public static Cell CellOf(object? value) => value switch
+    {
+        long whole => Cell.Of(whole),
+        double real => Cell.Of(real),
+        string text => Cell.OfText(Encoding.UTF8.GetBytes(text)),
+        byte[] bytes => Cell.OfBytes(bytes),
+        _ => default,
+    };
+
+    private static string Cut(string text, SqlType type) => type.Length == 0 ? text : text[..TextForm.OffsetOf(text, type.Length)];
+}

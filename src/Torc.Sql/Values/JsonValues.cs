@@ -1,0 +1,63 @@
+using System.Text;
+using System.Text.Json;
+
+namespace Torc.Sql.Values;
+
+/// <summary>Values of json and jsonb, which are their text.</summary>
+internal static class JsonValues
+{
+    /// <summary>As deep as the store's own documents may be.</summary>
+    public const int DepthMax = 130;
+
+    public static JsonElement Parse(string json)
+    {
+        try
+        {
+            return JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax });
+        }
+        catch (JsonException)
+        {
+            throw new SqlException(SqlState.BadText, $"invalid input syntax for type json: {SqlException.Quote(json)}");
+        }
+    }
+
+    public static string Quote(string text)
+    {
+        var json = new StringBuilder("\"");
+        foreach (char letter in text)
+        {
+            _ = letter switch
+            {
+                '"' or '\\' => json.Append('\\').Append(letter),
+                '\b' or '\t' or '\n' or '\f' or '\r' => json.Append('\\').Append("btn fr"[letter - '\b']),
+                < ' ' => json.Append($"\\u{(int)letter:x4}"),
+                _ => json.Append(letter),
+            };
+        }
+        return json.Append('"').ToString();
+    }
+
+    /// <summary>As jsonb shows it: names once, the shorter first, and a space behind each comma and colon.</summary>
+    public static string Normal(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Object => $"{{{string.Join(", ", Members(value).Select(static member => $"{Quote(member.Name)}: {Normal(member.Value)}"))}}}",
+        JsonValueKind.Array => $"[{string.Join(", ", value.EnumerateArray().Select(Normal))}]",
+        JsonValueKind.String => Quote(value.GetString()!),
+        _ => value.GetRawText(),
+    };
+
+    public static IEnumerable<JsonProperty> Members(JsonElement value) =>
+        value.EnumerateObject().Reverse().DistinctBy(static member => member.Name).OrderBy(static member => Encoding.UTF8.GetByteCount(member.Name)).ThenBy(static member => member.Name, StringComparer.Ordinal);
+
+    /// <summary>A string without its quotes, and null for null.</summary>
+    public static string? AsText(JsonElement value) => value.ValueKind switch { JsonValueKind.String => value.GetString(), JsonValueKind.Null => null, _ => Normal(value) };
+
+    public static string Of(object? value, SqlType type) => value is null ? "null" : type.Family switch
+    {
+        Family.Json => (string)value,
+        Family.Boolean => (long)value != 0 ? "true" : "false",
+        Family.Array => $"[{string.Join(',', Arrays.Read((string)value).Select(item => Of(item, type.Element!)))}]",
+        _ when type.IsNumber && double.IsFinite(Numbers.Real(value)) => Numbers.Format(value, type),
+        _ => Quote(type.IsTime ? Times.FormatIso((long)value, type) : TextForm.Format(value, type)),
+    };
+}

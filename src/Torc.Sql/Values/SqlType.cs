@@ -1,0 +1,117 @@
+using System.Collections.Frozen;
+using Torc.Sql.Syntax;
+
+namespace Torc.Sql.Values;
+
+/// <summary>
+/// Types of one family are kept alike. A value is null, a long, a double, a string or bytes, as in SQLite: a truth is 1 or 0, a time is microseconds since 1970 in UTC,
+/// a numeric is a long where it is whole, and an array is JSON text.
+/// </summary>
+internal enum Family
+{
+    /// <summary>A text in quotes, NULL or a parameter, until its place gives it a type.</summary>
+    Unknown,
+    Boolean,
+    Integer,
+    Numeric,
+    Real,
+    Text,
+    Uuid,
+    Bytes,
+    Json,
+    Date,
+    Timestamp,
+    Interval,
+    Array,
+}
+
+/// <summary>One of PostgreSQL's types, with the names and numbers by which clients know it.</summary>
+/// <param name="Size">Of its binary form; negative: it varies.</param>
+internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid, Family Family, short Size)
+{
+    public const int ScaleMax = 20;
+
+    public static readonly SqlType Unknown = new("unknown", "unknown", 705, 0, Family.Unknown, -2);
+    public static readonly SqlType Boolean = new("bool", "boolean", 16, 1000, Family.Boolean, 1);
+    public static readonly SqlType Int2 = new("int2", "smallint", 21, 1005, Family.Integer, 2);
+    public static readonly SqlType Int4 = new("int4", "integer", 23, 1007, Family.Integer, 4);
+    public static readonly SqlType Int8 = new("int8", "bigint", 20, 1016, Family.Integer, 8);
+    public static readonly SqlType Numeric = new("numeric", "numeric", 1700, 1231, Family.Numeric, -1);
+    public static readonly SqlType Float4 = new("float4", "real", 700, 1021, Family.Real, 4);
+    public static readonly SqlType Float8 = new("float8", "double precision", 701, 1022, Family.Real, 8);
+    public static readonly SqlType Text = new("text", "text", 25, 1009, Family.Text, -1);
+    public static readonly SqlType Bytes = new("bytea", "bytea", 17, 1001, Family.Bytes, -1);
+    public static readonly SqlType Jsonb = new("jsonb", "jsonb", 3802, 3807, Family.Json, -1);
+    public static readonly SqlType Date = new("date", "date", 1082, 1182, Family.Date, 4);
+    public static readonly SqlType Timestamp = new("timestamp", "timestamp without time zone", 1114, 1115, Family.Timestamp, 8);
+    public static readonly SqlType TimestampTz = new("timestamptz", "timestamp with time zone", 1184, 1185, Family.Timestamp, 8);
+    public static readonly SqlType Interval = new("interval", "interval", 1186, 1187, Family.Interval, 16);
+
+    public static readonly IReadOnlyList<SqlType> Plain =
+    [
+        Boolean, Int2, Int4, Int8, Numeric, Float4, Float8, Text, Bytes, Jsonb, Date, Timestamp, TimestampTz, Interval,
+        new("varchar", "character varying", 1043, 1015, Family.Text, -1), new("bpchar", "character", 1042, 1014, Family.Text, -1),
+        new("name", "name", 19, 1003, Family.Text, 64), new("char", "\"char\"", 18, 1002, Family.Text, 1),
+        new("uuid", "uuid", 2950, 2951, Family.Uuid, 16), new("json", "json", 114, 199, Family.Json, -1),
+        new("oid", "oid", 26, 1028, Family.Integer, 4), new("regclass", "regclass", 2205, 2210, Family.Integer, 4),
+        new("regtype", "regtype", 2206, 2211, Family.Integer, 4), new("regnamespace", "regnamespace", 4089, 4090, Family.Integer, 4), new("regproc", "regproc", 24, 1008, Family.Integer, 4),
+    ];
+
+    public static readonly IReadOnlyList<SqlType> All = [.. Plain, .. Plain.Select(static type => type.Array)];
+
+    private const int LengthMax = 10 << 20;
+
+    private static readonly FrozenDictionary<string, SqlType> ByName = Plain.Select(static type => (type.Name, type))
+        .Concat([("boolean", Boolean), ("smallint", Int2), ("int", Int4), ("integer", Int4), ("bigint", Int8), ("decimal", Numeric), ("real", Float4), ("float", Float8)])
+        .ToFrozenDictionary(static named => named.Item1, static named => named.Item2);
+
+    private static readonly FrozenDictionary<int, SqlType> ByOid = All.ToFrozenDictionary(static type => type.Oid);
+
+    public SqlType? Element { get; private init; }
+
+    /// <summary>Letters of a text, or digits of a numeric; 0: any number.</summary>
+    public int Length { get; init; }
+
+    /// <summary>The digits that a numeric has behind its point, where that is known.</summary>
+    public int? Scale { get; init; }
+
+    public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1) { Element = this with { Length = 0 } };
+
+    public bool IsNumber => Family is Family.Integer or Family.Numeric or Family.Real;
+
+    public bool IsTime => Family is Family.Date or Family.Timestamp;
+
+    /// <summary>A number that is read and shown as the name of what it stands for.</summary>
+    public bool IsReference => Family == Family.Integer && Name.StartsWith("reg", StringComparison.Ordinal);
+
+    /// <summary>As the catalogue has length and scale.</summary>
+    public int Modifier => Length == 0 ? -1 : 4 + (Family == Family.Numeric ? (Length << 16) | Scale!.Value : Length);
+
+    public static SqlType? Find(int oid) => ByOid.GetValueOrDefault(oid);
+
+    /// <summary>By a name in this code; [] makes it an array.</summary>
+    public static SqlType Named(string name) => name.EndsWith("[]", StringComparison.Ordinal) ? ByName[name[..^2]].Array : ByName[name];
+
+    public static SqlType Of(TypeName name)
+    {
+        SqlType type = ByName.GetValueOrDefault(name.Name) ?? throw new SqlException(SqlState.NoObject, $"type {SqlException.Quote(name.Name)} does not exist", name.At)
+        {
+            Hint = $"There are {string.Join(", ", Plain.Where(static plain => !plain.IsReference).Select(static plain => plain.Name))}, and arrays of them.",
+        };
+        type = (type.Family, name.Modifiers) switch
+        {
+            (_, []) or (Family.Timestamp or Family.Interval or Family.Real, [_]) => type,
+            (Family.Text, [> 0 and <= LengthMax and var length]) => type with { Length = length },
+            (Family.Numeric, [> 0 and <= 1_000 and var digits]) => type with { Length = digits, Scale = 0 },
+            (Family.Numeric, [> 0 and <= 1_000 and var digits, <= ScaleMax and var scale]) => type with { Length = digits, Scale = scale },
+            _ => throw new SqlException(SqlState.BadParameter, $"invalid modifiers of type {type.Title}", name.At),
+        };
+        return name.IsArray ? type.Array : type;
+    }
+
+    public SqlType WithModifier(int modifier) => modifier < 4 ? this
+        : Family == Family.Numeric ? this with { Length = (modifier - 4) >> 16, Scale = (modifier - 4) & 0xffff }
+        : Family == Family.Text ? this with { Length = modifier - 4 } : this;
+
+    public override string ToString() => Length == 0 ? Title : Family == Family.Numeric ? $"{Title}({Length},{Scale})" : $"{Title}({Length})";
+}

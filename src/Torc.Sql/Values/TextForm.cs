@@ -1,0 +1,66 @@
+using System.Text;
+
+namespace Torc.Sql.Values;
+
+/// <summary>Values as PostgreSQL writes and reads them in text.</summary>
+internal static class TextForm
+{
+    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    public static string Decode(ReadOnlySpan<byte> bytes) =>
+        System.Text.Unicode.Utf8.IsValid(bytes) ? Strict.GetString(bytes) : throw new SqlException(SqlState.BadEncoding, "invalid byte sequence for encoding \"UTF8\"");
+
+    public static string Format(object value, SqlType type) => type.Family switch
+    {
+        Family.Boolean => (long)value != 0 ? "t" : "f",
+        Family.Bytes => "\\x" + Convert.ToHexStringLower((byte[])value),
+        Family.Date or Family.Timestamp => Times.Format(Micros(value), type),
+        Family.Interval => Times.FormatInterval(Micros(value)),
+        Family.Array => Arrays.Format((string)value, type.Element!),
+        Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normal(JsonValues.Parse((string)value)),
+        _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,
+    };
+
+    /// <summary>A text that is longer than its type allows stays whole.</summary>
+    public static object Parse(string text, SqlType type) => type.Family switch
+    {
+        Family.Boolean => Truth(text) is bool truth ? (truth ? 1L : 0L) : throw Invalid(text, type),
+        Family.Integer => Numbers.Parse(text) is { } number && (number is long || !text.AsSpan().ContainsAny(".eEiI")) ? Numbers.Fit(number, type) : throw Invalid(text, type),
+        Family.Numeric or Family.Real => Numbers.Fit(Numbers.Parse(text) ?? throw Invalid(text, type), type),
+        Family.Uuid => Guid.TryParse(text, out Guid id) ? id.ToString() : throw Invalid(text, type),
+        Family.Bytes => Bytes(text) ?? throw Invalid(text, type),
+        Family.Json => JsonValues.Parse(text) is var json && type.Oid == SqlType.Jsonb.Oid ? JsonValues.Normal(json) : text,
+        Family.Date or Family.Timestamp => Times.Parse(text, type),
+        Family.Interval => Times.ParseInterval(text, out _),
+        Family.Array => Arrays.Parse(text, type.Element!),
+        _ => text,
+    };
+
+    public static bool? Truth(string text) => text.Trim().ToLowerInvariant() switch
+    {
+        "t" or "true" or "y" or "yes" or "on" or "1" => true,
+        "f" or "false" or "n" or "no" or "off" or "0" => false,
+        _ => null,
+    };
+
+    /// <summary>SQLite goes on with a double where integers overflow.</summary>
+    public static long Micros(object value) => value is long micros ? micros : throw new SqlException(SqlState.TimeOutOfRange, "timestamp or interval out of range");
+
+    /// <summary>Where the text has so many code points before it; its length if it has fewer.</summary>
+    public static int OffsetOf(string text, long letters)
+    {
+        int offset = 0;
+        for (; offset < text.Length && letters > 0; letters--)
+            offset += char.IsHighSurrogate(text[offset]) ? 2 : 1;
+        return Math.Min(offset, text.Length);
+    }
+
+    private static byte[]? Bytes(string text)
+    {
+        if (!text.StartsWith("\\x", StringComparison.Ordinal))
+            return text.Contains('\\', StringComparison.Ordinal) ? null : Encoding.UTF8.GetBytes(text);
+        return text.Length % 2 == 0 && text.Skip(2).All(char.IsAsciiHexDigit) ? Convert.FromHexString(text.AsSpan(2)) : null;
+    }
+
+    private static SqlException Invalid(string text, SqlType type) => new(SqlState.BadText, $"invalid input syntax for type {type.Title}: {SqlException.Quote(text)}");
+}

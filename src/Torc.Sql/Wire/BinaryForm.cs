@@ -1,0 +1,153 @@
+using System.Globalization;
+using System.Text;
+using Torc.Base;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>Values as PostgreSQL sends and receives them in binary.</summary>
+internal static class BinaryForm
+{
+    /// <summary>PostgreSQL counts time from 2000.</summary>
+    private const long EpochMicros = 946_684_800 * Times.Second;
+
+    private const int GroupDigits = 4, Negative = 0x4000, NaN = 0xC000, Infinite = 0xD000, NegativeInfinite = 0xF000, GroupsMax = 1_000;
+
+    /// <summary>A client's text, in which PostgreSQL allows no zero.</summary>
+    public static string Text(ReadOnlySpan<byte> bytes) =>
+        bytes.Contains((byte)0) ? throw new SqlException(SqlState.BadEncoding, "invalid byte sequence for encoding \"UTF8\": 0x00") : TextForm.Decode(bytes);
+
+    public static void Write(ByteWriter to, object value, SqlType type)
+    {
+        switch (type.Family)
+        {
+            case Family.Boolean:
+                to.WriteByte((byte)((long)value != 0 ? 1 : 0));
+                break;
+            case Family.Integer or Family.Real or Family.Date or Family.Timestamp:
+                long bits = Bits(value, type);
+                for (int place = type.Size - 1; place >= 0; place--)
+                    to.WriteByte((byte)(bits >> (8 * place)));
+                break;
+            case Family.Numeric:
+                WriteNumeric(to, Numbers.Format(value, type));
+                break;
+            case Family.Uuid:
+                to.Write(Guid.Parse((string)value).ToByteArray(bigEndian: true));
+                break;
+            case Family.Bytes:
+                to.Write((byte[])value);
+                break;
+            case Family.Interval:
+                to.Int64(TextForm.Micros(value) % Times.Day);
+                to.Int32((int)(TextForm.Micros(value) / Times.Day));
+                to.Int32(0);
+                break;
+            case Family.Array:
+                WriteArray(to, Arrays.Read((string)value), type.Element!);
+                break;
+            default:
+                if (type.Oid == SqlType.Jsonb.Oid)
+                    to.WriteByte(1);
+                to.Utf8(TextForm.Format(value, type));
+                break;
+        }
+    }
+
+    public static object Read(ReadOnlySpan<byte> bytes, SqlType type)
+    {
+        var reader = new MessageReader(bytes, SqlState.BadBinary);
+        object value = type.Family switch
+        {
+            Family.Boolean => reader.Byte() != 0 ? 1L : 0L,
+            Family.Integer => type.Size == 8 ? reader.Int64() : type.Size == 2 ? reader.Int16() : type.Oid == SqlType.Int4.Oid ? reader.Int32() : (long)(uint)reader.Int32(),
+            Family.Real => Real(type.Size == 4 ? BitConverter.Int32BitsToSingle(reader.Int32()) : BitConverter.Int64BitsToDouble(reader.Int64())),
+            Family.Numeric => TextForm.Parse(ReadNumeric(ref reader), type),
+            Family.Uuid => new Guid(reader.Take(16), bigEndian: true).ToString(),
+            Family.Bytes => reader.Rest().ToArray(),
+            Family.Date => Time(reader.Int32(), int.MaxValue, Times.Day),
+            Family.Timestamp => Time(reader.Int64(), long.MaxValue, 1),
+            Family.Interval => Micros(reader.Int64() + ((Int128)reader.Int32() * Times.Day) + ((Int128)reader.Int32() * Times.Month)),
+            Family.Array => ReadArray(ref reader, type.Element!),
+            _ => type.Oid == SqlType.Jsonb.Oid && reader.Byte() != 1 ? throw reader.Malformed() : TextForm.Parse(Text(reader.Rest()), type),
+        };
+        reader.End();
+        return value;
+    }
+
+    private static long Bits(object value, SqlType type) => type.Family switch
+    {
+        Family.Integer => (long)Numbers.Fit(value, type),
+        Family.Real => type.Size == 4 ? BitConverter.SingleToInt32Bits((float)Numbers.Real(value)) : BitConverter.DoubleToInt64Bits(Numbers.Real(value)),
+        _ when value is long.MaxValue or long.MinValue => (long)value >> (64 - (8 * type.Size)),
+        Family.Date => (Times.Floor(TextForm.Micros(value), Times.Day) - EpochMicros) / Times.Day,
+        _ => TextForm.Micros(value) - EpochMicros,
+    };
+
+    private static double Real(double real) => double.IsNaN(real) ? throw SqlException.NotSupported("NaN") : real;
+
+    private static long Time(long units, long infinity, long unit) =>
+        units == infinity ? long.MaxValue : units == -infinity - 1 ? long.MinValue : Times.Of(Times.ToDateTime(Micros(((Int128)units * unit) + EpochMicros)));
+
+    private static long Micros(Int128 micros) => Int128.Abs(micros) < long.MaxValue ? (long)micros : throw new SqlException(SqlState.TimeOutOfRange, "timestamp or interval out of range");
+
+    /// <summary>The number of groups, the power of 10,000 of the first, the sign, the scale, and groups of four digits.</summary>
+    private static void WriteNumeric(ByteWriter to, string text)
+    {
+        bool isInfinite = text.EndsWith('y'), isNegative = text[0] == '-';
+        string[] sides = isInfinite ? ["0"] : text.TrimStart('-').Split('.');
+        string whole = sides[0].PadLeft(Grouped(sides[0]), '0'), fraction = sides.Length > 1 ? sides[1] : "";
+        int[] all = [.. (whole + fraction.PadRight(Grouped(fraction), '0')).Chunk(GroupDigits).Select(static group => int.Parse(group, CultureInfo.InvariantCulture))];
+        ReadOnlySpan<int> groups = all.AsSpan().Trim(0);
+        to.Int16(groups.Length);
+        to.Int16(groups.IsEmpty ? 0 : (whole.Length / GroupDigits) - 1 - all.AsSpan().IndexOfAnyExcept(0));
+        to.Int16(isInfinite ? (isNegative ? NegativeInfinite : Infinite) : isNegative && !groups.IsEmpty ? Negative : 0);
+        to.Int16(fraction.Length);
+        foreach (int group in groups)
+            to.Int16(group);
+
+        static int Grouped(string digits) => (digits.Length + GroupDigits - 1) / GroupDigits * GroupDigits;
+    }
+
+    private static string ReadNumeric(ref MessageReader reader)
+    {
+        (int count, int weight, int sign, _) = (reader.Count(), reader.Int16(), reader.Count(), reader.Count());
+        if (sign is NaN or Infinite or NegativeInfinite)
+            return sign == NaN ? "NaN" : sign == Infinite ? "Infinity" : "-Infinity";
+        if (sign is not (0 or Negative) || count > GroupsMax)
+            throw reader.Malformed();
+        var digits = new StringBuilder(sign == Negative ? "-0" : "0");
+        for (int group = 0; group < count; group++)
+            digits.Append(CultureInfo.InvariantCulture, $"{(reader.Count() is < 10_000 and var four ? four : throw reader.Malformed()):D4}");
+        int exponent = (weight + 1 - count) * GroupDigits;
+        return exponent is >= 0 and <= 20 ? digits.Append('0', exponent).ToString() : $"{digits}e{exponent}";
+    }
+
+    /// <summary>Dimensions, whether it has nulls, the type of its items; the length and the first index of each dimension; items.</summary>
+    private static void WriteArray(ByteWriter to, object?[] items, SqlType element)
+    {
+        to.Int32(items.Length > 0 ? 1 : 0);
+        to.Int32(items.Contains(null) ? 1 : 0);
+        to.Int32(element.Oid);
+        if (items.Length == 0)
+            return;
+        to.Int32(items.Length);
+        to.Int32(1);
+        foreach (object? item in items)
+            to.Value(item, element, isBinary: true);
+    }
+
+    private static string ReadArray(ref MessageReader reader, SqlType element)
+    {
+        (int dimensions, _, int oid) = (reader.Int32(), reader.Int32(), reader.Int32());
+        if (dimensions is not (0 or 1))
+            throw SqlException.NotSupported("an array of several dimensions");
+        if (oid != element.Oid && (SqlType.Find(oid)?.Family, element.Family) is not (Family.Text, Family.Text))
+            throw new SqlException(SqlState.TypeMismatch, $"binary data has array element type {oid} instead of expected {element.Oid} ({element.Title})");
+        (int count, _) = dimensions == 0 ? (0, 0) : (reader.Int32(), reader.Int32());
+        List<object?> items = [];
+        while (items.Count < count)
+            items.Add(reader.Int32() is not -1 and var length ? Read(reader.Take(length), element) : null);
+        return Arrays.Write(items);
+    }
+}

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>The rows of a COPY FROM, out of bytes that come in any pieces.</summary>
+internal sealed class CopyReader(CopyFormat format, int width, Action<string?[]> add)
+{
+    private const int LineBytesMax = 64 << 20;
+
+    private readonly byte[] _null = Encoding.UTF8.GetBytes(format.Null);
+    private readonly List<byte> _line = [], _field = [];
+    private bool _isQuoted, _isEscaped, _isAfterReturn, _isOver;
+
+    /// <summary>The one that is being read, from 1.</summary>
+    public long Line { get; private set; } = 1;
+
+    public void Take(ReadOnlySpan<byte> bytes)
+    {
+        foreach (byte next in bytes)
+        {
+            bool isSecondOfEnd = _isAfterReturn && next == '\n';
+            _isAfterReturn = false;
+            if (_isOver || isSecondOfEnd)
+                continue;
+            if (next is (byte)'\n' or (byte)'\r' && !_isQuoted && !_isEscaped)
+            {
+                _isAfterReturn = next == '\r';
+                EndLine();
+                continue;
+            }
+            _isQuoted ^= format.IsCsv && next == format.Quote && !_isEscaped;
+            _isEscaped = !_isEscaped && (format.IsCsv ? _isQuoted && next == format.Escape && next != format.Quote : next == '\\');
+            _line.Add(next);
+        }
+        if (_line.Count > LineBytesMax)
+            throw new SqlException(SqlState.LimitExceeded, $"a line of COPY has more than {LineBytesMax} bytes") { Hint = "Is a quote not closed?" };
+    }
+
+    public void Finish()
+    {
+        if (_isQuoted)
+            throw new SqlException(SqlState.BadCopy, "unterminated CSV quoted field");
+        if (_line.Count > 0)
+            EndLine();
+    }
+
+    private void EndLine()
+    {
+        ReadOnlySpan<byte> line = CollectionsMarshal.AsSpan(_line);
+        _isOver = line.SequenceEqual("\\."u8);
+        if (!_isOver && (Line > 1 || !format.HasHeader))
+            add(Fields(line));
+        _line.Clear();
+        Line++;
+    }
+
+    private string?[] Fields(ReadOnlySpan<byte> line)
+    {
+        string?[] fields = new string?[width];
+        int at = 0;
+        for (int place = 0; place < width; place++, at++)
+        {
+            if (at > line.Length)
+                throw new SqlException(SqlState.BadCopy, $"missing data for column {place + 1} of {width}");
+            int start = at;
+            _field.Clear();
+            at = format.IsCsv ? ReadCsv(line, at) : ReadText(line, at);
+            fields[place] = line[start..at].SequenceEqual(_null) ? null : BinaryForm.Text(CollectionsMarshal.AsSpan(_field));
+        }
+        return at > line.Length ? fields : throw new SqlException(SqlState.BadCopy, "extra data after last expected column");
+    }
+
+    /// <summary>Gives where the field ends.</summary>
+    private int ReadCsv(ReadOnlySpan<byte> line, int at)
+    {
+        for (bool isQuoted = false; at < line.Length && (isQuoted || line[at] != format.Delimiter); at++)
+        {
+            if (isQuoted && line[at] == format.Escape && at + 1 < line.Length && (line[at + 1] == format.Quote || line[at + 1] == format.Escape))
+                _field.Add(line[++at]);
+            else if (line[at] == format.Quote)
+                isQuoted = !isQuoted;
+            else
+                _field.Add(line[at]);
+        }
+        return at;
+    }
+
+    private int ReadText(ReadOnlySpan<byte> line, int at)
+    {
+        while (at < line.Length && line[at] != format.Delimiter)
+        {
+            byte next = line[at++];
+            _field.Add(next == '\\' && at < line.Length ? Unescaped(line, ref at) : next);
+        }
+        return at;
+    }
+
+    /// <summary>Behind a backslash: up to three octal digits, x and up to two hexadecimal ones, or a letter.</summary>
+    private static byte Unescaped(ReadOnlySpan<byte> line, ref int at)
+    {
+        (int radix, int first, int most) = line[at] == 'x' ? (16, at + 1, 2) : (8, at, 3);
+        int value = 0, end = first;
+        for (; end < Math.Min(line.Length, first + most) && "0123456789abcdef".AsSpan(0, radix).IndexOf(char.ToLowerInvariant((char)line[end])) is >= 0 and var digit; end++)
+            value = (value * radix) + digit;
+        if (end > first)
+        {
+            at = end;
+            return (byte)value;
+        }
+        byte letter = line[at++];
+        return CopyFormat.Letters.IndexOf((char)letter, StringComparison.Ordinal) is >= 0 and var control ? (byte)CopyFormat.Controls[control] : letter;
+    }
+}

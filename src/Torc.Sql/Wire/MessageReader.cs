@@ -1,0 +1,55 @@
+using System.Buffers.Binary;
+using System.Text;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>The fields of one message of a PostgreSQL client, or of one value in binary. Numbers have their highest byte first.</summary>
+/// <param name="code">Of the error for bytes that are too few or too many.</param>
+internal ref struct MessageReader(ReadOnlySpan<byte> bytes, string code = SqlState.ProtocolViolation)
+{
+    private ReadOnlySpan<byte> _rest = bytes;
+
+    public byte Byte() => Take(1)[0];
+
+    public short Int16() => BinaryPrimitives.ReadInt16BigEndian(Take(2));
+
+    public int Count() => (ushort)Int16();
+
+    public int Int32() => BinaryPrimitives.ReadInt32BigEndian(Take(4));
+
+    public long Int64() => BinaryPrimitives.ReadInt64BigEndian(Take(8));
+
+    /// <summary>Up to a zero, which is passed over.</summary>
+    public ReadOnlySpan<byte> Terminated()
+    {
+        ReadOnlySpan<byte> text = Take(_rest.IndexOf((byte)0));
+        Take(1);
+        return text;
+    }
+
+    /// <summary>As in PostgreSQL, only its first 63 bytes count.</summary>
+    public string Name()
+    {
+        ReadOnlySpan<byte> name = Terminated();
+        return Encoding.UTF8.GetString(name[..Math.Min(name.Length, 63)]);
+    }
+
+    public ReadOnlySpan<byte> Take(int count)
+    {
+        if (count < 0 || count > _rest.Length)
+            throw Malformed();
+        ReadOnlySpan<byte> taken = _rest[..count];
+        _rest = _rest[count..];
+        return taken;
+    }
+
+    public ReadOnlySpan<byte> Rest() => Take(_rest.Length);
+
+    public readonly void End()
+    {
+        if (!_rest.IsEmpty)
+            throw Malformed();
+    }
+
+    public readonly SqlException Malformed() => new(code, code == SqlState.BadBinary ? "incorrect binary data format" : "invalid message format");
+}

@@ -1,0 +1,69 @@
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>What a PostgreSQL client says first. It has a length as other messages have, and no letter.</summary>
+public abstract record Opening
+{
+    /// <summary>Of any message before the login.</summary>
+    public const int BytesMax = 10_000;
+
+    private const int Major = 3, CancelCode = 80877102, TlsCode = 80877103, GssCode = 80877104;
+
+    /// <summary>Of the bytes behind the length.</summary>
+    public static Opening Parse(ReadOnlySpan<byte> body)
+    {
+        var reader = new MessageReader(body);
+        int code = reader.Int32();
+        Opening opening = code switch
+        {
+            CancelCode => new CancelRequest(reader.Int32(), reader.Int32()),
+            TlsCode or GssCode => new EncryptionRequest(IsTls: code == TlsCode),
+            _ when code >> 16 == Major => new Startup(code & 0xffff, ReadSettings(ref reader)),
+            _ => throw new SqlException(SqlState.NotSupported, $"unsupported frontend protocol {code >>> 16}.{code & 0xffff}: server supports 3.0"),
+        };
+        reader.End();
+        return opening;
+    }
+
+    private static Dictionary<string, string> ReadSettings(ref MessageReader reader)
+    {
+        Dictionary<string, string> settings = [];
+        while (reader.Name() is { Length: > 0 } name)
+            settings[name] = TextForm.Decode(reader.Terminated());
+        return settings.GetValueOrDefault("user", "").Length > 0 ? settings : throw new SqlException(SqlState.NotAuthorized, "no user name specified in startup packet");
+    }
+}
+
+/// <summary>SSLRequest, or GSSENCRequest.</summary>
+public sealed record EncryptionRequest(bool IsTls) : Opening;
+
+public sealed record CancelRequest(int Process, int Secret) : Opening;
+
+public sealed record Startup(int Minor, IReadOnlyDictionary<string, string> Settings) : Opening
+{
+    public string User => Settings["user"];
+
+    /// <summary>NegotiateProtocolVersion for a client that wants more than 3.0; nothing for others.</summary>
+    public byte[] Negotiation()
+    {
+        string[] unknown = [.. Settings.Keys.Where(static name => name.StartsWith("_pq_.", StringComparison.Ordinal))];
+        if (Minor == 0 && unknown.Length == 0)
+            return [];
+        using var to = new Base.ByteWriter();
+        int at = to.Begin('v');
+        to.Int32(3 << 16);
+        to.Int32(unknown.Length);
+        foreach (string name in unknown)
+            to.Terminated(name);
+        to.End(at);
+        return to.Written.ToArray();
+    }
+
+    /// <summary>With those of <c>options</c>, as in <c>-c statement_timeout=5s</c>.</summary>
+    internal IEnumerable<(string Name, string Value)> AllSettings() => Settings.GetValueOrDefault("options", "").Replace("\\ ", "\0", StringComparison.Ordinal).Split(' ')
+        .Select(static word => word.Replace('\0', ' ').Split('=', 2))
+        .Where(static sides => sides.Length == 2)
+        .Select(static sides => ((sides[0] is ['-', 'c' or '-', .. var name] ? name : sides[0]).Replace('-', '_'), sides[1]))
+        .Concat(Settings.Where(static pair => pair.Key is not ("user" or "database" or "options")).Select(static pair => (pair.Key, pair.Value)));
+}

@@ -1,0 +1,44 @@
+using Torc.Sql.Running;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>A statement with its parameters, whose rows a client takes in one piece or in several.</summary>
+/// <param name="Formats">See <see cref="ServerMessages.IsBinary"/>.</param>
+internal sealed record Portal(Prepared Prepared, string Text, object?[] Values, bool[] Formats) : IDisposable
+{
+    /// <summary>Null until it is executed.</summary>
+    public Result? Result { get; set; }
+
+    public bool IsDone { get; set; }
+
+    /// <summary>Of the rest of a Bind message, behind its names.</summary>
+    public static Portal Read(ref MessageReader message, Prepared prepared, string text)
+    {
+        bool[] given = ReadFormats(ref message, prepared.Parameters.Length);
+        object?[] values = new object?[message.Count()];
+        if (values.Length != prepared.Parameters.Length)
+            throw new SqlException(SqlState.ProtocolViolation, $"bind message supplies {values.Length} parameters, but the prepared statement requires {prepared.Parameters.Length}");
+        for (int place = 0; place < values.Length; place++)
+        {
+            SqlType type = prepared.Parameters[place];
+            if (message.Int32() is not -1 and var length)
+                values[place] = given.IsBinary(place) ? BinaryForm.Read(message.Take(length), type) : TextForm.Parse(BinaryForm.Text(message.Take(length)), type);
+        }
+        bool[] wanted = ReadFormats(ref message, prepared.Columns?.Length);
+        message.End();
+        return new Portal(prepared, text, values, wanted);
+    }
+
+    public void Dispose() => Result?.Dispose();
+
+    private static bool[] ReadFormats(ref MessageReader message, int? values)
+    {
+        bool[] formats = new bool[message.Count()];
+        if (formats.Length > 1 && formats.Length != (values ?? formats.Length))
+            throw new SqlException(SqlState.ProtocolViolation, $"bind message has {formats.Length} formats for {values} values");
+        for (int place = 0; place < formats.Length; place++)
+            formats[place] = message.Int16() switch { 0 => false, 1 => true, var other => throw new SqlException(SqlState.BadParameter, $"unsupported format code: {other}") };
+        return formats;
+    }
+}

@@ -1,0 +1,450 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using Torc.Base;
+using Torc.Sql.Running;
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>The connection of a <see cref="PostgresSession"/>.</summary>
+public interface IPostgresClient
+{
+    /// <summary>Waits until the network has the bytes. If the client is gone they are dropped, and the host cancels.</summary>
+    void Send(ReadOnlyMemory<byte> bytes);
+
+    /// <summary>Work on a statement begins or goes on.</summary>
+    /// <exception cref="SqlException">The user may not.</exception>
+    void Begin(string text);
+
+    /// <summary>No statement runs any more.</summary>
+    void Rest();
+}
+
+/// <summary>PostgreSQL's protocol 3.0 from the login on: simple and extended queries, and COPY. One thread at a time.</summary>
+public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDisposable
+{
+    private const int HeadBytes = 5, PieceBytes = 64 << 10, DataBytesMax = 65 << 20, TextBytesMax = 16 << 20, RowBytesMax = 256 << 20;
+    private const int StatementsMax = 10_000, PortalsMax = 100;
+
+    private readonly SqlSession _session = new(host);
+    private readonly ByteWriter _input = new(), _output = new();
+    private readonly ConditionalWeakTable<Prepared, string> _texts = [];
+    private readonly Dictionary<string, Portal> _portals = [];
+    private readonly Dictionary<string, string> _reported = [];
+    private Prepared? _unnamed;
+    private Queue<Statement>? _simple; // what is left of a simple query
+    private (Result Result, CopyReader Reader)? _copy;
+    private string _text = ""; // in which an error has its position
+    private int _whole; // of the output: what follows may be half a message
+    private bool _skipsToSync, _isOver;
+
+    /// <summary>Of the statement that runs. Any thread may look.</summary>
+    public long RowsRead => _session.RowsRead;
+
+    /// <summary>Tells a client that it is logged in.</summary>
+    /// <exception cref="SqlException">A setting has a value that it cannot have.</exception>
+    public void Open(Startup startup, CancelRequest key)
+    {
+        foreach ((string name, string value) in startup.AllSettings())
+            _session.Start(name, value);
+        int at = _output.Begin('R');
+        _output.Int32(0);
+        _output.End(at);
+        at = _output.Begin('K');
+        _output.Int32(key.Process);
+        _output.Int32(key.Secret);
+        _output.End(at);
+        Ready();
+        Flush();
+    }
+
+    /// <summary>Takes bytes in any pieces, and answers the messages that are whole. False: the connection is to be closed.</summary>
+    public bool Receive(ReadOnlySpan<byte> bytes)
+    {
+        _input.Write(bytes);
+        _copy?.Result.Resume();
+        int taken = 0;
+        while (!_isOver && _input.Written[taken..] is { Length: >= HeadBytes } rest)
+        {
+            char kind = (char)rest[0];
+            int length = BinaryPrimitives.ReadInt32BigEndian(rest[1..]);
+            if (Refusal(kind, length) is { } refusal)
+            {
+                _output.Write(ServerMessages.Fatal(refusal));
+                _isOver = true;
+            }
+            if (_isOver || rest.Length <= length)
+                break;
+            Take(kind, rest[HeadBytes..(1 + length)]);
+            taken += 1 + length;
+        }
+        if (taken == _input.Length)
+            _input.ClearAndKeep(2 * PieceBytes);
+        else if (taken > 0)
+            _input.DropFirst(taken);
+        if (_copy is null)
+            client.Rest();
+        Flush();
+        return !_isOver;
+    }
+
+    public void Dispose()
+    {
+        CloseResults();
+        _session.Dispose();
+        _input.Dispose();
+        _output.Dispose();
+    }
+
+    /// <summary>Of a message behind which the next cannot be found, or that is not to be held.</summary>
+    private static SqlException? Refusal(char kind, int length)
+    {
+        int bytesMax = kind is 'B' or 'd' ? DataBytesMax : kind is 'Q' or 'P' ? TextBytesMax : Opening.BytesMax;
+        return !"QPBDECHSXdcfF".Contains(kind, StringComparison.Ordinal) ? new SqlException(SqlState.ProtocolViolation, $"invalid frontend message type {(int)kind}")
+            : length < sizeof(int) ? new SqlException(SqlState.ProtocolViolation, "invalid message length")
+            : length > bytesMax ? new SqlException(SqlState.LimitExceeded, $"a message of {length} bytes is longer than {bytesMax}") { Hint = "Send many rows with COPY." }
+            : null;
+    }
+
+    private void Take(char kind, ReadOnlySpan<byte> body)
+    {
+        _isOver = kind == 'X';
+        if (_isOver || (_skipsToSync && kind != 'S'))
+            return;
+        _whole = _output.Length;
+        try
+        {
+            if (_copy is { } copy)
+                TakeCopy(kind, body, copy.Result, copy.Reader);
+            else
+                TakeRequest(kind, new MessageReader(body));
+        }
+        catch (Exception error)
+        {
+            Fail(error);
+        }
+        if (_output.Length >= PieceBytes)
+            Flush();
+    }
+
+    private void TakeRequest(char kind, MessageReader message)
+    {
+        _text = "";
+        switch (kind)
+        {
+            case 'Q':
+                Query(ref message);
+                break;
+            case 'P':
+                Parse(ref message);
+                break;
+            case 'B':
+                Bind(ref message);
+                break;
+            case 'D' or 'C':
+                DescribeOrClose(kind, ref message);
+                break;
+            case 'E':
+                Execute(ref message);
+                break;
+            case 'S':
+                Ready();
+                break;
+            case 'H':
+                Flush();
+                break;
+            case 'F':
+                _simple = [];
+                throw SqlException.NotSupported("the call of a function by its number");
+            default:
+                break; // the rest of a COPY that has failed
+        }
+    }
+
+    private void Query(ref MessageReader message)
+    {
+        (_simple, _unnamed) = ([], null);
+        ClosePortal("");
+        Begin(TextForm.Decode(message.Terminated()));
+        message.End();
+        _simple = new Queue<Statement>(StatementParser.Parse(_text));
+        if (_simple.Count == 0)
+            _output.Message('I');
+        GoOnWithQuery();
+    }
+
+    private void GoOnWithQuery()
+    {
+        while (_simple!.TryDequeue(out Statement? statement))
+        {
+            Begin(_text);
+            var portal = new Portal(new Prepared(statement, [], null), _text, [], []) { Result = _session.Execute(statement) };
+            _portals[""] = portal;
+            if (portal.Result is { Copy: null, Columns: { } columns })
+                _output.Description(columns, []);
+            Answer(portal, rowsMax: 0);
+            if (_copy is not null)
+                return;
+            ClosePortal("");
+        }
+        Ready();
+    }
+
+    private void Parse(ref MessageReader message)
+    {
+        string name = message.Name();
+        _unnamed = name.Length == 0 ? null : _unnamed;
+        Begin(TextForm.Decode(message.Terminated()));
+        var given = new SqlType?[message.Count()];
+        for (int place = 0; place < given.Length; place++)
+        {
+            if (message.Int32() is not 0 and var oid && oid != SqlType.Unknown.Oid)
+                given[place] = SqlType.Find(oid) ?? throw SqlException.NotSupported($"the type of parameter ${place + 1} (OID {oid})", hint: "Send it as text.");
+        }
+        message.End();
+        if (name.Length > 0)
+            CheckRoomFor(name);
+        List<Statement> statements = StatementParser.Parse(_text);
+        if (statements.Count > 1)
+            throw new SqlException(SqlState.Syntax, "cannot insert multiple commands into a prepared statement");
+        Prepared prepared = _session.Prepare(statements.FirstOrDefault(), given);
+        _texts.AddOrUpdate(prepared, _text);
+        if (name.Length == 0)
+            _unnamed = prepared;
+        else
+            _session.Statements[name] = prepared;
+        _output.Message('1');
+    }
+
+    private void CheckRoomFor(string name)
+    {
+        if (_session.Statements.ContainsKey(name))
+            throw new SqlException(SqlState.DuplicateStatement, $"prepared statement {SqlException.Quote(name)} already exists");
+        if (_session.Statements.Count >= StatementsMax || _text.Length + _session.Statements.Values.Sum(prepared => TextOf(prepared).Length) > TextBytesMax)
+            throw new SqlException(SqlState.LimitExceeded, $"a connection keeps at most {StatementsMax} prepared statements, with {TextBytesMax} letters together") { Hint = "Close some, or send DEALLOCATE ALL." };
+    }
+
+    private void Bind(ref MessageReader message)
+    {
+        (string name, Prepared prepared) = (message.Name(), StatementOf(message.Name()));
+        if (name.Length == 0)
+            ClosePortal(name);
+        if (_portals.ContainsKey(name))
+            throw new SqlException(SqlState.DuplicatePortal, $"portal {SqlException.Quote(name)} already exists");
+        if (_portals.Count >= PortalsMax)
+            throw new SqlException(SqlState.LimitExceeded, $"a connection keeps at most {PortalsMax} portals") { Hint = "Close some, or end the transaction." };
+        _portals[name] = Portal.Read(ref message, prepared, TextOf(prepared));
+        _output.Message('2');
+    }
+
+    private void DescribeOrClose(char kind, ref MessageReader message)
+    {
+        (char what, string name) = ((char)message.Byte(), message.Name());
+        message.End();
+        if (what is not ('S' or 'P'))
+            throw message.Malformed();
+        if (kind == 'C')
+        {
+            if (what == 'P')
+                ClosePortal(name);
+            else if (name.Length == 0)
+                _unnamed = null;
+            else
+                _session.Statements.Remove(name);
+            _output.Message('3');
+            return;
+        }
+        Prepared prepared = what == 'S' ? StatementOf(name) : PortalOf(name).Prepared;
+        if (what == 'S')
+        {
+            int at = _output.Begin('t');
+            _output.Int16(prepared.Parameters.Length);
+            foreach (SqlType type in prepared.Parameters)
+                _output.Int32(type.Oid);
+            _output.End(at);
+        }
+        _output.Description(prepared.Statement is Copy ? null : prepared.Columns, what == 'S' ? [] : PortalOf(name).Formats);
+    }
+
+    private void Execute(ref MessageReader message)
+    {
+        (Portal portal, int rowsMax) = (PortalOf(message.Name()), message.Int32());
+        message.End();
+        Begin(portal.Text);
+        if (portal.Prepared.Statement is null)
+        {
+            _output.Message('I');
+            return;
+        }
+        if (portal.IsDone)
+        {
+            _output.Message('C', portal.Prepared.Statement is QueryStatement ? "SELECT 0" : throw new SqlException(SqlState.WrongState, "the portal has been run"));
+            return;
+        }
+        portal.Result?.Resume();
+        portal.Result ??= _session.Execute(portal.Prepared, portal.Values);
+        Answer(portal, rowsMax);
+    }
+
+    /// <summary>Sends its rows, or so many of them if that is above 0; or begins to take those of a COPY FROM.</summary>
+    private void Answer(Portal portal, int rowsMax)
+    {
+        Result result = portal.Result!;
+        CopyFormat? format = result.Copy is { } copy ? CopyFormat.Of(copy.Options) : null;
+        portal.IsDone = true;
+        if (result.Load is { } load)
+        {
+            _output.CopyBegins('G', load.Width);
+            _copy = (result, new CopyReader(format!, load.Width, load.Add));
+            return;
+        }
+        WriteNotices();
+        if (format is not null)
+            SendCopy(result, format);
+        else
+            portal.IsDone = SendRows(result, portal.Formats, rowsMax);
+        WriteNotices();
+        _output.Message(portal.IsDone ? 'C' : 's', portal.IsDone ? [result.Tag] : []);
+        _whole = _output.Length;
+    }
+
+    /// <summary>False: more may follow.</summary>
+    private bool SendRows(Result result, bool[] formats, int rowsMax)
+    {
+        for (long sent = 0; rowsMax <= 0 || sent < rowsMax; sent++)
+        {
+            if (result.Read() is not { } row)
+                return true;
+            ResultColumn[] columns = result.Columns!;
+            int at = _output.Begin('D');
+            _output.Int16(columns.Length);
+            for (int place = 0; place < columns.Length; place++)
+            {
+                _output.Value(row[place], columns[place].Type, formats.IsBinary(place));
+                if (_output.Length > RowBytesMax)
+                    throw new SqlException(SqlState.LimitExceeded, $"a row has more than {RowBytesMax} bytes");
+            }
+            EndRow(at);
+        }
+        return false;
+    }
+
+    private void SendCopy(Result result, CopyFormat format)
+    {
+        ResultColumn[] columns = result.Columns!;
+        _output.CopyBegins('H', columns.Length);
+        _whole = _output.Length;
+        if (format.HasHeader)
+            SendLine(columns.Select(static column => column.Name));
+        while (result.Read() is { } row)
+            SendLine(columns.Select((column, place) => row[place] is { } value ? TextForm.Format(value, column.Type) : null));
+        _output.Message('c');
+
+        void SendLine(IEnumerable<string?> fields)
+        {
+            int at = _output.Begin('d');
+            _output.Utf8(format.Line(fields));
+            EndRow(at);
+        }
+    }
+
+    private void EndRow(int at)
+    {
+        _output.End(at);
+        _whole = _output.Length;
+        if (_whole >= PieceBytes)
+            Flush();
+    }
+
+    private void TakeCopy(char kind, ReadOnlySpan<byte> body, Result result, CopyReader reader)
+    {
+        if (kind == 'f')
+            throw new SqlException(SqlState.Cancelled, $"COPY from stdin failed: {TextForm.Decode(body.TrimEnd((byte)0))}");
+        if (kind is not ('d' or 'c' or 'H' or 'S'))
+            throw new SqlException(SqlState.ProtocolViolation, $"unexpected message type {(int)kind} during COPY from stdin");
+        if (kind == 'd')
+            reader.Take(body);
+        if (kind != 'c')
+            return;
+        reader.Finish();
+        string tag = result.Load!.Finish();
+        _copy = null;
+        WriteNotices();
+        _output.Message('C', tag);
+        _whole = _output.Length;
+        if (_simple is null)
+            return;
+        ClosePortal("");
+        GoOnWithQuery();
+    }
+
+    private void Fail(Exception thrown)
+    {
+        string? where = _copy is { } copy ? $"COPY, line {copy.Reader.Line}" : null;
+        SqlException error = _session.Fail(thrown);
+        error = _copy?.Result.Load!.Told(error) ?? error;
+        CloseResults();
+        _output.Truncate(_whole);
+        WriteNotices();
+        _output.Report('E', "ERROR", error.Code, error.Message, error.Hint, _text.Length > 0 && where is null ? error.PositionIn(_text) : 0, where);
+        _skipsToSync = _simple is null;
+        if (!_skipsToSync)
+            Ready();
+    }
+
+    private void Ready()
+    {
+        (_simple, _skipsToSync) = (null, false);
+        if (_session.Status == 'I')
+            CloseResults();
+        client.Rest();
+        WriteNotices();
+        foreach ((string name, string value) in _session.Reported)
+        {
+            if (_reported.GetValueOrDefault(name) != value)
+                _output.Message('S', name, _reported[name] = value);
+        }
+        int at = _output.Begin('Z');
+        _output.WriteByte((byte)_session.Status);
+        _output.End(at);
+    }
+
+    private void Begin(string text) => client.Begin(_text = text);
+
+    private void WriteNotices()
+    {
+        while (_session.Notices.TryDequeue(out Notice? notice))
+            _output.Report('N', notice.Severity, notice.Code, notice.Message);
+        _whole = _output.Length;
+    }
+
+    private void Flush()
+    {
+        if (_output.Length > 0)
+            client.Send(_output.WrittenMemory);
+        _output.ClearAndKeep(2 * PieceBytes);
+        _whole = 0;
+    }
+
+    private string TextOf(Prepared prepared) => _texts.TryGetValue(prepared, out string? text) ? text : "";
+
+    private Prepared StatementOf(string name) => (name.Length == 0 ? _unnamed : _session.Statements.GetValueOrDefault(name))
+        ?? throw new SqlException(SqlState.NoStatement, $"prepared statement {SqlException.Quote(name)} does not exist");
+
+    private Portal PortalOf(string name) => _portals.GetValueOrDefault(name) ?? throw new SqlException(SqlState.NoPortal, $"portal {SqlException.Quote(name)} does not exist");
+
+    private void ClosePortal(string name)
+    {
+        if (_portals.Remove(name, out Portal? portal))
+            portal.Dispose();
+    }
+
+    private void CloseResults()
+    {
+        foreach (Portal portal in _portals.Values)
+            portal.Dispose();
+        _portals.Clear();
+        _copy = null;
+    }
+}

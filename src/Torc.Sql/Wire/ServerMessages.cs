@@ -1,0 +1,104 @@
+using System.Buffers.Binary;
+using System.Text;
+using Torc.Base;
+using Torc.Sql.Running;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Wire;
+
+/// <summary>What a server says in PostgreSQL's protocol 3.0. A message is a letter, a length of four bytes that counts itself, and fields.</summary>
+public static class ServerMessages
+{
+    public static byte[] AskForPassword => [(byte)'R', 0, 0, 0, 8, 0, 0, 0, 3];
+
+    /// <summary>The last words to a client.</summary>
+    public static byte[] Fatal(SqlException error)
+    {
+        using var to = new ByteWriter();
+        to.Report('E', "FATAL", error.Code, error.Message, error.Hint);
+        return to.Written.ToArray();
+    }
+
+    /// <summary>Gives the place of the length, for <see cref="End"/>.</summary>
+    internal static int Begin(this ByteWriter to, char kind)
+    {
+        to.WriteByte((byte)kind);
+        to.Int32(0);
+        return to.Length - sizeof(int);
+    }
+
+    internal static void End(this ByteWriter to, int at) => BinaryPrimitives.WriteInt32BigEndian(to.Patch(at, sizeof(int)), to.Length - at);
+
+    internal static void Message(this ByteWriter to, char kind, params ReadOnlySpan<string> texts)
+    {
+        int at = to.Begin(kind);
+        foreach (string text in texts)
+            to.Terminated(text);
+        to.End(at);
+    }
+
+    internal static void Int16(this ByteWriter to, int value) => to.WriteUInt16(BinaryPrimitives.ReverseEndianness((ushort)value));
+
+    internal static void Int32(this ByteWriter to, int value) => to.WriteUInt32(BinaryPrimitives.ReverseEndianness((uint)value));
+
+    internal static void Int64(this ByteWriter to, long value) => to.WriteInt64(BinaryPrimitives.ReverseEndianness(value));
+
+    internal static void Utf8(this ByteWriter to, string text) => to.Advance(Encoding.UTF8.GetBytes(text, to.GetSpan(Encoding.UTF8.GetByteCount(text))));
+
+    internal static void Terminated(this ByteWriter to, string text)
+    {
+        to.Utf8(text.Replace('\0', '\uFFFD'));
+        to.WriteByte(0);
+    }
+
+    /// <summary>An error or a notice. The empty text ends its fields.</summary>
+    internal static void Report(this ByteWriter to, char kind, string severity, string code, string message, string? hint = null, int position = 0, string? where = null) =>
+        to.Message(kind, [.. new[] { "S" + severity, "V" + severity, "C" + code, "M" + message, "H" + hint, position > 0 ? $"P{position}" : "P", "W" + where }.Where(static field => field.Length > 1), ""]);
+
+    /// <summary>Whether the value at a place is in binary: no format says that none is, and one speaks for all.</summary>
+    internal static bool IsBinary(this bool[] formats, int place) => formats.Length > 0 && formats[formats.Length == 1 ? 0 : place];
+
+    /// <summary>RowDescription, or NoData.</summary>
+    internal static void Description(this ByteWriter to, ResultColumn[]? columns, bool[] formats)
+    {
+        int at = to.Begin(columns is null ? 'n' : 'T');
+        if (columns is not null)
+            to.Int16(columns.Length);
+        for (int place = 0; place < columns?.Length; place++)
+        {
+            SqlType type = columns[place].Type;
+            to.Terminated(columns[place].Name);
+            to.Int32(0); // of no table
+            to.Int16(0);
+            to.Int32(type.Oid);
+            to.Int16(type.Size);
+            to.Int32(type.Modifier);
+            to.Int16(formats.IsBinary(place) ? 1 : 0);
+        }
+        to.End(at);
+    }
+
+    /// <summary>With its length in front.</summary>
+    internal static void Value(this ByteWriter to, object? value, SqlType type, bool isBinary)
+    {
+        to.Int32(-1);
+        if (value is null)
+            return;
+        int start = to.Length;
+        if (isBinary)
+            BinaryForm.Write(to, value, type);
+        else
+            to.Utf8(TextForm.Format(value, type));
+        BinaryPrimitives.WriteInt32BigEndian(to.Patch(start - sizeof(int), sizeof(int)), to.Length - start);
+    }
+
+    /// <summary>CopyInResponse or CopyOutResponse, all in text.</summary>
+    internal static void CopyBegins(this ByteWriter to, char kind, int width)
+    {
+        int at = to.Begin(kind);
+        to.WriteByte(0);
+        to.Int16(width);
+        to.Write(new byte[width * sizeof(short)]);
+        to.End(at);
+    }
+}
