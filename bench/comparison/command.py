@@ -6,7 +6,8 @@ import sys
 import tempfile
 import time
 
-from comparison import builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes
+from comparison import (
+    builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes, statements)
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
@@ -35,6 +36,7 @@ scenarios:
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
   search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
+  sql         a join of a million rows with a thousand, grouped sums and a top ten on three nodes, beside PostgreSQL
 """
 EXAMPLES = """examples:
   dotnet build -c Release src/Torc.Server && bench/compare
@@ -62,7 +64,7 @@ def parse(arguments):
     parser.add_argument("--minutes", type=float, default=60, help="end after that long, with what was measured (default 60)")
     parser.add_argument("--keys", type=int, default=5_000_000, help="size: how many keys (default 5000000)")
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
-    parser.add_argument("--documents", type=int, default=1_000_000, help="search: how many documents (default 1000000)")
+    parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
     caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
                         help="where data directories are made, each gone afterwards (default: the temporary directory)")
@@ -129,6 +131,10 @@ def run(options):
             facts["search"] = searches.measure(options.documents, settings)
             if not quiet:
                 searches.print_figures(facts["search"])
+        elif name == scenarios.SQL:
+            facts["sql"] = statements.measure(options.documents, settings)
+            if not quiet:
+                statements.print_figures(facts["sql"])
         else:
             hold_contests(name, settings, facts, quiet)
     return facts

@@ -147,7 +147,8 @@ SCENARIOS = {
     "etcd": etcd,
     "memcached": memcached,
 }
-PROGRAMS = {"search": ["postgres", "initdb", "psql"], "floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
+PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
+            "floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
 COLD = "cold"
@@ -155,7 +156,8 @@ ELEMENTS = "elements"
 GIANTS = "giants"
 CACHE = "cache"
 SEARCH = "search"
-NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD, CACHE, SEARCH)
+SQL = "sql"
+NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD, CACHE, SEARCH, SQL)
 
 
 def programs(name):

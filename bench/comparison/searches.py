@@ -90,11 +90,35 @@ class Client:
         return statistics.median(times) * 1000
 
 
+@dataclass
+class Psql:
+    """Asks a server that speaks PostgreSQL's protocol."""
+
+    port: int
+    user: str
+
+    def ask(self, text: str, timeout_s: float = loads.RUN_TIMEOUT_S) -> "subprocess.CompletedProcess[str]":
+        return subprocess.run(
+            ["psql", "-h", "127.0.0.1", "-p", str(self.port), "-U", self.user, "-XqAt", "-v", "ON_ERROR_STOP=1", "postgres"],
+            input=text, capture_output=True, text=True, timeout=timeout_s)
+
+    def run(self, text: str, timeout_s: float = loads.RUN_TIMEOUT_S) -> str:
+        done = self.ask(text, timeout_s)
+        if done.returncode != 0:
+            raise Trouble(f"psql failed: {done.stderr[-2000:]}")
+        return done.stdout
+
+    def median_ms(self, query: str) -> float:
+        said = self.run("\\timing on\n" + f"{query}\n" * QUERIES)
+        return statistics.median(map(float, re.findall(r"^Time: ([\d.]+) ms", said, re.MULTILINE)))
+
+
 class Postgres(Contender):
     """One server with its defaults, but for buffers that hold the table. It refuses to run as root, so then it runs as nobody."""
 
     def __init__(self, port: int) -> None:
         super().__init__("PostgreSQL", port)
+        self.client = Psql(port, "bench")
         self.as_user = []
         if os.geteuid() == 0:
             os.chown(self.directory, 65534, 65534)
@@ -107,25 +131,11 @@ class Postgres(Contender):
         super().start()
 
     def wait_until_ready(self) -> None:
-        self.processes[0].wait_until(lambda: self.psql("SELECT 1;").returncode == 0, "answering")
+        self.processes[0].wait_until(lambda: self.client.ask("SELECT 1;").returncode == 0, "answering")
 
     def end(self) -> None:
         self.processes[0].end(signal.SIGINT)
         super().end()
-
-    def psql(self, text: str) -> "subprocess.CompletedProcess[str]":
-        return subprocess.run(
-            ["psql", "-h", "127.0.0.1", "-p", str(self.base_port), "-U", "bench", "-XqAt", "-v", "ON_ERROR_STOP=1", "postgres"],
-            input=text, capture_output=True, text=True, timeout=loads.RUN_TIMEOUT_S)
-
-    def run(self, text: str) -> str:
-        done = self.psql(text)
-        if done.returncode != 0:
-            raise Trouble(f"psql failed: {done.stderr[-2000:]}")
-        return done.stdout
-
-    def median_ms(self, query: str) -> float:
-        return statistics.median(map(float, re.findall(r"^Time: ([\d.]+) ms", self.run("\\timing on\n" + query * QUERIES), re.MULTILINE)))
 
 
 def encoded(words: Iterable[str]) -> bytes:
@@ -150,7 +160,7 @@ def measure(documents: int, settings: Settings) -> dict[str, Any]:
         pairs = [*look_ups(client, users, settings), *sums(client, postgres, settings), *scans(torc, settings)]
         pairs.append(writes(torc, client, users, settings))
         return {"documents": users * DOCUMENTS_OF_USER, "builtSeconds": built_s, "busyBefore": busy, "pairs": list(map(vars, pairs)),
-                "postgres": postgres.run("SHOW server_version;").strip(), "residentBytes": torc.resident_bytes()}
+                "postgres": postgres.client.run("SHOW server_version;").strip(), "residentBytes": torc.resident_bytes()}
     finally:
         postgres.end()
         torc.end()
@@ -174,9 +184,9 @@ def fill(torc: Torc, client: Client, postgres: Postgres, users: int) -> float:
     for number, user, shop, price in rows:
         table.write(f"sale:{number:09}\tu{user:08}\ts{shop:03}\t{price}\n")
         totals[f"s{shop:03}"] += price
-    postgres.run("CREATE TABLE sales (key text, customer text, shop text, price integer);\n"
-                 f"COPY sales FROM STDIN;\n{table.getvalue()}\\.\nVACUUM (FREEZE, ANALYZE) sales;\nCHECKPOINT;")
-    theirs = dict(line.split("|") for line in postgres.run("SELECT shop, sum(price) FROM sales GROUP BY shop;").split())
+    postgres.client.run("CREATE TABLE sales (key text, customer text, shop text, price integer);\n"
+                        f"COPY sales FROM STDIN;\n{table.getvalue()}\\.\nVACUUM (FREEZE, ANALYZE) sales;\nCHECKPOINT;")
+    theirs = dict(line.split("|") for line in postgres.client.run("SELECT shop, sum(price) FROM sales GROUP BY shop;").split())
     ours = {row[1]: row[3] for row in client.call(*SUMS_OF_SHOPS.split())[1:]}
     if not ours == theirs == {shop: str(total) for shop, total in totals.items()}:
         raise Trouble(f"the sums differ: {ours} and {theirs}")
@@ -196,7 +206,7 @@ def in_turn(pair: Pair, own: Callable[[], float], other: Callable[[], float], se
     for _ in range(settings.rounds):
         pair.own.append(own())
         pair.other.append(other())
-        tell(f"search: {pair.name}: {pair.own[-1]:.3f} against {pair.other[-1]:.3f} {pair.unit}")
+        tell(f"{pair.name}: {pair.own[-1]:.3f} against {pair.other[-1]:.3f} {pair.unit}")
     return pair
 
 
@@ -216,10 +226,10 @@ def sums(client: Client, postgres: Postgres, settings: Settings) -> list[Pair]:
 
     def beside(name: str, command: str, query: str) -> Pair:
         return in_turn(Pair(name, "PostgreSQL", "ms", 1),
-                       lambda: statistics.median(once(command) for _ in range(QUERIES)), lambda: postgres.median_ms(query), settings)
+                       lambda: statistics.median(once(command) for _ in range(QUERIES)), lambda: postgres.client.median_ms(query), settings)
 
-    return [beside("sum over all", SUM, "SELECT sum(price) FROM sales;\n"),
-            beside(f"sums of {SHOPS} shops", SUMS_OF_SHOPS, "SELECT shop, sum(price) FROM sales GROUP BY shop;\n")]
+    return [beside("sum over all", SUM, "SELECT sum(price) FROM sales;"),
+            beside(f"sums of {SHOPS} shops", SUMS_OF_SHOPS, "SELECT shop, sum(price) FROM sales GROUP BY shop;")]
 
 
 def scans(torc: Torc, settings: Settings) -> list[Pair]:
@@ -259,8 +269,14 @@ def writes(torc: Torc, client: Client, users: int, settings: Settings) -> Pair:
 
 def print_figures(figures: dict[str, Any]) -> None:
     print(f"\n### search: {figures['documents']:,} documents on three nodes at QUORUM; PostgreSQL {figures['postgres']}\n")
+    print_pairs(figures["pairs"])
+    print(f"\nTwo indexes over the existing keys took {figures['builtSeconds']:.1f} s; resident, all nodes: "
+          f"{figures['residentBytes'] / 1e6:,.0f} MB; busy before: {figures['busyBefore']:.0%}")
+
+
+def print_pairs(pairs: list[dict[str, Any]]) -> None:
     rows = []
-    for pair in figures["pairs"]:
+    for pair in pairs:
         ratios = [own / other for own, other in zip(pair["own"], pair["other"])]
         ratio = statistics.median(ratios)
         rows.append([
@@ -268,5 +284,3 @@ def print_figures(figures: dict[str, Any]) -> None:
             f"{statistics.median(pair['other']):.3f}", f"**{ratio:.2f}** ({min(ratios):.2f}–{max(ratios):.2f})",
             f"≤ {pair['bound']:g}: {'met' if ratio <= pair['bound'] else 'MISSED'}"])
     report.print_table(["", "figure", "against", "figure", "ratio (range)", "goal"], rows)
-    print(f"\nTwo indexes over the existing keys took {figures['builtSeconds']:.1f} s; resident, all nodes: "
-          f"{figures['residentBytes'] / 1e6:,.0f} MB; busy before: {figures['busyBefore']:.0%}")

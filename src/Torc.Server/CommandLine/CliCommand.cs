@@ -17,13 +17,16 @@ internal static class CliCommand
     internal const string Name = "cli";
 
     /// <summary>What the help shows.</summary>
-    internal static Command Make()
+    internal static Command Make() => Describe(Name, "Talk to a node, or to any Redis server: one command, or a shell.", "[command...]", ShellOptions.All);
+
+    /// <summary>The help of a command that reads its own command line.</summary>
+    internal static Command Describe(string name, string summary, string argument, IEnumerable<ShellOption> options)
     {
-        var command = new Command(Name, "Talk to a node, or to any Redis server: one command, or a shell.")
+        var command = new Command(name, summary)
         {
-            new Argument<string[]>("[command...]") { Arity = ArgumentArity.ZeroOrMore },
+            new Argument<string[]>(argument) { Arity = ArgumentArity.ZeroOrMore },
         };
-        foreach (ShellOption option in ShellOptions.All)
+        foreach (ShellOption option in options)
         {
             string meaning = option.Names.Length == 1 ? option.Meaning : $"{option.Meaning} Also {string.Join(", ", option.Names[1..])}.";
             command.Add(option.Value is null
@@ -55,10 +58,16 @@ internal static class CliCommand
         }
         catch (Exception error) when (error is NoConnectionException or LostReplyException)
         {
-            string advice = error is NoConnectionException { InnerException: not ShutOutException } ? " Is it running? -h and -p name another server." : "";
-            Console.Error.WriteLine($"torc: {error.Message}.{advice}");
-            return ExitCode.NoConnection;
+            return Unreached(error);
         }
+    }
+
+    /// <summary>Tells that no server was reached, or that it was gone; the exit code.</summary>
+    internal static int Unreached(Exception error)
+    {
+        string advice = error is NoConnectionException { InnerException: not (ShutOutException or NoConnectionException) } ? " Is it running? -h and -p name another server." : "";
+        Console.Error.WriteLine($"torc: {error.Message}.{advice}");
+        return ExitCode.NoConnection;
     }
 
     private static int RunOnce(CommandRunner runner, IReadOnlyList<string> words, ShellOptions options)

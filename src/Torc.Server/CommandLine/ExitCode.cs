@@ -20,6 +20,6 @@ public static class ExitCode
     /// <summary>A broken invariant: a bug.</summary>
     public const int Broken = 5;
 
-    /// <summary>Of torc cli: no server was reached, or it was gone before its reply came; a message says which.</summary>
+    /// <summary>Of torc cli and torc sql: no server was reached, or it was gone before its reply came; a message says which.</summary>
     public const int NoConnection = 6;
 }

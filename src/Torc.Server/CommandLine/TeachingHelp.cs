@@ -46,6 +46,12 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc cli < commands.txt           a command a line, quoted as in redis-cli",
             "torc cli --json mget a b | jq .",
         ],
+        ["sql"] =
+        [
+            "torc sql                          a shell; \\? there tells more",
+            "torc sql --csv 'SELECT * FROM sales' > sales.csv",
+            "torc sql --file tables.sql        stops at the first error, with exit code 1",
+        ],
         ["settings"] =
         [
             "torc settings --config /etc/torc.conf",

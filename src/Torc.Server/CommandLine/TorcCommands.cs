@@ -4,6 +4,7 @@ using System.Reflection;
 using Torc.Server.Data;
 using Torc.Server.Settings;
 using Torc.Server.Shell;
+using Torc.Server.Shell.Sql;
 using Torc.Storage.Disk;
 
 namespace Torc.Server.CommandLine;
@@ -21,7 +22,12 @@ public static class TorcCommands
     {
         try
         {
-            return arguments is [CliCommand.Name, ..] ? CliCommand.Run([.. arguments.Skip(1)]) : await RunInTree(arguments);
+            return arguments switch
+            {
+                [CliCommand.Name, ..] => CliCommand.Run([.. arguments.Skip(1)]),
+                [SqlCommand.Name, ..] => SqlCommand.Run([.. arguments.Skip(1)]),
+                _ => await RunInTree(arguments),
+            };
         }
         catch (SettingException error)
         {
@@ -62,6 +68,7 @@ public static class TorcCommands
             SettingsCommand.Make(),
             CertificatesCommand.Make(),
             CliCommand.Make(),
+            SqlCommand.Make(),
             StatusCommand.Make(),
             RingCommand.Make(),
             RepairCommand.Make(),

@@ -22,6 +22,8 @@ internal static class DevAdvice
         yield return $"  {torc} status{(first.HttpAddress.ToString() == StatusCommand.DefaultNode ? "" : $" --node {first.HttpAddress}")}{first.TlsOptions}";
         if (!isCluster || (nodes.Count >= CopiesMin && HasCopies(first)))
             yield return $"  kill -9 {nodes[^1].ProcessId}        a node dies; the others go on";
+        if (first.SqlPort > 0)
+            yield return $"Clients of PostgreSQL connect too: psql -h {first.RespAddress.Host} -p {first.SqlPort} -U default torc";
         if (first.HasPassword)
             yield return "Clients need the password: export it as REDISCLI_AUTH there first.";
         yield return isCluster ? "Ctrl-C stops all nodes." : "Ctrl-C stops what was started here; the rest of the cluster goes on.";

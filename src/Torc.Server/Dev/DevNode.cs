@@ -9,6 +9,9 @@ internal sealed record DevNodePlan(int Number, HostAndPort RespAddress, HostAndP
 {
     internal string LogFile => Directory + ".log";
 
+    /// <summary>For clients of PostgreSQL; 0: it has none.</summary>
+    internal int SqlPort { get; init; }
+
     /// <summary>Clients have to give one, wherever the node was told it.</summary>
     internal bool HasPassword { get; init; }
 

@@ -57,6 +57,7 @@ internal static class DevPlanner
             arguments.Add($"--{name}={value}");
         return new DevNodePlan(node, wish.Address(ports[SettingTable.Port, place]), PeerAddress(wish, ports, place), wish.Address(ports[SettingTable.HttpPort, place]), directory, arguments)
         {
+            SqlPort = ports.Kinds.Contains(SqlSettings.Port) ? ports[SqlSettings.Port, place] : 0,
             HasPassword = wish.Settings.Get(SettingTable.RequirePass).Length > 0,
             TlsOptions = wish.Tls.IsAsked ? " " + wish.Tls.Typed : "",
         };

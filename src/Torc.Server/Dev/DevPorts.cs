@@ -33,7 +33,7 @@ internal sealed class DevPorts
     internal static DevPorts Wanted(IReadOnlyList<int> nodes, SettingValues settings)
     {
         var owners = new Dictionary<int, string>();
-        Setting<int>[] kinds = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, .. new[] { SettingTable.ClusterPort, MemcachedSettings.Port }.Where(kind => settings.Get(kind) > 0)];
+        Setting<int>[] kinds = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, .. new[] { SettingTable.ClusterPort, MemcachedSettings.Port, SqlSettings.Port }.Where(kind => settings.Get(kind) > 0)];
         foreach (Setting<int> kind in kinds)
         {
             foreach (int node in nodes)
@@ -45,7 +45,13 @@ internal sealed class DevPorts
                     throw new SettingException($"{kind.Name}: node {node} would use {port}, which is the {owners[port]}. Keep the ports {nodes[^1] + 1} or more apart.");
             }
         }
-        return new DevPorts(kinds, kinds.ToDictionary(static kind => kind.Name, kind => nodes.Select(node => settings.Get(kind) + node).ToArray(), StringComparer.Ordinal));
+        Dictionary<string, int[]> ports = kinds.ToDictionary(static kind => kind.Name, kind => nodes.Select(node => settings.Get(kind) + node).ToArray(), StringComparer.Ordinal);
+        if (!settings.IsDefault(SqlSettings.Port))
+            return new DevPorts(kinds, ports);
+
+        // Nobody asked for the port of SQL, so it gives way to the others.
+        ports[SqlSettings.Port.Name] = Rising([.. nodes.Select(static node => SqlSettings.DevPort + node)], port => !owners.ContainsKey(port))!;
+        return new DevPorts([.. kinds, SqlSettings.Port], ports);
     }
 
     /// <summary>The same where all are free, else with others in place of those that are not; <paramref name="changes"/> names them for people.</summary>

@@ -1,5 +1,4 @@
 using System.IO.Pipelines;
-using Microsoft.AspNetCore.Connections;
 
 namespace Torc.Server.Hosting;
 
@@ -11,6 +10,9 @@ internal static class Farewell
 {
     private const long UnreadBytesMax = 256L << 20;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <summary>It is how a read or a write tells that the connection is over.</summary>
+    internal static bool IsGone(Exception error) => error is IOException or OperationCanceledException or InvalidOperationException;
 
     /// <summary>To a connection that is not taken, and has been sent nothing else.</summary>
     internal static async Task Say(IDuplexPipe connection, byte[] lastWords)
@@ -42,7 +44,7 @@ internal static class Farewell
                     return;
             }
         }
-        catch (Exception over) when (over is IOException or OperationCanceledException or InvalidOperationException or ConnectionAbortedException)
+        catch (Exception over) when (IsGone(over))
         {
             // It is gone, or had its time.
         }

@@ -18,7 +18,7 @@ internal sealed class ListeningPorts : IDisposable
     {
         var ports = new ListeningPorts();
         IPAddress address = IPAddress.Parse(settings.Get(SettingTable.Bind));
-        foreach (Setting<int> setting in new[] { SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, MemcachedSettings.Port }.Where(setting => settings.Get(setting) > 0))
+        foreach (Setting<int> setting in new[] { SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, MemcachedSettings.Port, SqlSettings.Port }.Where(setting => settings.Get(setting) > 0))
         {
             int port = settings.Get(setting);
             try

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Torc.Node;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Sql;
 using Torc.Node.Control;
 using Torc.Node.Sessions;
 using Torc.Server.CommandLine;
@@ -165,11 +166,14 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
     /// <summary>The same.</summary>
     internal Func<Dictionary<Setting, object>>? FixedSettings { get; set; }
 
+    /// <summary>The same.</summary>
+    public ISqlRunner? Sql { get; internal set; }
+
     public long AskForChange(ClusterWish wish) => Control!.Ask(wish);
 
     public long LastChangeAskedFor => Control?.LastRequest ?? 0;
 
-    public bool Unblock(long clientId, bool withError) => clients.Unblock(clientId, withError);
+    public bool Unblock(long clientId, bool withError) => Sql?.TryCancel(clientId) == true || clients.Unblock(clientId, withError);
 
     public Session? FindSession(long clientId) => clients.FindSession(clientId);
 

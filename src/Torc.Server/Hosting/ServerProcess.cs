@@ -7,6 +7,7 @@ using Torc.Server.Http;
 using Torc.Server.Logging;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
+using Torc.Server.Sql;
 using Torc.Server.Tls;
 using Torc.Server.Users;
 using Torc.Storage.Disk;
@@ -67,8 +68,11 @@ internal static class ServerProcess
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax), Tls = tls };
         using var users = new UsersHost(host.Parts.Node, live, log);
         host.Surroundings.StopRequested = stop.Ask;
+        EmbeddedSqlite.Offer();
+        var sql = new SqlRunner(live, clients, host.OpenClient);
+        host.Surroundings.Sql = sql;
         exposure.IsOpen = () => host.Parts.Node.Access.IsOpen;
-        WebApplication web = MakeWeb(ports, provider, listener, host, new Door(shares.Peers, []), transport, http, report, survey);
+        WebApplication web = MakeWeb(ports, provider, listener, host, sql, new Door(shares.Peers, []), transport, http, report, survey);
 
         await Serve(web, settings, listener, host, report, clients, stop, log);
 
@@ -128,7 +132,7 @@ internal static class ServerProcess
     }
 
     private static WebApplication MakeWeb(
-        ListeningPorts ports, LineLoggerProvider provider, RespListener listener, NodeHost host, Door peers, LoopTransport transport, HttpConnections http, NodeReport report, ClusterSurvey survey)
+        ListeningPorts ports, LineLoggerProvider provider, RespListener listener, NodeHost host, SqlRunner sql, Door peers, LoopTransport transport, HttpConnections http, NodeReport report, ClusterSurvey survey)
     {
         // An empty builder: neither environment variables nor files of ASP.NET Core configure a node.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ApplicationName = "torc" });
@@ -146,6 +150,8 @@ internal static class ServerProcess
                 kestrel.Listen(ports.ForLoops(SettingTable.ClusterPort, listener.Door), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: true))));
             if (ports.Has(MemcachedSettings.Port))
                 kestrel.Listen(ports.ForLoops(MemcachedSettings.Port, listener.Door), options => options.Run(host.Tls.AddDoor(MemcachedPort.Tls).Before(connection => MemcachedPort.Serve(connection, listener))));
+            if (ports.Has(SqlSettings.Port))
+                kestrel.Listen(ports.ForLoops(SqlSettings.Port, listener.Door), options => options.Run(new PostgresPort(sql, listener, host.Tls).Serve));
             kestrel.Listen(ports.ForLoops(SettingTable.PeerPort, peers), options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);

@@ -108,7 +108,7 @@ public static class SettingTable
     /// <summary>All of them, in declaration order.</summary>
     public static IReadOnlyList<Setting> All { get; } =
     [
-        Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, Bind, EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
+        Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, Bind, EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
         FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCentre, Rack, Weight, Partitions, ReplicationFactor, LevelMax, HeartbeatIntervalMs, PeerDownMs, ClockSkewMaxMs,
         ReadConsistency, WriteConsistency, ReadTimeoutMs, WriteTimeoutMs, SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
@@ -118,6 +118,7 @@ public static class SettingTable
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
+        .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
         .. TlsSettings.All,
     ];

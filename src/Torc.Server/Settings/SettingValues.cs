@@ -173,7 +173,7 @@ public sealed class SettingValues
 
     private void CheckPorts()
     {
-        Setting<int>[] ports = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, SettingTable.ClusterPort, MemcachedSettings.Port];
+        Setting<int>[] ports = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, SettingTable.ClusterPort, MemcachedSettings.Port, SqlSettings.Port];
         for (int later = 1; later < ports.Length; later++)
         {
             for (int earlier = 0; earlier < later; earlier++)

@@ -38,7 +38,7 @@ internal sealed class SessionMemory
 
     internal string Database { get; private set; }
 
-    internal bool IsInTransaction { get; private set; }
+    internal bool IsInTransaction { get; set; }
 
     /// <summary>Commands that make a new connection what the last one was, in order; each as it is sent. Without one that is needed nothing may be sent after it.</summary>
     internal IEnumerable<(byte[] Command, bool IsNeeded)> Told => _told.Select(static told => (told.Command, told.Name == "select"));

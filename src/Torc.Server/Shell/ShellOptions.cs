@@ -13,6 +13,9 @@ internal enum ReplyStyle
     Readable,
     Raw,
     Json,
+
+    /// <summary>Of <c>torc sql</c> only.</summary>
+    Csv,
 }
 
 /// <summary>An option of <c>torc cli</c>: the names of redis-cli, so that habits and scripts carry over.</summary>
@@ -55,6 +58,9 @@ internal sealed record ShellOptions
 
     internal ReplyStyle Style { get; init; }
 
+    /// <summary>Of <c>torc sql</c>: the file with the statements.</summary>
+    internal string? ScriptPath { get; init; }
+
     internal bool AsksForHelp { get; init; }
 
     /// <summary>How many words of the command line were options; the rest is the command.</summary>
@@ -78,8 +84,12 @@ internal sealed record ShellOptions
 
     /// <param name="words">What follows <c>torc cli</c>.</param>
     /// <param name="variable">Looks up an environment variable.</param>
-    internal static ShellOptions Read(IReadOnlyList<string> words, Func<string, string?> variable)
+    internal static ShellOptions Read(IReadOnlyList<string> words, Func<string, string?> variable) => Read(words, variable, CliCommand.Name, All);
+
+    /// <summary>For a command of another name, with the options that it has.</summary>
+    internal static ShellOptions Read(IReadOnlyList<string> words, Func<string, string?> variable, string command, IReadOnlyList<ShellOption> offered)
     {
+        string help = $"See 'torc {command} --help'.";
         ShellOptions options = FromEnvironment(variable);
         int at = 0;
         while (at < words.Count && words[at].StartsWith('-') && words[at].Length > 1)
@@ -91,11 +101,11 @@ internal sealed record ShellOptions
                 return options with { AsksForHelp = true };
             int equals = word.StartsWith("--", StringComparison.Ordinal) ? word.IndexOf('=', StringComparison.Ordinal) : -1;
             string name = equals < 0 ? word : word[..equals];
-            ShellOption option = All.FirstOrDefault(known => known.Names.Contains(name)) ?? throw new SettingException(Unknown(name));
+            ShellOption option = offered.FirstOrDefault(known => known.Names.Contains(name)) ?? throw new SettingException($"{Unknown(name, offered)} {help}");
             if (option.Value is null && equals >= 0)
-                throw new SettingException($"{name} takes no value. See 'torc cli --help'.");
+                throw new SettingException($"{name} takes no value. {help}");
             if (option.Value is not null && equals < 0 && at == words.Count)
-                throw new SettingException($"{name} needs a value: {name} {option.Value}. See 'torc cli --help'.");
+                throw new SettingException($"{name} needs a value: {name} {option.Value}. {help}");
             string value = option.Value is null ? "" : equals >= 0 ? word[(equals + 1)..] : words[at++];
             options = option.Apply(options, value);
         }
@@ -133,12 +143,12 @@ internal sealed record ShellOptions
             ? number
             : throw new SettingException($"{option} '{text}' is not a number from {least} to {most}.");
 
-    private static string Unknown(string name)
+    private static string Unknown(string name, IReadOnlyList<ShellOption> offered)
     {
-        string? nearest = NearestName.Of(name, All.SelectMany(static option => option.Names));
+        string? nearest = NearestName.Of(name, offered.SelectMany(static option => option.Names));
         var text = new StringBuilder($"unknown option {name}.");
         if (nearest is not null && nearest.StartsWith("--", StringComparison.Ordinal))
             text.Append(CultureInfo.InvariantCulture, $" Did you mean {nearest}?");
-        return text.Append(" See 'torc cli --help'.").ToString();
+        return text.ToString();
     }
 }

@@ -151,7 +151,7 @@ internal sealed class TlsDoor(TlsPort port, Func<TlsPolicy> policyNow, ILogger l
     private async Task Refuse(ConnectionContext connection, string reason, bool isTold)
     {
         Note(connection, reason);
-        await Farewell.Say(connection.Transport, isTold ? Encoding.UTF8.GetBytes(port.Refusal(reason)) : []);
+        await Farewell.Say(connection.Transport, isTold ? port.LastWords(reason) : []);
     }
 
     private void Note(ConnectionContext connection, string reason)

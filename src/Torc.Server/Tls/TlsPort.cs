@@ -21,6 +21,11 @@ internal sealed record TlsPort(string Name, Setting<TlsMode> Mode, Setting<Certi
         $"HTTP/1.1 403 Forbidden\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: {Encoding.UTF8.GetByteCount(reason) + 1}\r\nConnection: close\r\n\r\n{reason}\n");
 
     internal bool IsForNodes => Demand is null;
+
+    /// <summary>In the place of <see cref="Refusal"/>, for a protocol that is no text.</summary>
+    internal Func<string, byte[]>? BinaryRefusal { get; init; }
+
+    internal byte[] LastWords(string reason) => BinaryRefusal?.Invoke(reason) ?? Encoding.UTF8.GetBytes(Refusal(reason));
 }
 
 /// <summary>A feature of a connection whose other end has shown a certificate that holds.</summary>

@@ -19,6 +19,8 @@ public sealed class PackageTests
         Tool.Run("dotnet", "pack", Project, "-c", "Release", "--no-build", "-o", root.Sub("package")).ShouldSucceed();
         File.WriteAllText(root.Sub("nuget.config"), $"""<configuration><packageSources><clear /><add key="here" value="{root.Sub("package")}" /></packageSources></configuration>""");
         Tool.Run("dotnet", "tool", "install", "Torc", "--tool-path", root.Sub("tools"), "--configfile", root.Sub("nuget.config")).ShouldSucceed();
+        Directory.GetFiles(root.Sub("tools"), "*e_sqlite3*", SearchOption.AllDirectories).Select(static path => path.Split('/')[^3])
+            .ShouldBe(["linux-x64", "linux-arm64", "linux-musl-x64", "linux-musl-arm64"], ignoreOrder: true);
         ShouldStartCluster(root, Path.Combine(root.Sub("tools"), "torc"));
     }
 
@@ -32,18 +34,21 @@ public sealed class PackageTests
         Tool.Compile("publish", Project, "-c", "Release", "-r", "linux-x64", "--self-contained", "-p:PublishSingleFile=true", "-o", root.Sub("out")).ShouldSucceed();
 
         locks.Select(File.ReadAllText).ShouldBe(before);
+        Directory.GetFiles(root.Sub("out"), "*.so").ShouldBeEmpty();
         ShouldStartCluster(root, Path.Combine(root.Sub("out"), "torc"));
     }
 
     /// <summary>Gives a shell the commands that it names, as they stand.</summary>
     private static void ShouldStartCluster(TemporaryDirectory root, string program)
     {
-        int ports = FreePorts.Take(9);
+        int ports = FreePorts.Take(12);
         string home = Directory.CreateDirectory(root.Sub("home")).FullName;
-        using TorcProcess dev = TorcProcess.StartOther(program, home, "dev", $"--port={ports}", $"--peer-port={ports + 3}", $"--http-port={ports + 6}");
+        using TorcProcess dev = TorcProcess.StartOther(program, home, "dev", $"--port={ports}", $"--peer-port={ports + 3}", $"--http-port={ports + 6}", $"--sql-port={ports + 9}");
         Wait.Until("the cluster", () => dev.HasExited || dev.Output.Contains("Ctrl-C stops all nodes.", StringComparison.Ordinal), null, () => dev.Output + dev.Errors);
         string[] named = [.. dev.Output.Split('\n').Where(static line => line.Contains(" cli ", StringComparison.Ordinal))];
         named.Select(static line => Tool.Run("sh", "-c", line).ShouldSucceed().Output).ShouldBe(["OK\n", "world\n"], dev.Output + dev.Errors);
+        string psql = dev.Output.Split('\n').Single(static line => line.Contains(": psql ", StringComparison.Ordinal)).Split(": ")[1];
+        Tool.Run("sh", "-c", psql + " -XAtc 'SELECT sum(n) FROM generate_series(1, 3) n'").ShouldSucceed().Output.ShouldBe("6\n");
         Directory.Exists(Path.Combine(home, "torc-data", "node-2")).ShouldBeTrue();
         dev.Signal(Signals.Interrupt);
         dev.WaitForExit().ShouldBe(ExitCode.Done, dev.Output + dev.Errors);

@@ -16,6 +16,7 @@ public sealed class LayerTests
         ["Torc.Protocols"] = ["Torc.Base"],
         ["Torc.Scripts"] = ["Torc.Base", "Torc.Protocols"],
         ["Torc.Search"] = ["Torc.Base", "Torc.Protocols"],
+        ["Torc.Sql"] = ["Torc.Base", "Torc.Protocols", "Torc.Search"],
         ["Torc.Node"] = ["Torc.Base", "Torc.Core", "Torc.Storage", "Torc.Protocols", "Torc.Scripts", "Torc.Search"],
     };
 
@@ -57,6 +58,20 @@ public sealed class LayerTests
         ["Running"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Tables", "Vectors"],
         ["Questions"] = ["Definitions", "Documents", "Indexing", "Matching", "Queries", "Running", "Words"],
         ["Aggregates"] = ["Definitions", "Documents", "Indexing", "Queries", "Questions", "Running", "Words"],
+        ["Rows"] = ["Definitions", "Documents", "Indexing", "Queries", "Running", "Tables", "Words"],
+    };
+
+    private static readonly Dictionary<string, string[]> SqlRooms = new()
+    {
+        ["Syntax"] = [],
+        ["Values"] = ["Syntax"],
+        ["Sqlite"] = ["Values"],
+        ["Tables"] = ["Sqlite", "Syntax", "Values"],
+        ["Functions"] = ["Sqlite", "Syntax", "Tables", "Values"],
+        ["Catalog"] = ["Functions", "Syntax", "Tables", "Values"],
+        ["Binding"] = ["Catalog", "Functions", "Sqlite", "Syntax", "Tables", "Values"],
+        ["Running"] = ["Binding", "Functions", "Sqlite", "Syntax", "Tables", "Values"],
+        ["Wire"] = ["Running", "Syntax", "Values"],
     };
 
     /// <summary>
@@ -125,13 +140,16 @@ public sealed class LayerTests
     public void Rooms_of_Search_know_only_what_they_build_on() => WrongEdges("Torc.Search", SearchRooms).ShouldBeEmpty();
 
     [Fact]
+    public void Rooms_of_Sql_know_only_what_they_build_on() => WrongEdges("Torc.Sql", SqlRooms).ShouldBeEmpty();
+
+    [Fact]
     public void Rooms_of_Node_know_only_what_they_build_on() => WrongEdges("Torc.Node", NodeRooms).ShouldBeEmpty();
 
     [Fact]
     public void Rooms_have_few_files() =>
         Repository.CodeFiles
             .Where(path => path.StartsWith("src/Torc.Node/", StringComparison.Ordinal) || path.StartsWith("src/Torc.Core/", StringComparison.Ordinal)
-                || path.StartsWith("src/Torc.Scripts/", StringComparison.Ordinal) || path.StartsWith("src/Torc.Search/", StringComparison.Ordinal))
+                || path.StartsWith("src/Torc.Scripts/", StringComparison.Ordinal) || path.StartsWith("src/Torc.Search/", StringComparison.Ordinal) || path.StartsWith("src/Torc.Sql/", StringComparison.Ordinal))
             .CountBy(path => path[..path.LastIndexOf('/')])
             .ShouldAllBe(room => room.Value <= FilesInRoomMax);
 

@@ -182,7 +182,8 @@ internal sealed class ClientConnection
     private void ActSoon(Action<Session> act) =>
         ThreadPool.UnsafeQueueUserWorkItem(static asked => asked.Client.Act(asked.Act), (Client: this, Act: act), preferLocal: false);
 
-    private void Act(Action<Session> act)
+    /// <summary>Under the lock, by a thread that holds no client's.</summary>
+    internal void Act(Action<Session> act)
     {
         int dispatched;
         TaskCompletionSource? reader;

@@ -17,6 +17,12 @@ internal sealed class ClientRegistry
     private ClientTraffic _atReset = ClientTraffic.None;
     private readonly Lock _leaving = new();
 
+    /// <summary>With the id of a client that has been closed.</summary>
+    internal event Action<long>? Left;
+
+    /// <summary>Whether a client that sends nothing is not idle all the same: SQL computes for it.</summary>
+    internal Func<long, bool> IsAtWork { get; set; } = static _ => false;
+
     internal int Count => _clients.Count;
 
     internal long Received => Interlocked.Read(ref _received);
@@ -61,6 +67,7 @@ internal sealed class ClientRegistry
             if (_clients.TryRemove(client.Id, out _))
                 _past += ClientTraffic.Of(client);
         }
+        Left?.Invoke(client.Id);
     }
 
     /// <summary>What INFO says of traffic begins anew; what /metrics says goes on rising.</summary>
@@ -109,7 +116,7 @@ internal sealed class ClientRegistry
     internal void EndOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
     {
         foreach ((_, ClientConnection client) in _clients)
-            client.EndIfOverdue(nowMicros, idleSecondsMax, stallSecondsMax);
+            client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsAtWork(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
     }
 
     /// <summary>For all that are connected; later ones are opened with it.</summary>

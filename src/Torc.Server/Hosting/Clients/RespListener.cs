@@ -25,6 +25,10 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     /// <summary>Whom the ports for clients take.</summary>
     internal Door Door { get; } = new(shares.Clients + DescriptorShares.Farewells, TooMany);
 
+    internal bool IsStarted => _open is not null;
+
+    internal bool IsStopping => _isStopping;
+
     /// <summary>From now on clients are served, those that came too early included.</summary>
     internal void Start(ClientOpener open)
     {
@@ -53,15 +57,13 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             await Farewell.Say(connection.Transport, MemcachedPort.InItsWords(connection, Stopping));
             return;
         }
-        if (exposure.Denies(connection))
+        if (Denies(connection))
         {
-            clients.CountRejected();
             await Farewell.Say(connection.Transport, MemcachedPort.InItsWords(connection, Denied));
             return;
         }
-        if (clients.Count >= ClientsMax)
+        if (HasNoRoom())
         {
-            clients.CountRejected();
             await Farewell.Say(connection.Transport, MemcachedPort.Has(connection) ? MemcachedPort.TooMany : TooMany);
             return;
         }
@@ -76,6 +78,19 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             clients.Remove(client);
             log.ClientClosed(id, client.Address, client.EndReason.Length > 0 ? client.EndReason : "it left");
         }
+    }
+
+    /// <summary>Protected mode keeps a new client out, which is counted.</summary>
+    internal bool Denies(ConnectionContext connection) => Counted(exposure.Denies(connection));
+
+    /// <summary>A new client is one too many, which is counted.</summary>
+    internal bool HasNoRoom() => Counted(clients.Count >= ClientsMax);
+
+    private bool Counted(bool isRejected)
+    {
+        if (isRejected)
+            clients.CountRejected();
+        return isRejected;
     }
 
     private int ClientsMax => Math.Min(clientsMax(), shares.ClientsBeside(LibcFile.OpenCount));

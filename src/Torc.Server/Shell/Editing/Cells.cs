@@ -29,7 +29,7 @@ internal static class Cells
 
     internal static int WidthOf(string text) => text.EnumerateRunes().Sum(WidthOf);
 
-    private static int WidthOf(Rune rune)
+    internal static int WidthOf(Rune rune)
     {
         if (rune.IsAscii)
             return 1;

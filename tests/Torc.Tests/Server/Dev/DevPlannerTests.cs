@@ -96,7 +96,7 @@ public sealed class DevPlannerTests
         Dictionary<string, string> given = new() { ["port"] = "7000", ["peer-port"] = "7003", ["http-port"] = "7006" };
         DevPorts ports = DevPorts.Wanted([0, 1, 2], SettingSources.Read(given, new Dictionary<string, string>(), null)).Free(static port => port != 7001, out _);
 
-        ports.All.Distinct().Count().ShouldBe(9);
+        ports.All.Distinct().Count().ShouldBe(12);
         Enumerable.Range(0, 3).Select(node => ports[SettingTable.Port, node]).ShouldBe([7000, 7002, 7009]);
     }
 

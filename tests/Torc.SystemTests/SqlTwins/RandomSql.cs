@@ -1,0 +1,52 @@
+using System.Text;
+using System.Text.RegularExpressions;
+
+namespace Torc.SystemTests.SqlTwins;
+
+/// <summary>Draws statements from <see cref="SqlGrammar"/>, over three tables with the same columns.</summary>
+internal sealed partial class RandomSql(int seed)
+{
+    private const int DepthMax = 2;
+    private static readonly (string Name, int Rows, string Options)[] Tables = [("sales", 120, ""), ("docs", 40, " WITH (prefix = 'doc:', type = 'json')"), ("shops", 12, " WITH (prefix = 'shop:')")];
+
+    private readonly Random _random = new(seed);
+
+    internal static IEnumerable<string> Definitions(bool isTorc) => Tables.Select(table =>
+        $"CREATE TABLE {table.Name} (id integer PRIMARY KEY, grp integer, qty bigint, price numeric(10, 2), ratio double precision, name text, tag varchar(8) DEFAULT 'red', " +
+        $"note text{(isTorc ? " NOINDEX" : "")}, ok boolean, day date, at timestamp, doc jsonb){(isTorc ? table.Options : "")}");
+
+    /// <summary>Rows, then every form of a query in each round with changes behind them, then mistakes, and at last all that is left.</summary>
+    internal IEnumerable<string> Statements(int rounds) =>
+    [
+        .. Tables.Select(table => $"INSERT INTO {table.Name} VALUES {string.Join(", ", Enumerable.Range(1, table.Rows).Select(id => Draw($"({id}, {{row}})")))}"),
+        .. Enumerable.Range(0, rounds).SelectMany(static _ => SqlGrammar.Queries.Concat(SqlGrammar.Changes)).Concat(SqlGrammar.Mistakes).Select(Draw),
+        .. Tables.Select(static table => $"SELECT * FROM {table.Name}"),
+    ];
+
+    private string Draw(string form) => Expand(form, "a", 0);
+
+    private string Expand(string form, string aliases, int depth)
+    {
+        while (InnermostChoice().Match(form) is { Success: true } choice)
+            form = new StringBuilder(form).Remove(choice.Index, choice.Length).Insert(choice.Index, One(choice.Groups[1].Value.Split(';'))).ToString();
+        return Place().Replace(form, place => place.Value == "§" ? $"{aliases[_random.Next(aliases.Length)]}"
+            : place.Groups["null"].Success && _random.Next(7) == 0 ? "NULL"
+            : Rule(place.Groups["rule"].Value, place.Groups["aliases"].Success ? place.Groups["aliases"].Value : aliases, depth));
+    }
+
+    private string Rule(string name, string aliases, int depth)
+    {
+        bool isExpression = SqlGrammar.Rules.ContainsKey($"{name}.");
+        if (isExpression && (depth >= DepthMax || _random.Next(10) < 1 + (4 * depth)))
+            name += depth > 0 && _random.Next(5) == 0 ? "=" : ".";
+        return Expand(One(SqlGrammar.Rules[name]), aliases, isExpression ? depth + 1 : depth);
+    }
+
+    private string One(string[] forms) => forms[_random.Next(forms.Length)];
+
+    [GeneratedRegex("«([^«»]*)»")]
+    private static partial Regex InnermostChoice();
+
+    [GeneratedRegex(@"§|\{(?<rule>[a-z]+=?)(?<null>\?)?(:(?<aliases>[a-c]+))?\}")]
+    private static partial Regex Place();
+}

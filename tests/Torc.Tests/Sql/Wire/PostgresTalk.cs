@@ -1,0 +1,119 @@
+using System.Buffers.Binary;
+using System.Text;
+using Torc.Protocols.Resp;
+using Torc.Sql;
+using Torc.Sql.Wire;
+
+namespace Torc.Tests.Sql.Wire;
+
+/// <summary>A session whose store has no tables, and whose answers are written as words.</summary>
+internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
+{
+    private readonly PostgresSession _session;
+    private readonly List<byte> _sent = [];
+
+    public PostgresTalk(params string[] settings)
+    {
+        _session = new PostgresSession(this, this);
+        _session.Open((Startup)Opening.Parse(Fields([3 << 16, "user", "ann", .. settings, ""])), new CancelRequest(1, 2));
+        Greeting = Say();
+    }
+
+    public string Greeting { get; }
+
+    public bool IsOver { get; private set; }
+
+    public int PieceBytesMax { get; private set; }
+
+    public SqlLimits Limits { get; init; } = new();
+
+    public string User => "ann";
+
+    public long Id => 1;
+
+    public long WallMicros => 0;
+
+    public long MonotonicMicros => 0;
+
+    public bool IsCancelled => false;
+
+    public static byte[] Message(char kind, params object[] fields) => [(byte)kind, .. Fields([Fields(fields).Length + 4]), .. Fields(fields)];
+
+    /// <summary>The answers to bytes, each of which pieces comes by itself.</summary>
+    public string Say(params byte[][] pieces)
+    {
+        foreach (byte[] piece in pieces)
+            IsOver |= !_session.Receive(piece);
+        List<string> words = [];
+        for (Span<byte> rest = _sent.ToArray(); !rest.IsEmpty;)
+        {
+            int end = 1 + BinaryPrimitives.ReadInt32BigEndian(rest[1..]);
+            words.Add((char)rest[0] + Shown((char)rest[0], rest[5..end]));
+            rest = rest[end..];
+        }
+        _sent.Clear();
+        return string.Join(' ', words);
+    }
+
+    public string Query(string text) => Say(Message('Q', text));
+
+    public RespValue[] Call(ReadOnlySpan<byte> commands, int count)
+    {
+        ReadOnlySpan<byte> noIndexes = "*1\r\n:1\r\n"u8;
+        new RespReplyReader().Read(ref noIndexes, out RespValue? reply, out _);
+        return [.. Enumerable.Repeat(reply!, count)];
+    }
+
+    public void Sleep(int milliseconds) => throw new NotSupportedException();
+
+    public void FillRandom(Span<byte> bytes) => bytes.Fill(7);
+
+    public void Send(ReadOnlyMemory<byte> bytes)
+    {
+        PieceBytesMax = Math.Max(PieceBytesMax, bytes.Length);
+        _sent.AddRange(bytes.Span);
+    }
+
+    public void Begin(string text)
+    {
+    }
+
+    public void Rest()
+    {
+    }
+
+    public void Dispose() => _session.Dispose();
+
+    private static byte[] Fields(object[] fields) => [.. fields.SelectMany(static field => field switch
+    {
+        string text => Encoding.UTF8.GetBytes(text + "\0"),
+        char letter => [(byte)letter],
+        short small => BitConverter.GetBytes(BinaryPrimitives.ReverseEndianness(small)),
+        int number => BitConverter.GetBytes(BinaryPrimitives.ReverseEndianness(number)),
+        _ => (byte[])field,
+    })];
+
+    private static string Shown(char kind, ReadOnlySpan<byte> body)
+    {
+        string[] texts = Encoding.UTF8.GetString(body).Split('\0');
+        return kind switch
+        {
+            'E' or 'N' => $"({string.Join(',', texts.Where(static field => field is ['C' or 'P', ..]).Select(static field => field[1..]))})",
+            'C' or 'Z' or 'd' => $"({texts[0]})",
+            'S' => $"({texts[0]}={texts[1]})",
+            'D' or 't' => $"({string.Join(',', Values(kind, new MessageReader(body)))})",
+            _ => "",
+        };
+    }
+
+    private static string[] Values(char kind, MessageReader reader)
+    {
+        string[] values = new string[reader.Count()];
+        for (int place = 0; place < values.Length; place++)
+        {
+            int number = reader.Int32();
+            values[place] = kind == 't' ? $"{number}" : number < 0 ? "null" : reader.Take(number) is var bytes && bytes is [0, ..] ? Convert.ToHexString(bytes) : Encoding.UTF8.GetString(bytes);
+        }
+        return values;
+    }
+}
