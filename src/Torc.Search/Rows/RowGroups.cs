@@ -8,18 +8,28 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
 {
     private const int BytesOfTotal = 48;
 
+    /// <summary>With more groups, of which most have one row, to look for a row's group costs more than it saves.</summary>
+    private const int LoneGroupsMax = 16_384;
+
     private readonly RowSum[] _sums = [.. sums];
     private readonly NameTable _groups = new(seed: 0);
     private Total[] _totals = [];
-    private long _extremeBytes;
+    private long _extremeBytes, _rows;
 
     public long Bytes => _groups.Bytes + ((long)_groups.Count * _sums.Length * BytesOfTotal) + _extremeBytes;
 
     /// <param name="group">The shown cells.</param>
     /// <param name="row">All cells.</param>
     /// <param name="starts">Where each begins, and where the last ends.</param>
-    public void Add(ReadOnlySpan<byte> group, ReadOnlySpan<byte> row, int[] starts)
+    /// <param name="lone">Gets the row as a group of its own, when rows are not grouped any more.</param>
+    public void Add(ReadOnlySpan<byte> group, ReadOnlySpan<byte> row, int[] starts, ByteWriter lone)
     {
+        if (_groups.Count > LoneGroupsMax && _groups.Count * 10L > _rows * 9)
+        {
+            WriteLone(group, row, starts, lone);
+            return;
+        }
+        _rows++;
         int first = (group.IsEmpty && _groups.Count > 0 ? 0 : _groups.FindOrAdd(group, out _)) * _sums.Length;
         if (first == _totals.Length)
             Array.Resize(ref _totals, Math.Max(2 * first, _sums.Length));
@@ -48,6 +58,16 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
                 Cell cell = sum.Summing <= Summing.Count ? Cell.Of(total.Count) : total.Count == 0 ? default : sum.Summing == Summing.Sum ? total.Sum : Cell.At(total.Extreme);
                 cell.Write(to);
             }
+        }
+    }
+
+    private void WriteLone(ReadOnlySpan<byte> group, ReadOnlySpan<byte> row, int[] starts, ByteWriter to)
+    {
+        to.Write(group);
+        foreach (RowSum sum in _sums)
+        {
+            Cell cell = sum.Summing == Summing.Rows ? Cell.Of(1L) : Cell.At(row[starts[sum.Column]..]);
+            (sum.Summing <= Summing.Count ? Cell.Of(cell.IsNull ? 0L : 1L) : cell).Write(to);
         }
     }
 

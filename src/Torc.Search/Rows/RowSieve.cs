@@ -83,7 +83,7 @@ public sealed class RowSieve
         ReadOnlySpan<byte> shown = row[.._starts[_scan.Shown]];
         if (_groups is not null)
         {
-            _groups.Add(shown, row, _starts);
+            _groups.Add(shown, row, _starts, _rows);
         }
         else if (_first is not null)
         {

@@ -18,8 +18,6 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     /// <summary>So many times more partitions than are counted for an estimate.</summary>
     private const int EstimateDivisor = 32;
 
-    private const double RowsInGroup = 30;
-
     private static readonly TableColumn AnyCell = TableColumn.Of("", Values.SqlType.Int4, Origin.Kind);
 
     private readonly List<TableColumn> _shown = [];
@@ -51,7 +49,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     public int Width => Math.Max(_shown.Count + Sums.Count, 1);
 
-    public double Rows => _rows ??= Count() / (Sums.Count > 0 ? RowsInGroup : 1);
+    /// <summary>Groups may be as many.</summary>
+    public double Rows => _rows ??= Count();
 
     /// <summary>The place of a column in the rows.</summary>
     public int Show(TableColumn column)

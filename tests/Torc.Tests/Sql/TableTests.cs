@@ -118,6 +118,17 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
+    public void Rows_that_hardly_share_groups_have_the_same_sums()
+    {
+        const int Rows = 18_000;
+        var one = new IndexedCluster(1, partitions: 1, shards: 1);
+        using var sql = new LoopSql(one);
+        one.Ask(0, "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC t TAG none NUMERIC").ShouldBe("+OK");
+        one.Fill(Rows);
+        sql.Run("SELECT count(*), count(none), sum(n), avg(n), min(t), max(none) FROM i WHERE n % 2 = 1").ShouldBe($"{Rows / 2}|0|{Rows * Rows / 4}|{Rows / 2}|odd|∅", sql.Error?.Message);
+    }
+
+    [Fact]
     public void Limits_are_named()
     {
         Fill();

@@ -1,6 +1,7 @@
 using Torc.Core.Replication;
 using Torc.Node.Commands.Keys;
 using Torc.Protocols.Resp;
+using Torc.Search.Words;
 
 namespace Torc.Node.Commands.Units;
 
@@ -89,22 +90,17 @@ internal static class TransactionCommands
 
         protected override void Issue(PlanContext context, int part) => MovedRow.Ask(context, context.Arguments[part + 1], Levels.AtLeastQuorum(context.Call.ReadLevel), InternalCommands.Head);
 
-        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
-        {
-            byte[] key = context.Arguments[part + 1].ToArray();
-            byte keyspace = context.Call.Keyspace;
-            if (!IsIn(context.Session.Watched, keyspace, key) && !IsIn(_found, keyspace, key))
-                _found.Add(new WatchedKey(keyspace, key, MovedRow.From(reply)));
-        }
+        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
+            _found.Add(new WatchedKey(context.Call.Keyspace, context.Arguments[part + 1].ToArray(), MovedRow.From(reply)));
 
+        /// <summary>A key that is watched already stays as it was then.</summary>
         protected override void OnAllDone(PlanContext context)
         {
-            context.Session.Watched.AddRange(_found);
+            List<WatchedKey> watched = context.Session.Watched;
+            HashSet<byte[]> keys = new(watched.Where(other => other.Keyspace == context.Call.Keyspace).Select(static other => other.Key), BytesComparer.Instance);
+            watched.AddRange(_found.Where(found => keys.Add(found.Key)));
             context.Reply.Ok();
             context.Finish();
         }
-
-        private static bool IsIn(List<WatchedKey> watched, byte keyspace, byte[] key) =>
-            watched.Exists(other => other.Keyspace == keyspace && other.Key.AsSpan().SequenceEqual(key));
     }
 }
