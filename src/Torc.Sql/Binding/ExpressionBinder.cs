@@ -36,7 +36,7 @@ internal sealed class ExpressionBinder
     {
         int loose = _scope.Loose.Count;
         Typed bound = BindNode(expression) with { At = expression.At };
-        _translation.Count(bound);
+        _translation.Count(bound.Sql.Length, bound.At);
         if (_scope.Grouped.Count > 0 && _scope.Grouped.Contains(bound.Sql))
             _scope.Loose.RemoveRange(loose, _scope.Loose.Count - loose);
         return bound;
@@ -177,9 +177,10 @@ internal sealed class ExpressionBinder
 
     private Typed Choose(Case branches)
     {
-        string[] conditions = [.. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))];
+        string[] conditions = branches.Operand is null ? ["", .. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))]
+            : [.. _operators.Comparable("=", [Settled(branches.Operand), .. branches.Branches.Select(branch => Bind(branch.When))], branches.At).Select(static value => value.Sql)];
         Typed[] results = _translation.Unify([Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)), .. branches.Branches.Select(branch => Bind(branch.Then))], "CASE");
-        return new Typed($"(CASE {string.Concat(conditions.Zip(results[1..], static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)", results[0].Type);
+        return new Typed($"(CASE {conditions[0]} {string.Concat(conditions.Skip(1).Zip(results[1..], static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)", results[0].Type);
     }
 
     private Typed Converted(Cast cast)

@@ -36,11 +36,12 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
             case Join join:
                 return Joined(join);
             case QuerySource inner:
-                BoundQuery query = new QueryBinder(translation).Bind(inner.Query, scope.Outer);
+                BoundQuery query = translation.Once(() => new QueryBinder(translation).Bind(inner.Query, scope.Outer));
                 return Derived($"({query.Sql})", alias, inner.Alias ?? new Alias(alias), ColumnsOf(query), source.At);
             case FunctionSource function:
                 return Called(function, alias);
             case NamedSource { Table: { Schema: null } name } named when scope.FindCommonTable(name.Name) is { } common:
+                translation.Count(common.Work, source.At);
                 return Derived(common.Alias, alias, named.Alias ?? new Alias(name.Name), ColumnsOf(common.Query), source.At);
             case NamedSource named when CatalogTables.Find(named.Table.Schema, named.Table.Name) is { } catalog:
                 JoinedRows rows = translation.Join(catalog.Open(translation.Session));

@@ -76,11 +76,11 @@ internal sealed class QueryBinder(Translation translation)
             throw new SqlException(SqlState.DuplicateAlias, $"WITH query name {SqlException.Quote(table.Name)} specified more than once", table.At);
         string alias = translation.NewName();
         SetOperation? union = table is { MayRecurse: true, Query: { Body: SetOperation { Operator: "union" } operation, Order: [], Limit: null, Offset: null, With: [] } } ? operation : null;
-        BoundQuery first = Bind(union?.Left ?? table.Query, scope);
+        (long work, BoundQuery first) = (translation.Work, translation.Once(() => Bind(union?.Left ?? table.Query, scope)));
         if (table.Columns?.Length > first.Columns.Count)
             throw new SqlException(SqlState.BadReference, $"WITH query {SqlException.Quote(table.Name)} has fewer columns than are named", table.At);
         Typed Kept(Typed column) => union is null ? column : column with { Type = translation.Settled(column).Type with { Length = 0, Scale = null } };
-        scope.CommonTables[table.Name] = (alias, first with { Columns = [.. first.Columns.Select((column, place) => (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))] });
+        scope.CommonTables[table.Name] = new BoundTable(alias, first with { Columns = [.. first.Columns.Select((column, place) => (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))] }, translation.Work - work);
         if (union is null)
             return $"{alias} AS ({first.Sql})";
         BoundQuery next = Bind(union.Right, scope);

@@ -40,6 +40,11 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
 /// <param name="Argument">Null: count(*).</param>
 internal sealed record PartlyAggregate(string Mark, Summing? Summing, Attribute? Argument);
 
+/// <summary>A table of WITH.</summary>
+/// <param name="Alias">Its name in SQLite's SQL.</param>
+/// <param name="Work">Of binding it, with the tables that it uses.</param>
+internal sealed record BoundTable(string Alias, BoundQuery Query, long Work);
+
 /// <summary>What names mean within one SELECT, and what binding its expressions has found.</summary>
 internal sealed class Scope(Scope? outer)
 {
@@ -50,8 +55,7 @@ internal sealed class Scope(Scope? outer)
     /// <summary>What a name without a table can mean, in the order of *.</summary>
     public List<Attribute> Attributes { get; set; } = [];
 
-    /// <summary>The tables of WITH: their names in SQLite's SQL, and their columns.</summary>
-    public Dictionary<string, (string Alias, BoundQuery Query)> CommonTables { get; } = [];
+    public Dictionary<string, BoundTable> CommonTables { get; } = [];
 
     public (string Name, Window Window)[] Windows { get; set; } = [];
 
@@ -75,7 +79,7 @@ internal sealed class Scope(Scope? outer)
     /// <summary>The function of the select list that returns rows: its SQL, and its name in FROM.</summary>
     public (string Sql, string Alias)? Rows { get; set; }
 
-    public (string Alias, BoundQuery Query)? FindCommonTable(string name) => CommonTables.TryGetValue(name, out (string, BoundQuery) found) ? found : outer?.FindCommonTable(name);
+    public BoundTable? FindCommonTable(string name) => CommonTables.GetValueOrDefault(name) ?? outer?.FindCommonTable(name);
 
     public Relation FindRelation(string name, int at) => Relations.Find(relation => relation.Name == name) ?? outer?.FindRelation(name, at)
         ?? throw new SqlException(SqlState.NoTable, $"missing FROM-clause entry for table {SqlException.Quote(name)}", at);

@@ -26,15 +26,14 @@ internal interface IBindingSession : ISessionFacts
 /// <param name="values">Null: it is only to be described, and nothing is read.</param>
 internal sealed class Translation(IBindingSession session, List<SqlType?> parameters, object?[]? values) : IDisposable
 {
-    /// <summary>BETWEEN, CASE and names in GROUP BY bind an operand more than once, which multiplies where they are nested.</summary>
-    private const long WorkMax = 400_000_000;
+    /// <summary>BETWEEN and names in GROUP BY bind an operand more than once, and SQLite copies a table of WITH for each use. That multiplies where they are nested.</summary>
+    private const long WorkMax = 100_000_000;
 
     private const int WorkOfNode = 100;
 
     private readonly List<VirtualTable> _lent = [];
     private int _names;
     private int _sources;
-    private long _work;
 
     public IBindingSession Session => session;
 
@@ -48,10 +47,21 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     public string NewName() => $"r{_names++}";
 
-    public void Count(Typed bound)
+    /// <summary>About the letters of SQL that were written.</summary>
+    public long Work { get; private set; }
+
+    public void Count(long work, int at)
     {
-        if ((_work += WorkOfNode + bound.Sql.Length) > WorkMax)
-            throw new SqlException(SqlState.TooComplex, "the statement is too complex", bound.At);
+        session.Budget.Check();
+        if ((Work += WorkOfNode + work) > WorkMax)
+            throw new SqlException(SqlState.TooComplex, "the statement is too complex", at) { Hint = "Split it, and send many rows with COPY." };
+    }
+
+    /// <summary>SQLite would put the expressions of a subquery in each place where their columns are used. An OFFSET keeps it from that, so that random() has one value for a row.</summary>
+    public BoundQuery Once(Func<BoundQuery> bind)
+    {
+        (int before, BoundQuery query) = (VolatileCalls, bind());
+        return VolatileCalls == before ? query : query with { Sql = $"SELECT * FROM ({query.Sql}) LIMIT -1 OFFSET 0" };
     }
 
     public JoinedRows Join(IRowSource source)

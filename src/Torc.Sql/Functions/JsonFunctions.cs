@@ -38,7 +38,7 @@ internal static class JsonFunctions
         new("array_lower(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length > 0 ? 1 : null),
         new("array_position(array, any) int4", static a => a.Values[0] is not null && Array.IndexOf(a.Items(0), a.Values[1]) is >= 0 and int place ? place + 1 : null) { TakesNulls = true },
         new("array_to_string(array, text, text?) text", static a => TextFunctions.Joined(a.Text(1), a.Items(0).Select(item => item is not null ? TextForm.Format(item, a.Types[0].Element!) : a.Count > 2 ? a.Text(2) : null))),
-        new("string_to_array(text, text) text[]", static a => Arrays.Write(a.Text(0).Length == 0 ? [] : a.Text(0).Split(a.Text(1)))),
+        new("string_to_array(text, text) text[]", static a => Arrays.Write(a.Text(0).Length == 0 ? [] : a.Text(0).Split(a.Text(1)))) { Searches = true },
         new("@>(array, array) bool", static a => a.Items(0).OfType<object>().ToHashSet<object?>().IsSupersetOf(a.Items(1))),
         new("<@(array, array) bool", static a => a.Items(1).OfType<object>().ToHashSet<object?>().IsSupersetOf(a.Items(0))),
         new("&&(array, array) bool", static a => a.Items(0).OfType<object>().Intersect(a.Items(1)).Any()),
@@ -84,10 +84,14 @@ internal static class JsonFunctions
         {
             (JsonValueKind.Object, JsonValueKind.Object) => part.EnumerateObject().All(member => whole.TryGetProperty(member.Name, out JsonElement own) && Contains(own, member.Value, session)),
             (JsonValueKind.Array, JsonValueKind.Array) => part.EnumerateArray().All(item => whole.EnumerateArray().Any(own => Contains(own, item, session))),
-            (JsonValueKind.Array, not JsonValueKind.Object) when isRoot => whole.EnumerateArray().Any(own => JsonElement.DeepEquals(own, part)),
-            _ => JsonElement.DeepEquals(whole, part),
+            (JsonValueKind.Array, not JsonValueKind.Object) when isRoot => whole.EnumerateArray().Any(own => AreEqual(own, part)),
+            _ => AreEqual(whole, part),
         };
     }
+
+    /// <summary>The part is neither an object nor an array, or the whole is another kind.</summary>
+    private static bool AreEqual(JsonElement whole, JsonElement part) => whole.ValueKind == part.ValueKind
+        && (part.ValueKind == JsonValueKind.Number ? Equals(TextForm.Parse(whole.GetRawText(), SqlType.Numeric), TextForm.Parse(part.GetRawText(), SqlType.Numeric)) : JsonElement.DeepEquals(whole, part));
 
     private static string Merged(JsonElement one, JsonElement other)
     {

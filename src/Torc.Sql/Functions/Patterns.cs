@@ -8,7 +8,8 @@ namespace Torc.Sql.Functions;
 /// <summary>LIKE, and regular expressions in an engine that never backtracks.</summary>
 internal static partial class Patterns
 {
-    private const int PatternLengthMax = 10_000;
+    /// <summary>Nothing interrupts the compiling of an expression, whose time grows quickly with both.</summary>
+    private const int PatternLengthMax = 2_000, DifferentLettersMax = 200;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
@@ -33,8 +34,8 @@ internal static partial class Patterns
         RegexOptions options = RegexOptions.NonBacktracking | RegexOptions.Singleline | RegexOptions.CultureInvariant | (flags.Contains('i', StringComparison.Ordinal) ? RegexOptions.IgnoreCase : 0);
         if (_last is { } last && last.Pattern == pattern && last.Regex.Options == options)
             return last.Regex;
-        if (pattern.Length > PatternLengthMax || flags.AsSpan().ContainsAnyExcept("gic"))
-            throw new SqlException(SqlState.BadRegex, $"a regular expression has at most {PatternLengthMax} characters, and the flags g, i and c");
+        if (pattern.Length > PatternLengthMax || pattern.Distinct().Count() + pattern.AsSpan().Count("\\u") > DifferentLettersMax || flags.AsSpan().ContainsAnyExcept("gic"))
+            throw new SqlException(SqlState.BadRegex, $"a regular expression has at most {PatternLengthMax} characters, {DifferentLettersMax} different ones, and the flags g, i and c");
         try
         {
             return (_last = new Compiled(pattern, new Regex(Classes().Replace(pattern, static named => ClassOf(named.Value)), options, Patience))).Regex;

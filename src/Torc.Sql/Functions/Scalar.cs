@@ -52,6 +52,8 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 /// </summary>
 internal sealed class Scalar
 {
+    private const double SearchStepsMax = 1e10;
+
     private readonly string[] _parameters;
     private readonly Func<Arguments, object?> _body;
 
@@ -72,6 +74,9 @@ internal sealed class Scalar
     public bool TakesNulls { get; init; }
 
     public bool IsVolatile { get; init; }
+
+    /// <summary>It looks for its second argument in its first. Nothing interrupts that, and at worst it takes the product of their lengths.</summary>
+    public bool Searches { get; init; }
 
     /// <summary>It returns an array, of which each item is a row.</summary>
     public bool ReturnsRows { get; init; }
@@ -104,7 +109,7 @@ internal sealed class Scalar
         }
         : SqlType.Named(Result);
 
-    public object? Run(in Arguments arguments) => !TakesNulls && Array.IndexOf(arguments.Values, null) >= 0 ? null : _body(arguments) switch
+    public object? Run(in Arguments arguments) => !TakesNulls && Array.IndexOf(arguments.Values, null) >= 0 ? null : Compute(arguments) switch
     {
         bool truth => truth ? 1L : 0L,
         int number => (long)number,
@@ -121,6 +126,10 @@ internal sealed class Scalar
         ("time" or "array", _) => null,
         _ => SqlType.Named(parameter) is var wanted && Casts.IsImplicit(type, wanted) ? (type.Family == Family.Json ? type : wanted) : null,
     };
+
+    private object? Compute(in Arguments arguments) => Searches && arguments.Values is [string text, string sought, ..] && (double)text.Length * sought.Length > SearchStepsMax
+        ? throw new SqlException(SqlState.LimitExceeded, $"{Names[0]} would search too long: the lengths of its two texts multiply to more than {SearchStepsMax:0}")
+        : _body(arguments);
 
     private string ParameterAt(int place) => _parameters[Math.Min(place, _parameters.Length - 1)].TrimEnd('?', '.');
 }

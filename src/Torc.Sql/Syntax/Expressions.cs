@@ -45,7 +45,7 @@ internal enum SubqueryKind
 
 internal sealed record Subquery(int At, SubqueryKind Kind, Query Query) : Expression(At);
 
-internal sealed record Case(int At, (Expression When, Expression Then)[] Branches, Expression? Else) : Expression(At);
+internal sealed record Case(int At, Expression? Operand, (Expression When, Expression Then)[] Branches, Expression? Else) : Expression(At);
 
 internal sealed record TypeName(int At, string Name, int[] Modifiers, bool IsArray = false);
 

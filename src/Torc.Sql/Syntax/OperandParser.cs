@@ -132,12 +132,12 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
             tokens.Expect("when");
             Expression when = expressions.Read();
             tokens.Expect("then");
-            branches.Add((operand is null ? when : new Binary(when.At, "=", operand, when), expressions.Read()));
+            branches.Add((when, expressions.Read()));
         }
         while (tokens.Is("when"));
         Expression? otherwise = tokens.Take("else") ? expressions.Read() : null;
         tokens.Expect("end");
-        return new Case(at, [.. branches], otherwise);
+        return new Case(at, operand, [.. branches], otherwise);
     }
 
     /// <summary>Schemas in front of a table or a function say nothing here.</summary>

@@ -26,7 +26,7 @@ internal static partial class Sample
         return new Table(name, prefix, common.Key, [.. common.OfType<JsonElement>().SelectMany(static document => document.EnumerateObject())
             .GroupBy(static field => field.Name, field => TypeOf(field.Value, isHash))
             .OrderByDescending(static field => field.Count()).Take(IndexDefinition.FieldsMax).OrderBy(static field => field.Key, StringComparer.Ordinal)
-            .Select(field => TableColumn.Of(field.Key, Common([.. field.OfType<SqlType>().Distinct()]), Origin.Field, isHash ? field.Key : PathOf(field.Key)))]);
+            .Select(field => TableColumn.Of(field.Key == "key" ? "key_field" : field.Key, Common([.. field.OfType<SqlType>().Distinct()]), Origin.Field, isHash ? field.Key : PathOf(field.Key)))]);
     }
 
     /// <summary>The JSONPath of a member of the root.</summary>

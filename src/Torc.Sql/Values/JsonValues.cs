@@ -13,9 +13,12 @@ internal static class JsonValues
     {
         try
         {
-            return JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax });
+            var value = JsonElement.Parse(json, new JsonDocumentOptions { MaxDepth = DepthMax });
+            if (json.Contains("\\ud", StringComparison.OrdinalIgnoreCase))
+                Normal(value); // half a surrogate pair shows only when its string is read
+            return value;
         }
-        catch (JsonException)
+        catch (Exception refusal) when (refusal is JsonException or InvalidOperationException)
         {
             throw new SqlException(SqlState.BadText, $"invalid input syntax for type json: {SqlException.Quote(json)}");
         }

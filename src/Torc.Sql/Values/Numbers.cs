@@ -64,12 +64,18 @@ internal static class Numbers
         if (type.Family == Family.Real)
             return type.Size == 4 ? Floating(((float)Real(number)).ToString("R", CultureInfo.InvariantCulture), 6) : Floating(Real(number).ToString("R", CultureInfo.InvariantCulture), 15);
         if (number is double real && Math.Abs(real) is >= FractionsEnd or < TinyMax && (type.Scale is null || Math.Abs(real) >= FractionsEnd))
-            return Plain(real.ToString("R", CultureInfo.InvariantCulture)) + (type.Scale > 0 ? "." + new string('0', type.Scale.Value) : "");
+            return Padded(Plain(real.ToString("R", CultureInfo.InvariantCulture)), type.Scale ?? 0);
         decimal exact = number is long whole ? whole : (decimal)(double)number;
         return exact.ToString(type.Scale is int scale ? $"F{scale}" : "0.############################", CultureInfo.InvariantCulture);
     }
 
     public static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type.Title} out of range");
+
+    private static string Padded(string plain, int scale) => scale == 0 ? plain : plain.Split('.') switch
+    {
+        [var whole, var fraction] => $"{whole}.{fraction.PadRight(scale, '0')}",
+        _ => $"{plain}.{new string('0', scale)}",
+    };
 
     /// <summary>The shortest digits, with an exponent from a size on.</summary>
     private static string Floating(string shortest, int exponentFrom)

@@ -25,6 +25,10 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("string_agg(x::text, ',' ORDER BY x DESC), count(*) FILTER (WHERE x > 1), stddev(x), percentile_cont(0.75) WITHIN GROUP (ORDER BY x), array_agg(x) FROM generate_series(1, 3) x", "3,2,1|2|1|2.5|{1,2,3}")]
     [InlineData("* FROM (WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < 3) SELECT * FROM t) q", "1;2;3")]
     [InlineData("1 FROM generate_series(1, 3) x HAVING true", "1")]
+    [InlineData("1234567890123456.5::numeric(18, 2), 1e20::numeric(30, 1)", "1234567890123456.50|100000000000000000000.0")]
+    [InlineData("bool_and(u = u) FROM (SELECT gen_random_uuid() u FROM generate_series(1, 9)) x", "t")]
+    [InlineData("* FROM (WITH x AS (SELECT random() r FROM generate_series(1, 99)) SELECT bool_and(r < 0.5) FROM x WHERE r < 0.5) y", "t")]
+    [InlineData("count(CASE (random() * 2)::int WHEN 0 THEN 1 WHEN 1 THEN 1 WHEN 2 THEN 1 END) FROM generate_series(1, 99)", "99")]
     public void Gives_what_PostgreSQL_gives(string query, string rows) => _sql.Run("SELECT " + query).ShouldBe(rows, _sql.Error?.Message);
 
     [Theory]
@@ -43,6 +47,12 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("SELECT 2147483647 + 1", "22003", 0)]
     [InlineData("SELECT (SELECT generate_series(1, 2))", "21000", 0)]
     [InlineData("SELECT repeat('x', 2000000000)", "54000", 0)]
+    [InlineData("SELECT strpos(repeat('ab', 400000), repeat('ab', 100000))", "54000", 0)]
+    [InlineData("SELECT 'a' ~ (SELECT string_agg(chr(i + 256), '') FROM generate_series(1, 300) i)", "2201B", 0)]
+    [InlineData("SELECT '\"\\ud800\"'::json", "22P02", 8)]
+    [InlineData("SELECT '1e9999999999999'::jsonb @> '1'", "22003", 0)]
+    [InlineData("SELECT '10'::jsonb > '9'", "0A000", 20)]
+    [InlineData("SELECT interval '1 day' * 1e300", "22003", 0)]
     [InlineData("BEGIN ISOLATION LEVEL SERIALIZABLE", "0A000", 7)]
     [InlineData("CREATE TABLE t (a int UNIQUE)", "0A000", 23)]
     [InlineData("CREATE TABLE t (a int DEFAULT (SELECT 1))", "0A000", 31)]
@@ -59,6 +69,10 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("CASE WHEN true THEN ", "1", " END")]
     public void Nesting_without_end_is_refused(string before, string inner, string behind) =>
         _sql.Run($"SELECT {string.Concat(Enumerable.Repeat(before, 20_000))}{inner}{string.Concat(Enumerable.Repeat(behind, 20_000))}").ShouldBe("54001");
+
+    [Fact]
+    public void So_is_a_chain_of_tables_without_end() =>
+        _sql.Run($"WITH t0 AS (SELECT 1 x){string.Concat(Enumerable.Range(0, 8_000).Select(static n => $", t{n + 1} AS (SELECT x FROM t{n})"))} TABLE t8000").ShouldBe("54001");
 
     [Fact]
     public void A_long_list_of_conditions_is_no_nesting() => _sql.Run("SELECT " + string.Join(" OR ", Enumerable.Range(0, 3_000).Select(static n => $"{n} = 2999"))).ShouldBe("t");

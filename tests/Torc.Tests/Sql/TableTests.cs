@@ -21,6 +21,8 @@ public sealed class TableTests : IDisposable
             """SET sess:a {"user":"ada","cart":[1],"ok":true}""", """JSON.SET doc:1 $ {"a-b":{"c":1}}""");
 
         _sql.Run("SELECT * FROM user ORDER BY age").ShouldBe("2|4.5|bob|∅;1|36|ada|01234");
+        Redis("HSET odd:1 key other");
+        _sql.Run("SELECT key, key_field FROM odd").ShouldBe("1|other");
         _sql.Run("SELECT * FROM flag").ShouldBe("dark|on");
         _sql.Run("""SELECT key, cart -> 0, _document ->> 'user' FROM "sess:" WHERE ok""").ShouldBe("a|1|ada");
         _sql.Run("""SELECT "a-b" ->> 'c' FROM "doc*" WHERE key = ':1'""").ShouldBe("1");
