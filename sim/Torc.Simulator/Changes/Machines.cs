@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
+using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Changes;
 
@@ -70,6 +71,11 @@ internal sealed class Machines(PlacementLog placements)
 
     /// <summary>By the newest map.</summary>
     public IEnumerable<SimulatedMachine> Members => placements.Newest is { } map ? map.Nodes.Select(Of) : [];
+
+    /// <summary>All members go by this map, hold whole copies, and find each other up.</summary>
+    public bool AreWhole(ClusterMap map) => map.Nodes.All(node =>
+        Of(node).Host?.Node is { } torc && torc.View.Map?.Epoch == map.Epoch && RunObserver.IsWhole(torc)
+        && map.Nodes.All(other => torc.View.IsUp(other.Id) && torc.View.IsAlive(other.Id)));
 
     private void Refresh() => InService = [.. _all.Where(machine => machine.IsInstalled && !machine.IsRetired)];
 }

@@ -46,7 +46,7 @@ internal sealed class ClientConnection(NodeHost host, ClientDoor door, Connectio
     public void Received(ConnectionEnd source, ReadOnlySpan<byte> bytes)
     {
         _received.Append(bytes);
-        host.WhenAwake(Advance);
+        host.WhenRead(end, Advance);
     }
 
     public void Closed(ConnectionEnd source) => host.WhenAwake(Close);
@@ -69,7 +69,7 @@ internal sealed class ClientConnection(NodeHost host, ClientDoor door, Connectio
         Dispatch();
         if (_closed || !end.IsOpen)
             return;
-        end.Send(session.Output.Written);
+        host.Write(end, session.Output.Written);
         session.Output.Clear();
         if (session.CloseAfterOutput)
         {
@@ -100,6 +100,7 @@ internal sealed class ClientConnection(NodeHost host, ClientDoor door, Connectio
             if (_requests.Count == 0)
                 continue;
             Request[] batch = [.. _requests];
+            host.Processor?.ChargeCommands(batch.Length);
             host.Shards[shard].Turn(target =>
             {
                 int brought = 0;

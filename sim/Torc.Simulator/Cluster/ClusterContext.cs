@@ -4,6 +4,7 @@ using Torc.Core.Membership;
 using Torc.Node;
 using Torc.Node.Commands;
 using Torc.Node.Peers.Links;
+using Torc.Simulator.Loads;
 using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
@@ -65,6 +66,9 @@ internal sealed record ClusterContext(
 
     /// <summary>Addresses of the members by the newest map; empty before the first.</summary>
     public Func<IReadOnlyList<string>> Members { get; init; } = static () => [];
+
+    /// <summary>Null when work takes no time.</summary>
+    public ProcessorCosts? Costs { get; init; }
 
     /// <summary>The same on every node; null when the run goes without.</summary>
     public ClusterSecret? Secret { get; } = Settings.HasClusterSecret ? new ClusterSecret("the simulated cluster's secret") : null;

@@ -8,6 +8,7 @@ using Torc.Node.Peers.Links;
 using Torc.Node.Peers.Messages;
 using Torc.Simulator.Defects;
 using Torc.Simulator.Disks;
+using Torc.Simulator.Loads;
 using Torc.Simulator.Network;
 using Torc.Simulator.Runs;
 using Torc.Storage;
@@ -42,6 +43,7 @@ internal sealed class NodeHost
         _context = context;
         Random = machine.Random;
         Node = new TorcNode(identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node, Protocols.Resp.RespLimits.Default, new SimulatedSurroundings(this), context.Commands);
+        Processor = context.Costs is { } costs ? new SimulatedProcessor(costs, (micros, action) => context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action))) : null;
         _links = new PeerLinks(this);
         _door = new ClientDoor(this);
         _tampering = FrameTampering.For(context.Defect, this);
@@ -49,6 +51,9 @@ internal sealed class NodeHost
     }
 
     public TorcNode Node { get; }
+
+    /// <summary>Null where work takes no time.</summary>
+    public SimulatedProcessor? Processor { get; }
 
     public int Id => _machine.Id;
 
@@ -136,12 +141,22 @@ internal sealed class NodeHost
 
     public void AfterDiskWork(DiskWork work, Action action) => After(_machine.DrawDiskMicros(work), action);
 
-    /// <summary>Runs it now, when the machine wakes up, or never when the process is gone by then.</summary>
-    public void WhenAwake(Action action) => _machine.WhenAwake(() =>
+    /// <summary>Runs it now, when the machine wakes up and its processor has time, or never when the process is gone by then.</summary>
+    public void WhenAwake(Action action) => WhileRunning(Processor is { } processor ? () => processor.Run(() => RunUnlessGone(action)) : action);
+
+    public void WhenRead(ConnectionEnd end, Action action)
     {
-        if (IsRunning)
-            action();
-    });
+        Processor?.OnReadable(end);
+        WhenAwake(action);
+    }
+
+    public void Write(ConnectionEnd end, ReadOnlySpan<byte> bytes)
+    {
+        if (Processor is { } processor)
+            processor.Write(end, bytes);
+        else
+            end.Send(bytes);
+    }
 
     /// <summary>Disk work that may fail for good: then the node stops itself.</summary>
     public bool RunOnDisk(Action work)
@@ -177,7 +192,10 @@ internal sealed class NodeHost
             if (message.Partition == PeerFrame.ControlPartition)
                 OnControlMessage(from, message);
             else if (!isGuest)
+            {
                 shards |= 1UL << Node.ShardOf(message.Partition);
+                Processor?.ChargeMessage();
+            }
             if (CarriedWrite.TryRead(message, out CarriedWrite write))
                 _context.Observer.OnWriteArrived(Node.Identity.Self.Id, write.Version.ToUInt128(), Node.View.Map?.EpochOf(message.Partition) ?? 0);
         }
@@ -218,6 +236,14 @@ internal sealed class NodeHost
     {
         foreach (NodeEvent happened in events)
             _context.Observer.OnNodeEvent(Id, happened);
+    }
+
+    private void WhileRunning(Action action) => _machine.WhenAwake(() => RunUnlessGone(action));
+
+    private void RunUnlessGone(Action action)
+    {
+        if (IsRunning)
+            action();
     }
 
     private void LetGo(long deadlineMicros, int quiet, Action ended)

@@ -45,7 +45,7 @@ internal sealed class PeerLinks(NodeHost host)
     public void Send(int peer, ReadOnlySpan<byte> frames)
     {
         if (_established.TryGetValue(peer, out PeerLink? link) && link.End is { IsOpen: true })
-            link.End.Send(frames);
+            host.Write(link.End, frames);
     }
 
     public IConnectionHandler Accept(ConnectionEnd end)
@@ -161,7 +161,7 @@ internal sealed class PeerLink(PeerLinks links, NodeHost host, LinkTarget? targe
     public void Received(ConnectionEnd end, ReadOnlySpan<byte> bytes)
     {
         _received.Append(bytes);
-        host.WhenAwake(Drain);
+        host.WhenRead(end, Drain);
     }
 
     public void Closed(ConnectionEnd end) => host.WhenAwake(() => links.OnClosed(this));

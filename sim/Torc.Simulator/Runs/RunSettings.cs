@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Torc.Base;
 using Torc.Core.Maps;
+using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Copies;
@@ -113,6 +114,13 @@ public sealed record RunSettings
 
     /// <summary>Whether a power loss can take back what was acknowledged.</summary>
     public bool PowerLossLosesData => Storage.Durability != Durability.Always;
+
+    /// <summary>What the first nodes are told.</summary>
+    internal FormationSettings Formation => new(
+        [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
+        Partitions,
+        Copies,
+        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy))]);
 
     private const double ChangesShare = 0.33;
     private const double UnitsShare = 0.4;

@@ -68,10 +68,7 @@ public sealed class SimulationRun
         _observer = new RunObserver(settings, _queue, _history, placements, _injector.IsCorrupted);
         _operator = new Operator(settings, _queue, _machines, placements, _history.Losses, random.Fork("operator"));
         _trees = new TreeSampling(_machines, node => _injector.IsCorrupted(node) || _observer.HasMetDamage(node));
-        KeyspaceSettings[] keyspaces = [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax)
-            .Select(id => new KeyspaceSettings((byte)id, settings.ReadLevel, settings.WriteLevel, settings.Sloppy || plan.Defect == Defect.HintCountedInStrict))];
-        string[] addresses = [.. Enumerable.Range(0, settings.Nodes).Select(SimulatedMachine.AddressOf)];
-        var formation = new FormationSettings(addresses, settings.Partitions, settings.Copies, keyspaces);
+        FormationSettings formation = (plan.Defect == Defect.HintCountedInStrict ? settings with { Sloppy = true } : settings).Formation;
         var context = new ClusterContext(settings, formation, _queue, _network, Commands, _observer, plan.Defect)
         {
             Members = () => [.. placements.Newest?.Nodes.Select(node => node.PeerAddress) ?? []],
@@ -179,23 +176,7 @@ public sealed class SimulationRun
         _trees.Look(_queue.NowMicros);
     }
 
-    /// <summary>All members go by the newest map, hold whole copies, and find each other up.</summary>
-    private bool IsWhole()
-    {
-        if (_observer.Placements.Newest is not { } map)
-            return false;
-        foreach (SimulatedMachine machine in _machines.Members)
-        {
-            if (machine.Host is not { } host || host.Node.View.Map?.Epoch != map.Epoch || !RunObserver.IsWhole(host.Node))
-                return false;
-            foreach (NodeInfo other in map.Nodes)
-            {
-                if (!host.Node.View.IsUp(other.Id) || !host.Node.View.IsAlive(other.Id))
-                    return false;
-            }
-        }
-        return true;
-    }
+    private bool IsWhole() => _observer.Placements.Newest is { } map && _machines.AreWhole(map);
 
     private bool HasNoHints() => _machines.Members.All(machine => machine.Host is { } host && host.Shards.All(shard => shard.Shard.HintBytes.Count == 0));
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Serialization;
+using Torc.Base;
 using Torc.Server.Bench.Driving;
 using Torc.Server.CommandLine;
 

@@ -1,3 +1,5 @@
+using Torc.Base;
+
 namespace Torc.Server.Bench.Driving;
 
 /// <summary>

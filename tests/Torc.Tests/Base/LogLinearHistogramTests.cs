@@ -1,7 +1,6 @@
 using Torc.Base;
-using Torc.Server.Bench;
 
-namespace Torc.Tests.Server.Bench;
+namespace Torc.Tests.Base;
 
 public sealed class LogLinearHistogramTests
 {

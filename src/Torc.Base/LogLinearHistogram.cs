@@ -1,7 +1,6 @@
 using System.Numerics;
-using Torc.Base;
 
-namespace Torc.Server.Bench;
+namespace Torc.Base;
 
 /// <summary>
 /// Counts durations so that every percentile is within 1/256 of the truth, whatever the range: the idea of HdrHistogram
@@ -13,9 +12,9 @@ namespace Torc.Server.Bench;
 /// width      1             2               4
 /// </code>
 /// </summary>
-internal sealed class LogLinearHistogram
+public sealed class LogLinearHistogram
 {
-    internal const long ValueMax = (1L << 40) - 1;
+    public const long ValueMax = (1L << 40) - 1;
 
     private const int DivisionBits = 8;
     private const int Divisions = 1 << DivisionBits;
@@ -23,14 +22,14 @@ internal sealed class LogLinearHistogram
     private readonly long[] _counts = new long[BucketsCount];
     private double _sum;
 
-    internal long Count { get; private set; }
+    public long Count { get; private set; }
 
     /// <summary>The greatest value added, exactly; 0 when there is none.</summary>
-    internal long Max { get; private set; }
+    public long Max { get; private set; }
 
-    internal double Mean => Count == 0 ? 0 : _sum / Count;
+    public double Mean => Count == 0 ? 0 : _sum / Count;
 
-    internal void Add(long value)
+    public void Add(long value)
     {
         value = Math.Clamp(value, 0, ValueMax);
         _counts[BucketOf(value)]++;
@@ -40,7 +39,7 @@ internal sealed class LogLinearHistogram
             Max = value;
     }
 
-    internal void Add(LogLinearHistogram other)
+    public void Add(LogLinearHistogram other)
     {
         for (int bucket = 0; bucket < _counts.Length; bucket++)
             _counts[bucket] += other._counts[bucket];
@@ -49,7 +48,7 @@ internal sealed class LogLinearHistogram
         Max = Math.Max(Max, other.Max);
     }
 
-    internal void Clear()
+    public void Clear()
     {
         Array.Clear(_counts);
         Count = 0;
@@ -61,7 +60,7 @@ internal sealed class LogLinearHistogram
     /// The smallest value that at least the given share (0 to 1) of all values do not exceed, rounded up to the greatest of its
     /// bucket; 0 when there are none.
     /// </summary>
-    internal long Percentile(double share)
+    public long Percentile(double share)
     {
         Check.That(share is >= 0 and <= 1);
         long rank = Math.Max(1, (long)Math.Ceiling(share * Count)), seen = 0;
@@ -74,7 +73,7 @@ internal sealed class LogLinearHistogram
         return Max;
     }
 
-    internal static int BucketOf(long value)
+    public static int BucketOf(long value)
     {
         if (value < 2 * Divisions)
             return (int)value;
@@ -82,7 +81,7 @@ internal sealed class LogLinearHistogram
         return shift * Divisions + (int)(value >> shift);
     }
 
-    internal static long GreatestOf(int bucket)
+    public static long GreatestOf(int bucket)
     {
         if (bucket < 2 * Divisions)
             return bucket;

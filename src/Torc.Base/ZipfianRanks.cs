@@ -1,16 +1,14 @@
-using Torc.Base;
-
-namespace Torc.Server.Bench.Keys;
+namespace Torc.Base;
 
 /// <summary>
 /// Draws ranks below a count, rank r with a probability proportional to 1 / (r + 1)^exponent: the method of Gray and others,
 /// "Quickly generating billion-record synthetic databases" (SIGMOD 1994), which YCSB uses too. A draw takes constant time;
 /// the sum over all ranks is kept, so that a growing count costs one term for each new rank.
 /// </summary>
-internal sealed class ZipfianRanks
+public sealed class ZipfianRanks
 {
     /// <summary>YCSB's skew.</summary>
-    internal const double ExponentDefault = 0.99;
+    public const double ExponentDefault = 0.99;
 
     private const int ExactTermsMax = 10_000;
     private readonly double _exponent;
@@ -19,7 +17,7 @@ internal sealed class ZipfianRanks
     private double _sum;
     private double _eta;
 
-    internal ZipfianRanks(long count, double exponent = ExponentDefault)
+    public ZipfianRanks(long count, double exponent = ExponentDefault)
     {
         Check.That(count >= 1 && exponent is > 0 and < 1);
         _exponent = exponent;
@@ -30,9 +28,9 @@ internal sealed class ZipfianRanks
         _eta = Eta();
     }
 
-    internal long Count { get; private set; }
+    public long Count { get; private set; }
 
-    internal void GrowTo(long count)
+    public void GrowTo(long count)
     {
         Check.That(count >= Count);
         if (count == Count)
@@ -43,7 +41,7 @@ internal sealed class ZipfianRanks
         _eta = Eta();
     }
 
-    internal long Next(SeededRandom random)
+    public long Next(SeededRandom random)
     {
         double unit = random.Unit(), share = unit * _sum;
         if (share < 1 || Count == 1)
@@ -57,7 +55,7 @@ internal sealed class ZipfianRanks
     /// The sum of 1 / i^exponent for i from 1 to count: its first terms, and beyond them the integral with the
     /// trapezoid correction (Euler and Maclaurin), whose error there is below 1e-9.
     /// </summary>
-    internal static double Sum(long count, double exponent)
+    public static double Sum(long count, double exponent)
     {
         long exact = Math.Min(count, ExactTermsMax);
         double sum = 0;

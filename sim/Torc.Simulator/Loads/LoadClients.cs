@@ -1,0 +1,173 @@
+using System.Globalization;
+using System.Text;
+using Torc.Base;
+using Torc.Core.Maps;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Clients;
+
+namespace Torc.Simulator.Loads;
+
+/// <summary>What came of the requests that ended in some time.</summary>
+internal sealed class LoadTally
+{
+    /// <summary>Of those that were answered without an error.</summary>
+    public LogLinearHistogram LatencyMicros { get; } = new();
+
+    /// <summary>Errors, lost connections, and requests that found no connection.</summary>
+    public long Failed { get; set; }
+}
+
+/// <summary>
+/// Many clients of a <see cref="LoadedCluster"/>: a fixed number of requests under way, or requests at a rate whatever becomes of them.
+/// Every GET is judged by the <see cref="WriteLedger"/>.
+/// </summary>
+internal sealed class LoadClients
+{
+    private const long PatienceMicros = 600_000_000;
+    private const long RetryMicros = 1_000;
+    private const int WrongReadsKeptMax = 10;
+    private readonly LoadedCluster _cluster;
+    private readonly LoadShape _shape;
+    private readonly SeededRandom _random;
+    private readonly LoadBalancer _balancer;
+    private readonly ZipfianRanks? _ranks;
+    private readonly WriteLedger _ledger = new();
+    private readonly List<string> _wrongReads = [];
+    private LoadTally _tally = new();
+    private int _underWay;
+    private bool _isStopped;
+
+    /// <summary>Returns when all connections are made.</summary>
+    public LoadClients(LoadedCluster cluster, LoadShape shape)
+    {
+        _cluster = cluster;
+        _shape = shape;
+        _random = cluster.Random.Fork("load");
+        _balancer = new LoadBalancer(cluster, shape.ConnectionsPerNode);
+        _ranks = shape.Exponent > 0 ? new ZipfianRanks(shape.Keys, shape.Exponent) : null;
+        Check.That(cluster.RunUntil(() => _balancer.IsConnected, PatienceMicros));
+    }
+
+    /// <summary>Keeps so many requests under way.</summary>
+    public void Keep(int requests)
+    {
+        for (int request = 0; request < requests; request++)
+            SendAgainAndAgain();
+    }
+
+    /// <summary>Sends requests at random moments.</summary>
+    /// <param name="perSecond">The rate, above 0, at a microsecond of the run.</param>
+    public void Offer(Func<long, double> perSecond) => After((long)_random.Exponential(1e6 / perSecond(NowMicros)), () =>
+    {
+        if (_isStopped)
+            return;
+        Send(static _ => { });
+        Offer(perSecond);
+    });
+
+    /// <summary>Since the last call.</summary>
+    public LoadTally TakeTally()
+    {
+        LoadTally taken = _tally;
+        _tally = new LoadTally();
+        return taken;
+    }
+
+    /// <summary>Ends the load and reads every key that was written. Tells the first reads, then or before, that missed an acknowledged write.</summary>
+    public IReadOnlyList<string> StopAndCheck()
+    {
+        _isStopped = true;
+        Check.That(_cluster.RunUntil(() => _underWay == 0 && _cluster.IsWhole && _balancer.IsConnected, PatienceMicros));
+        foreach (string[] keys in _ledger.Keys.Chunk(50))
+        {
+            foreach (string key in keys)
+                Read(key, isAnswered => Check.That(isAnswered));
+            Check.That(_cluster.RunUntil(() => _underWay == 0, PatienceMicros));
+        }
+        return _wrongReads;
+    }
+
+    private long NowMicros => _cluster.Queue.NowMicros;
+
+    private void After(long micros, Action action) => _cluster.Queue.After(micros, ClientContext.Label(0), action);
+
+    private void SendAgainAndAgain()
+    {
+        if (_isStopped)
+            return;
+        Send(isAnswered =>
+        {
+            if (isAnswered)
+                SendAgainAndAgain();
+            else
+                After(RetryMicros, SendAgainAndAgain);
+        });
+    }
+
+    private void Send(Action<bool> ended)
+    {
+        long rank = _random.Chance(_shape.HotShare) ? 0 : _ranks?.Next(_random) ?? _random.Below(_shape.Keys);
+        double kind = _random.Unit();
+        if (kind < _shape.IncrementShare)
+            Increment($"count:{rank}", ended);
+        else if (kind < _shape.IncrementShare + _shape.WriteShare)
+            Write($"key:{rank}", ended);
+        else
+            Read($"key:{rank}", ended);
+    }
+
+    private void Increment(string key, Action<bool> ended)
+    {
+        _ledger.BeginIncrement(key);
+        Call(["INCR", key], _ => _ledger.OnIncremented(key), ended);
+    }
+
+    private void Write(string key, Action<bool> ended)
+    {
+        int write = _ledger.BeginWrite();
+        long begunMicros = NowMicros;
+        Call(["SET", key, write.ToString(CultureInfo.InvariantCulture)], _ => _ledger.OnWritten(key, write, begunMicros, NowMicros), ended);
+    }
+
+    private void Read(string key, Action<bool> ended)
+    {
+        Predicate<string?> mayShow = _ledger.BeginRead(key);
+        Call(["GET", key], reply =>
+        {
+            if (!mayShow(reply.IsNull ? null : reply.Text) && _wrongReads.Count < WrongReadsKeptMax)
+                _wrongReads.Add($"at {NowMicros} us: GET {key} showed {reply}");
+        }, ended);
+    }
+
+    private void Call(string[] command, Action<RespValue> answered, Action<bool> ended)
+    {
+        long begunMicros = NowMicros;
+        _underWay++;
+        if (_balancer.Choose(_shape.GoesToOwner ? OwnerOf(command[1]) : null) is { } connection)
+            connection.Send(command, End);
+        else
+            End(null);
+
+        void End(RespValue? reply)
+        {
+            _underWay--;
+            if (reply is { IsError: false })
+            {
+                _tally.LatencyMicros.Add(NowMicros - begunMicros);
+                answered(reply);
+            }
+            else
+            {
+                _tally.Failed++;
+            }
+            ended(reply is { IsError: false });
+        }
+    }
+
+    private int OwnerOf(string key)
+    {
+        ClusterMap map = _cluster.Map;
+        ushort first = map.ReplicasOf(map.PartitionOf(Slots.Of(Encoding.UTF8.GetBytes(key))))[0];
+        return _cluster.Machines.Of(map.NodeOf(first)!).Id;
+    }
+}

@@ -1,0 +1,64 @@
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Clients;
+using Torc.Simulator.Cluster;
+
+namespace Torc.Simulator.Loads;
+
+/// <summary>A pipelined connection to one machine, which is made again whenever it is lost, until it is closed.</summary>
+internal sealed class LoadConnection
+{
+    private const long RetryMicros = 200_000;
+    private readonly CallerContext _context;
+    private readonly ClientConnector _connector;
+    private readonly Queue<Action<RespValue?>> _awaited = new();
+    private readonly int _machine;
+    private bool _isClosed;
+
+    public LoadConnection(CallerContext context, int machine)
+    {
+        _context = context;
+        _machine = machine;
+        _connector = new ClientConnector(context.Network, ClientContext.AddressOf(machine)) { OnReply = reply => _awaited.Dequeue()(reply), OnLost = OnLost };
+        Connect();
+    }
+
+    public bool IsConnected => _connector.IsConnected;
+
+    public bool IsIdle => _awaited.Count == 0;
+
+    /// <param name="command">Its words.</param>
+    /// <param name="answered">Gets null when the connection was lost first.</param>
+    public void Send(string[] command, Action<RespValue?> answered)
+    {
+        _awaited.Enqueue(answered);
+        using var bytes = new ByteWriter();
+        RespRequests.Write(bytes, command);
+        _connector.Send(bytes.Written);
+    }
+
+    public void Close()
+    {
+        _isClosed = true;
+        _connector.Drop();
+        OnLost();
+    }
+
+    private void Connect()
+    {
+        if (_isClosed)
+            return;
+        _connector.Connect(ClusterContext.ClientAddress(_machine), connected =>
+        {
+            if (!connected)
+                OnLost();
+        });
+    }
+
+    private void OnLost()
+    {
+        while (_awaited.TryDequeue(out Action<RespValue?>? answered))
+            answered(null);
+        _context.Queue.After(RetryMicros, ClientContext.Label(_machine), Connect);
+    }
+}

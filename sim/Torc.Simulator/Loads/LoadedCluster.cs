@@ -1,0 +1,134 @@
+using Torc.Base;
+using Torc.Core.Consensus;
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Node.Commands;
+using Torc.Simulator.Changes;
+using Torc.Simulator.Checkers;
+using Torc.Simulator.Clients;
+using Torc.Simulator.Cluster;
+using Torc.Simulator.Network;
+using Torc.Simulator.Runs;
+using Torc.Simulator.Time;
+using Torc.Storage;
+
+namespace Torc.Simulator.Loads;
+
+/// <summary>
+/// A simulated cluster whose processors take time, to see what load does to it. Unlike <see cref="SimulationRun"/> it keeps no history
+/// and brings no faults of its own. Its user lets time pass, kills and adds machines, and looks.
+/// </summary>
+internal sealed class LoadedCluster : INodeObserver, IDisposable
+{
+    private const long StepMicros = 10_000;
+    private const long FormationMicrosMax = 60_000_000;
+    private static readonly CommandTable Commands = TorcNode.MakeCommandTable();
+    private readonly PlacementLog _placements = new();
+    private readonly ClusterContext _context;
+
+    /// <summary>Returns when the first nodes have formed a cluster.</summary>
+    public LoadedCluster(RunSettings settings, ProcessorCosts costs, ulong seed)
+    {
+        Random = new SeededRandom(seed);
+        Machines = new Machines(_placements);
+        var network = new SimulatedNetwork(Queue, Random.Fork("network"), settings.Network);
+        Callers = new CallerContext(Queue, network, () => Machines.InService, static what => throw new InvariantException(what));
+        _context = new ClusterContext(settings, settings.Formation, Queue, network, Commands, this, Defect.None)
+        {
+            Members = () => [.. _placements.Newest?.Nodes.Select(static node => node.PeerAddress) ?? []],
+            Costs = costs,
+        };
+        for (int node = 0; node < settings.Nodes; node++)
+            AddMachine();
+        Check.That(RunUntil(() => IsWhole, FormationMicrosMax));
+        Run(2 * settings.Node.HeartbeatIntervalMs * Instant.MicrosPerMs); // until each has heard that the others are whole
+    }
+
+    /// <summary>Five nodes with one shard each, on a calm network, whose replies wait for no sync.</summary>
+    public static RunSettings Calm { get; } = new()
+    {
+        Nodes = 5,
+        Shards = 1,
+        Partitions = 64,
+        Node = new NodeOptions(),
+        Storage = new StorageOptions { Durability = Durability.OperatingSystem, SegmentBytes = 1 << 20 },
+        Network = new NetworkOptions { DelayMinMicros = 40, DelayMeanMicros = 20, SpikeChance = 0, SplitChance = 0 },
+        DiskMicrosMin = 5,
+        DiskMicrosMean = 5,
+    };
+
+    public EventQueue Queue { get; } = new();
+
+    public SeededRandom Random { get; }
+
+    public Machines Machines { get; }
+
+    public CallerContext Callers { get; }
+
+    /// <summary>The newest that a node has made durable.</summary>
+    public ClusterMap Map => _placements.Newest!;
+
+    /// <summary>All members run, go by the newest map, hold whole copies, and find each other up.</summary>
+    public bool IsWhole => _placements.Newest is { } map && Machines.AreWhole(map);
+
+    /// <summary>Starts one more machine. Beyond the first nodes it asks to be let in.</summary>
+    public SimulatedMachine AddMachine()
+    {
+        int number = Machines.All.Count;
+        Check.That(ClusterContext.PeerAddress(number) < ClusterContext.ClientAddress(0));
+        var machine = new SimulatedMachine(number, _context, Random.Fork($"machine {number}"));
+        Machines.Add(machine);
+        Machines.Install(machine);
+        return machine;
+    }
+
+    public void Run(long micros) => Queue.RunUntil(Queue.NowMicros + micros);
+
+    /// <summary>False when the time ran out first.</summary>
+    public bool RunUntil(Func<bool> condition, long microsMax)
+    {
+        long deadline = Queue.NowMicros + microsMax;
+        while (!condition())
+        {
+            if (Queue.NowMicros >= deadline)
+                return false;
+            Run(StepMicros);
+        }
+        return true;
+    }
+
+    /// <summary>Lets time pass in which no member starts or ends, and tells the share of it that each one's processor worked.</summary>
+    public double[] MeasureProcessors(long micros)
+    {
+        (SimulatedProcessor Processor, long Before)[] members =
+            [.. Machines.Members.Select(static machine => machine.Host!.Processor!).Select(static processor => (processor, processor.BusyMicros))];
+        Run(micros);
+        return [.. members.Select(member => (member.Processor.BusyMicros - member.Before) / (double)micros)];
+    }
+
+    public void Dispose()
+    {
+        foreach (SimulatedMachine machine in Machines.All)
+            machine.Host?.Stop();
+    }
+
+    void INodeObserver.OnMapDurable(int node, NodeIdentity identity, ClusterMap map) => _placements.TryAdd(map, Queue.NowMicros);
+
+    void INodeObserver.OnDiskFailed(int node) => throw new InvariantException($"the disk of machine {node} failed");
+
+    void INodeObserver.OnNodeEvent(int node, in NodeEvent happened)
+    {
+    }
+
+    void INodeObserver.OnNodeStarted(int node, TorcNode torc)
+    {
+    }
+
+    void INodeObserver.OnWriteArrived(ushort node, UInt128 version, ulong epoch)
+    {
+    }
+
+    void INodeObserver.OnVoteDurable(int node, AcceptorState vote)
+    {
+    }
+}
