@@ -120,6 +120,7 @@ public static class SettingTable
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
+        .. Backups.BackupSettings.All,
         .. TlsSettings.All,
     ];
 

@@ -1,0 +1,127 @@
+using System.Globalization;
+using Torc.Server.Backups.Places;
+using Torc.Server.Encryption;
+using Torc.Storage.Disk;
+
+namespace Torc.Server.Backups;
+
+/// <summary>One cluster's folder of a place: the names of its files, and how they are read. Every failure is a <see cref="BackupException"/>.</summary>
+/// <param name="Cluster">Its id, as <see cref="NameOf(ulong)"/> writes it.</param>
+/// <param name="Cancelled">Ends every call.</param>
+internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationToken Cancelled)
+{
+    internal const string Bell = "bell", PolicyFile = "policy.json", Orders = "orders", Backups = "backups", Verifications = "verifications", Nodes = "nodes";
+    private const string Ending = ".json";
+
+    internal static string NameOf(ulong clusterId) => clusterId.ToString("x16", CultureInfo.InvariantCulture);
+
+    /// <summary>A node that lost its data has another birth, and so another folder.</summary>
+    internal static string NameOf(Core.Maps.NodeInfo node) => string.Create(CultureInfo.InvariantCulture, $"node-{node.Id}-{node.Birth:x8}");
+
+    internal static string FileOf(string folder, string id) => $"{folder}/{id}{Ending}";
+
+    internal static string PartsOf(string node) => $"{Nodes}/{node}/parts";
+
+    internal static string OutcomesOf(string node) => $"{Nodes}/{node}/outcomes";
+
+    internal static string ArchiveOf(string node) => $"{Nodes}/{node}/archive";
+
+    internal static string PiecesOf(string node) => $"{Nodes}/{node}/pieces";
+
+    /// <summary>The ids of the clusters that have written to a place.</summary>
+    internal static async Task<string[]> Clusters(IPlace place, CancellationToken cancelled) =>
+        [.. (await place.Folders("", cancelled)).Where(static name => name.Length == 2 * sizeof(ulong) && name.All(char.IsAsciiHexDigitLower))];
+
+    internal string PathOf(string name) => $"{Cluster}/{name}";
+
+    internal Task<IReadOnlyList<PlacedFile>> List(string folder) => Place.List(PathOf(folder), Cancelled);
+
+    internal Task<IReadOnlyList<string>> NodeFolders() => Place.Folders(PathOf(Nodes), Cancelled);
+
+    /// <summary>What <see cref="FileOf"/> was given for each file of a folder, in order.</summary>
+    internal async Task<string[]> Ids(string folder) =>
+        [.. (await List(folder)).Where(static file => file.Name.EndsWith(Ending, StringComparison.Ordinal)).Select(static file => file.Name[..^Ending.Length]).Order(StringComparer.Ordinal)];
+
+    /// <summary>Null: there is no such file.</summary>
+    internal async Task<T?> Find<T>(string name)
+        where T : class
+    {
+        using var bytes = new MemoryStream();
+        return await Place.Read(PathOf(name), bytes, Cancelled) ? SealedJson.Decode<T>(Content(bytes), PathOf(name)) : null;
+    }
+
+    internal async Task<T> Read<T>(string name)
+        where T : class => await Find<T>(name) ?? throw new BackupException($"{PathOf(name)} is missing");
+
+    internal Task Write<T>(string name, T value) => Place.Write(PathOf(name), SealedJson.Encode(value), Cancelled);
+
+    internal Task Delete(string name) => Place.Delete(PathOf(name), Cancelled);
+
+    /// <summary>Oldest first. One that cannot be read is told of and left out.</summary>
+    internal async Task<List<Manifest>> Manifests(Action<string> tell)
+    {
+        var manifests = new List<Manifest>();
+        foreach (string id in await Ids(Backups))
+        {
+            try
+            {
+                if (await Find<Manifest>(FileOf(Backups, id)) is { } manifest)
+                    manifests.Add(manifest);
+            }
+            catch (BackupException error)
+            {
+                tell(error.Message);
+            }
+        }
+        return manifests;
+    }
+
+    /// <summary>A node whose part cannot be read is absent.</summary>
+    internal async Task<RestorePoint> Open(Manifest backup)
+    {
+        (List<NodeCopy> nodes, List<string> absent) = ([], []);
+        foreach (NodeOutcome node in backup.Nodes)
+        {
+            try
+            {
+                nodes.Add(node.Problem.Length == 0 ? await Read<NodeCopy>(FileOf(PartsOf(node.Folder), backup.Id)) : throw new BackupException(node.Problem));
+            }
+            catch (BackupException error)
+            {
+                absent.Add($"node {node.Id}: {error.Message}");
+            }
+        }
+        return nodes.Count > 0 ? new RestorePoint(backup.AskedMs, nodes, absent) : throw new BackupException($"backup {backup.Id} has nothing of any node ({string.Join("; ", absent)})");
+    }
+
+    /// <summary>Its bytes, in the buffer, once their checksum was found right.</summary>
+    internal async Task<ArraySegment<byte>> ReadPiece(string node, Piece piece, MemoryStream buffer)
+    {
+        string name = PathOf($"{PiecesOf(node)}/{piece.Name}");
+        buffer.SetLength(0);
+        if (!await Place.Read(name, buffer, Cancelled))
+            throw new BackupException($"{name} is missing");
+        return buffer.Length == piece.Bytes && piece.Name.EndsWith(SealedJson.Checksum(Content(buffer)), StringComparison.Ordinal) ? Content(buffer) : throw new BackupException($"{name} is damaged");
+    }
+
+    /// <summary>Writes the file of a segment, as far as it counts. Its name is known to be a plain one of a log when this returns.</summary>
+    internal async Task CopySegment(string node, StoredSegment segment, Stream into)
+    {
+        if (LogFiles.HintOf(StoredName.Parse(segment.Name).Name) is null)
+            throw new BackupException($"{node} names '{segment.Name}', which is no segment");
+        using var buffer = new MemoryStream();
+        int done = 0;
+        foreach (Piece piece in segment.Pieces)
+        {
+            int end = Math.Min(piece.End, segment.Bytes);
+            if (piece.Offset > done || end <= done)
+                continue;
+            await into.WriteAsync((await ReadPiece(node, piece, buffer)).AsMemory()[(done - piece.Offset)..(end - piece.Offset)], Cancelled);
+            done = end;
+        }
+        if (done < segment.Bytes)
+            throw new BackupException($"{node} has only {done} of the {segment.Bytes} bytes of {segment.Name}");
+    }
+
+    private static ArraySegment<byte> Content(MemoryStream bytes) => new(bytes.GetBuffer(), 0, (int)bytes.Length);
+}

@@ -1,0 +1,102 @@
+using System.Security.Cryptography;
+using Torc.Server.Disks;
+using Torc.Storage.Disk;
+
+namespace Torc.Server.Backups.Places;
+
+/// <summary>
+/// A directory as a place. The directory itself is never made: a share that is not mounted must not turn into a folder on the node's own disk.
+/// A file is written under a hidden name, synced and renamed.
+/// </summary>
+internal sealed class DirectoryPlace(string root) : IPlace
+{
+    private const string UnfinishedPrefix = ".unfinished-";
+
+    /// <summary>An unfinished file of this age was left by a process that died.</summary>
+    private static readonly TimeSpan UnfinishedLife = TimeSpan.FromHours(1);
+
+    public string Address { get; } = Path.GetFullPath(root);
+
+    public Task<IReadOnlyList<PlacedFile>> List(string folder, CancellationToken cancelled) => Try<IReadOnlyList<PlacedFile>>(folder, static path =>
+        !Directory.Exists(path) ? [] : [.. new DirectoryInfo(path).EnumerateFiles()
+            .Where(static file => !file.Name.StartsWith('.') && file.Exists)
+            .Select(static file => new PlacedFile(file.Name, file.Length))
+            .OrderBy(static file => file.Name, StringComparer.Ordinal)]);
+
+    public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => Try<IReadOnlyList<string>>(folder, static path =>
+        !Directory.Exists(path) ? [] : [.. new DirectoryInfo(path).EnumerateDirectories().Select(static inner => inner.Name).Order(StringComparer.Ordinal)]);
+
+    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => Try(name, path =>
+    {
+        if (!File.Exists(path))
+            return false;
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            file.CopyTo(into);
+            return true;
+        }
+        catch (FileNotFoundException)
+        {
+            return false;
+        }
+    });
+
+    public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => Try(name, path =>
+    {
+        using LibcDisk folder = LibcDisk.OpenDirectory(Path.GetDirectoryName(path)!);
+        string unfinished = UnfinishedPrefix + RandomNumberGenerator.GetHexString(16, lowercase: true);
+        DiskOutcome outcome = folder.Create(unfinished, 0, out IDiskFile? file);
+        using (file)
+        {
+            if (file is not null && (outcome = file.Write(0, content)) == DiskOutcome.Done)
+                file.Sync();
+        }
+        if (outcome != DiskOutcome.Done)
+        {
+            File.Delete(Path.Combine(Path.GetDirectoryName(path)!, unfinished));
+            throw new BackupException($"{Address} has no space left");
+        }
+        folder.Rename(unfinished, Path.GetFileName(path));
+        folder.SyncDirectory();
+        return true;
+    });
+
+    public Task Delete(string name, CancellationToken cancelled) => Try(name, static path =>
+    {
+        if (File.Exists(path))
+            File.Delete(path);
+        return true;
+    });
+
+    /// <summary>Removes what writers left in a folder, and in those within it, when they died.</summary>
+    internal Task RemoveUnfinished(string folder) => Try(folder, static path =>
+    {
+        foreach (FileInfo file in Directory.Exists(path) ? new DirectoryInfo(path).EnumerateFiles(UnfinishedPrefix + "*", SearchOption.AllDirectories) : [])
+        {
+            if (DateTime.UtcNow - file.LastWriteTimeUtc > UnfinishedLife)
+                file.Delete();
+        }
+        return true;
+    });
+
+    public void Dispose()
+    {
+    }
+
+    private Task<T> Try<T>(string name, Func<string, T> call)
+    {
+        if (name.Split('/').Contains("..") || Path.IsPathRooted(name) || name.Contains('\0', StringComparison.Ordinal))
+            throw new BackupException($"'{name}' is no name of a file in {Address}");
+        if (!Directory.Exists(Address))
+            throw new BackupException($"there is no directory {Address}: make it, or mount it");
+        try
+        {
+            return Task.FromResult(call(Path.Combine(Address, name)));
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or DiskFailedException)
+        {
+            throw new BackupException(error.Message, error);
+        }
+    }
+}
