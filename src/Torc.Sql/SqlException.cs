@@ -14,6 +14,17 @@ public static class SqlState
     public const string DiskFull = "53100", OutOfMemory = "53200", TooManyConnections = "53300", LimitExceeded = "54000", TooComplex = "54001";
     public const string Cancelled = "57014", Unavailable = "57P03", StoreFailed = "58000", Internal = "XX000";
     public const string DuplicatePortal = "42P03", WrongState = "55000", Terminated = "57P01";
+
+    /// <summary>Null unless the error begins with a word of the store by which clients decide what to do.</summary>
+    public static string? OfStoreError(string error) => error.Split(' ', 2)[0] switch
+    {
+        "NOPERM" or "NOAUTH" => NoPrivilege,
+        "UNAVAILABLE" or "LOADING" or "BUSY" or "CLUSTERDOWN" => Unavailable,
+        "TIMEOUT" or "UNBLOCKED" => Cancelled,
+        "OOM" => OutOfMemory,
+        "DISKFULL" => DiskFull,
+        _ => null,
+    };
 }
 
 /// <summary>Ends a statement. It crosses parser, binder and SQLite's callbacks, so it is an exception and no value.</summary>

@@ -1,12 +1,13 @@
 using System.Text.Json;
 using Torc.Base;
+using Torc.Search.Json;
 
 namespace Torc.Search.Documents;
 
 /// <summary>JSON that may be malformed: a plain string can hold anything.</summary>
 internal static class LooseJson
 {
-    public const int DepthMax = 130;
+    public const int DepthMax = JsonLimits.ReadDepthMax;
 
     public static readonly JsonReaderOptions Options = new() { MaxDepth = DepthMax };
 

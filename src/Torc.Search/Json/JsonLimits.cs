@@ -10,6 +10,10 @@ public sealed class JsonRefusalException(string reply) : Exception(reply);
 public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
 {
     public const int DepthMax = 128, DocumentBytesMax = 8 << 20, ReplyBytesMax = 64 << 20;
+
+    /// <summary>What indexes and SQL read: every document that a command can store, with levels to spare.</summary>
+    public const int ReadDepthMax = DepthMax + 2;
+
     public const int StepsMax = 4_000_000, StepsOfValue = 4;
 
     private const int BytesOfStep = 32;

@@ -5,10 +5,6 @@ namespace Torc.Sql.Running;
 
 internal sealed record ResultColumn(string Name, SqlType Type);
 
-/// <param name="Statement">Null: the text was empty.</param>
-/// <param name="Columns">Null: it returns no rows.</param>
-internal sealed record Prepared(Statement? Statement, SqlType[] Parameters, ResultColumn[]? Columns);
-
 internal sealed record Notice(string Severity, string Code, string Message);
 
 /// <summary>What a statement gave. The rows of a query are made as they are read.</summary>

@@ -28,15 +28,7 @@ internal sealed class Store(ISqlHost host)
     public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
 
     public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw new SqlException(
-        reply.Text.Split(' ')[0] switch
-        {
-            "NOPERM" or "NOAUTH" => SqlState.NoPrivilege,
-            "UNAVAILABLE" or "LOADING" or "BUSY" or "CLUSTERDOWN" => SqlState.Unavailable,
-            "TIMEOUT" or "UNBLOCKED" => SqlState.Cancelled,
-            "OOM" => SqlState.OutOfMemory,
-            "DISKFULL" => SqlState.DiskFull,
-            _ => reply.Text.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed,
-        },
+        SqlState.OfStoreError(reply.Text) ?? (reply.Text.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed),
         reply.Text.StartsWith("ERR ", StringComparison.Ordinal) ? reply.Text[4..] : reply.Text);
 
     public static Stored DocumentOf(RespValue reply)

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Torc.Search.Json;
 
 namespace Torc.Sql.Values;
 
@@ -7,7 +8,7 @@ namespace Torc.Sql.Values;
 internal static class JsonValues
 {
     /// <summary>As deep as the store's own documents may be.</summary>
-    public const int DepthMax = 130;
+    public const int DepthMax = JsonLimits.ReadDepthMax;
 
     public static JsonElement Parse(string json)
     {

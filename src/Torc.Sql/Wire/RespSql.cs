@@ -11,8 +11,6 @@ public sealed class RespSql(ISqlHost host) : IDisposable
 {
     private const long ReplyBytesMax = 512 << 20;
 
-    private static readonly string[] StoreWords = ["NOPERM ", "NOAUTH ", "UNAVAILABLE ", "LOADING ", "BUSY ", "CLUSTERDOWN ", "TIMEOUT ", "UNBLOCKED ", "OOM ", "DISKFULL "];
-
     private readonly SqlSession _session = new(host);
 
     /// <summary>Of the statement that runs. Any thread may look.</summary>
@@ -110,8 +108,7 @@ public sealed class RespSql(ISqlHost host) : IDisposable
 
     private static string ErrorText(SqlException error, string text)
     {
-        bool hasWord = StoreWords.Any(word => error.Message.StartsWith(word, StringComparison.Ordinal));
-        string first = hasWord ? "" : error.Code switch
+        string first = SqlState.OfStoreError(error.Message) is not null ? "" : error.Code switch
         {
             SqlState.NoPrivilege => "NOPERM ",
             SqlState.Unavailable => "UNAVAILABLE ",

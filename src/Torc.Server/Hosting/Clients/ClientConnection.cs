@@ -146,7 +146,7 @@ internal sealed class ClientConnection
             if (close)
                 await Farewell.Say(_connection.Transport);
         }
-        catch (Exception error) when (error is IOException or InvalidOperationException or OperationCanceledException or ConnectionAbortedException)
+        catch (Exception error) when (Farewell.IsGone(error))
         {
             // The client is gone, or it was ended: nothing is left to say to it.
         }
