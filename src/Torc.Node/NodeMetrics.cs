@@ -15,6 +15,7 @@ public sealed class NodeMetrics
 
     private readonly CommandCounter[] _byNumber;
     private long _notedFromMicros = long.MaxValue;
+    private ICommandTracer? _tracer;
 
     public NodeMetrics(CommandTable commands)
     {
@@ -39,21 +40,26 @@ public sealed class NodeMetrics
     /// <summary>A command that took so long is to be told by <see cref="Note"/>.</summary>
     internal long NotedFromMicros => Volatile.Read(ref _notedFromMicros);
 
+    /// <summary>Before the first session. Without a tracer, commands pay nothing for there being such a thing.</summary>
+    public void Trace(ICommandTracer tracer) => (_tracer, _notedFromMicros) = (tracer, long.MinValue);
+
     internal void Configure(NodeOptions options)
     {
         SlowLog.Configure(options.SlowLogFromMicros, options.SlowLogLengthMax);
         Latency.FromMs = options.LatencyMonitorFromMs;
         long slow = options.SlowLogFromMicros < 0 ? long.MaxValue : options.SlowLogFromMicros;
-        Volatile.Write(ref _notedFromMicros, Latency.IsOn ? Math.Min(slow, Latency.FromMs * Instant.MicrosPerMs) : slow);
+        Volatile.Write(ref _notedFromMicros, _tracer is not null ? long.MinValue : Latency.IsOn ? Math.Min(slow, Latency.FromMs * Instant.MicrosPerMs) : slow);
     }
 
-    /// <summary>Keeps a command that took long in the slow log and the latency monitor, whichever asks for it.</summary>
-    internal void Note(Session session, Request request, long micros, Instant now)
+    /// <summary>Keeps a command that took long in the slow log and the latency monitor, whichever asks for it; a tracer hears of all.</summary>
+    internal void Note(Session session, Request request, ReadOnlySpan<byte> reply, long micros, Instant now)
     {
         CommandSpec spec = request.Spec;
         Latency.Observe(spec.Has(CommandFlags.Fast) ? LatencyEvent.FastCommand : LatencyEvent.Command, micros, now.WallMs);
-        if (SlowLog.FromMicros >= 0 && micros >= SlowLog.FromMicros)
+        bool isSlow = SlowLog.FromMicros >= 0 && micros >= SlowLog.FromMicros;
+        if (isSlow)
             SlowLog.Add(spec, request.Arguments, micros, now, session.Address, session.Name);
+        _tracer?.Answered(new AnsweredCommand(spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);
     }
 
     /// <summary>Some calls of one command that took equally long and did not fail.</summary>
@@ -78,9 +84,12 @@ public sealed class NodeMetrics
 /// <summary>One command's counts since the start. Each bucket of latencies is divided into <see cref="Parts"/> of the same width, for percentiles.</summary>
 public sealed class CommandCounter(string name)
 {
+    /// <summary>All parts of all buckets.</summary>
+    public const int Places = NodeMetrics.LatencyBuckets * Parts;
+
     private const int Parts = 8;
     private const int PartBits = 3;
-    private readonly long[] _latencies = new long[NodeMetrics.LatencyBuckets * Parts];
+    private readonly long[] _latencies = new long[Places];
     private long _calls, _micros, _failed, _unknown, _rejected;
 
     public string Name { get; } = name;
@@ -107,12 +116,25 @@ public sealed class CommandCounter(string name)
     }
 
     /// <summary>So many microseconds, or an eighth less, were enough for this share of the calls; 0 without any.</summary>
-    public long Percentile(double share)
+    public long Percentile(double share) => Percentile(_latencies, share);
+
+    /// <summary>Adds the calls at each of the <see cref="Places"/>, for percentiles of several commands or of a span of time.</summary>
+    public void AddLatenciesTo(Span<long> places)
     {
-        long wanted = (long)Math.Ceiling(Calls * share), seen = 0;
-        for (int place = 0; place < _latencies.Length; place++)
+        for (int place = 0; place < Places; place++)
+            places[place] += Volatile.Read(ref _latencies[place]);
+    }
+
+    /// <summary>The same of calls that were added up.</summary>
+    public static long Percentile(ReadOnlySpan<long> places, double share)
+    {
+        long calls = 0, seen = 0;
+        foreach (long count in places)
+            calls += count;
+        long wanted = (long)Math.Ceiling(calls * share);
+        for (int place = 0; place < places.Length; place++)
         {
-            seen += Volatile.Read(ref _latencies[place]);
+            seen += places[place];
             if (seen >= wanted && seen > 0)
                 return HighestOf(place);
         }

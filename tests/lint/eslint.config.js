@@ -2,7 +2,7 @@
 
 module.exports = [
   {
-    files: ["**/*.js"],
+    files: ["**/*.js", "**/*.mjs"],
     languageOptions: {
       sourceType: "commonjs",
       globals: { Buffer: "readonly", console: "readonly", process: "readonly", setTimeout: "readonly" },
@@ -26,6 +26,15 @@ module.exports = [
       strict: ["error", "global"],
       "use-isnan": "error",
       "valid-typeof": "error",
+    },
+  },
+  {
+    // The dashboard runs in a browser.
+    files: ["src/**/*.mjs"],
+    languageOptions: {
+      sourceType: "module",
+      globals: Object.fromEntries(
+        "AbortSignal btoa clearTimeout document fetch FormData isSecureContext localStorage location matchMedia Node TextEncoder window".split(" ").map(name => [name, "readonly"])),
     },
   },
 ];

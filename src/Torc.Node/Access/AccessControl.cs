@@ -120,6 +120,9 @@ public sealed class AccessControl(TorcNode node)
         return isKnown ? HttpVerdict.Forbidden : HttpVerdict.Unknown;
     }
 
+    /// <summary>Whether anybody can log in as this user, with any password.</summary>
+    public bool NeedsNoPassword(string user) => Users.Table.Find(Names.OfText(user)) is { IsOn: true, NeedsNoPassword: true };
+
     /// <summary>The password of a user who is not there is hashed too: the time does not tell which names exist.</summary>
     internal bool Accepts(User? user, ReadOnlySpan<byte> password) => (user ?? Users.Table.Default).Accepts(password) && user is not null;
 

@@ -96,12 +96,13 @@ public sealed class Login
     /// <summary>Whether there is a user of this name, on or off.</summary>
     public bool Knows(string name) => _access.Users.Table.Find(Names.OfText(name)) is not null;
 
-    /// <summary>Whether its user may run a command that names no key. Any thread may ask.</summary>
+    /// <summary>Whether its user may run a command that names no key, such as <c>info</c> or <c>slowlog|get</c>. Any thread may ask.</summary>
     public bool May(string command)
     {
         using var arguments = new CommandBuffer();
-        arguments.Add(Names.Bytes(command));
-        return Following(_access.Users)?.Judge(_session.Node.Commands.Find(command)!, arguments).IsNone ?? false;
+        foreach (string word in command.Split('|'))
+            arguments.Add(Names.Bytes(word));
+        return Following(_access.Users)?.Judge(_session.Node.Commands.FindCalled(arguments, 0)!, arguments).IsNone ?? false;
     }
 
     /// <summary>AUTH and HELLO. After a wrong password the connection is who it was.</summary>

@@ -11,7 +11,7 @@ public sealed class RepairProgress(int partitions)
     private readonly ulong[] _roots = new ulong[partitions];
     private readonly bool[] _hasRoot = new bool[partitions];
     private RepairRequest? _request;
-    private long _exchanges, _rowsCompared, _rowsFetched, _bytesCompared, _rounds;
+    private long _exchanges, _rowsCompared, _rowsFetched, _bytesCompared, _rounds, _requestsEnded;
 
     /// <summary>Exchanges with one peer that ended, of whatever purpose.</summary>
     public long Exchanges => Volatile.Read(ref _exchanges);
@@ -34,6 +34,9 @@ public sealed class RepairProgress(int partitions)
 
     /// <summary>A round was asked for and has not ended.</summary>
     public bool IsRequested => Volatile.Read(ref _request) is not null;
+
+    /// <summary>Rounds that were asked for and have ended.</summary>
+    public long RequestsEnded => Volatile.Read(ref _requestsEnded);
 
     internal RepairRequest? Requested => Volatile.Read(ref _request);
 
@@ -64,7 +67,11 @@ public sealed class RepairProgress(int partitions)
             Volatile.Write(ref _rounds, _rounds + 1);
     }
 
-    internal void RequestEnded() => Volatile.Write(ref _request, null);
+    internal void RequestEnded()
+    {
+        Volatile.Write(ref _requestsEnded, _requestsEnded + 1);
+        Volatile.Write(ref _request, null);
+    }
 
     internal void ExchangeEnded(Core.Repair.PartitionExchange exchange)
     {

@@ -18,7 +18,7 @@ internal sealed class CommandMeter(Session session)
         CommandSpec spec = request.Spec;
         long micros = now.MonotonicMicros - request.StartedMicros;
         if (micros >= _metrics.NotedFromMicros)
-            _metrics.Note(session, request, micros, now);
+            _metrics.Note(session, request, reply, micros, now);
         if (reply.Length > 0 && reply[0] == (byte)'-')
         {
             _metrics.Failed(spec, micros, reply[1..].StartsWith("TIMEOUT"u8));

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Spectre.Console;
+using Torc.Server.Health;
 using Torc.Server.Http;
 using Torc.Server.Tls;
 
@@ -67,7 +68,14 @@ internal static class StatusCommand
             PrintTls(cluster);
         if (cluster.Nodes.Any(static node => node.RemoteDataCentres.Count > 0))
             PrintLags(cluster);
+        foreach (string line in cluster.Verdict is { } verdict ? LinesOf(verdict) : [])
+            Console.Out.WriteLine(line);
     }
+
+    /// <summary>What the dashboard's first screen says. The nodes' own warnings stand above in full.</summary>
+    internal static IEnumerable<string> LinesOf(Verdict verdict) => verdict.Findings.Where(static finding => finding.Kind != Finding.Security)
+        .Select(static finding => $"- {finding.Title}. {finding.Advice}{(finding.Change.Count > 0 ? $" (torc {string.Join(' ', finding.Change)})" : "")}")
+        .Prepend($"{verdict.Headline}. {verdict.Summary}");
 
     private static void PrintTls(ClusterStatus cluster)
     {

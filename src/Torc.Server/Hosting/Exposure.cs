@@ -45,5 +45,5 @@ internal sealed class Exposure(Func<SettingValues> settings)
         && client.Features.Get<CertifiedVisitor>() is null
         && IsOpen();
 
-    private static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+    internal static bool IsLoopback(IPAddress address) => IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
 }

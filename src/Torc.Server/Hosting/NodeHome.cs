@@ -43,6 +43,9 @@ internal sealed class NodeHome : IDisposable
     /// <summary>The directory's path, or a word for people when there is none.</summary>
     internal string Name => _directory?.Path ?? "memory";
 
+    /// <summary>Of the directory; null without one.</summary>
+    internal string? DataPath => _directory?.Path;
+
     internal Identity Identity => _directory?.Identity ?? _identity;
 
     internal NodeEncryption Encryption { get; }

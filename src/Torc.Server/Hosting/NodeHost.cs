@@ -7,6 +7,7 @@ using Torc.Node.Control;
 using Torc.Node.Sessions;
 using Torc.Node.Shards;
 using Torc.Server.Data;
+using Torc.Server.Health;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
@@ -71,6 +72,7 @@ internal sealed class NodeHost : IDisposable
         live.Changed += (_, now) => clients.LimitOutput(now.Get(SettingTable.OutputBufferLimit));
         live.Changed += (_, now) => node.Configure(NodeConfiguration.Options(now), NodeConfiguration.Limits(now));
         Surroundings.Metrics = node.Metrics;
+        Watch = new NodeWatch(node, home.DataPath);
         var links = new PeerLinks(OnLinkUp, OnLinkDown);
         _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fate);
         _control = new ControlHost(_parts, map => Save(() => _home.SaveMap(map)), vote => Save(() => _home.SaveVote(vote)));
@@ -94,6 +96,8 @@ internal sealed class NodeHost : IDisposable
     internal LiveSettings Settings => _live;
 
     internal ProcessSurroundings Surroundings { get; }
+
+    internal NodeWatch Watch { get; }
 
     internal IReadOnlyList<ShardHost> Shards => _shards;
 
@@ -333,6 +337,7 @@ internal sealed class NodeHost : IDisposable
             shard.Tick();
         _control.Tick();
         _broker.Tick();
+        Watch.Tick();
         if (_parts.Node.Pause.IsOver(HostClock.Now))
             _parts.Clients.EndPause();
     }
@@ -357,6 +362,7 @@ internal sealed class NodeHost : IDisposable
         _collector.Look(GC.GetTotalAllocatedBytes());
         _parts.Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
         Surroundings.Look();
+        Watch.Look();
         _parts.Links.EndSilent(now, SilenceFactor * _parts.Node.Control.LinkSilenceMs);
         LogRoom(Totals());
         _home.Encryption.Tell(_log);

@@ -4,6 +4,7 @@ using Torc.Node.Commands.Server;
 using Torc.Node.Control;
 using Torc.Node.Indexes;
 using Torc.Node.Peers.Messages;
+using Torc.Server.Health;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Metrics;
@@ -45,6 +46,10 @@ internal static class NodeMetricsPage
         to.Family("torc_command_seconds", MetricType.Histogram, "Time from a command's arrival to its reply.");
         foreach (CommandCounter command in used.Where(static command => command.Calls > 0))
             to.Powers(NodeMetrics.LatencyBuckets, command.InBucket, command.Micros, ("command", command.Name));
+        Dictionary<string, long> errors = metrics.Errors.ByWord.ToDictionary();
+        to.Family("torc_failures_total", MetricType.Counter, "Errors that were the cluster's fault and not the client's, by their first word.");
+        foreach (string word in LoadCounts.Faults)
+            to.Sample(errors.GetValueOrDefault(word), ("error", word));
     }
 
     private static void WriteIndexes(PrometheusWriter to, NodeIndexes indexes)
@@ -174,6 +179,11 @@ internal static class NodeMetricsPage
     private static void WriteProcess(PrometheusWriter to, NodeHost host)
     {
         to.Single("torc_uptime_seconds", MetricType.Gauge, "Seconds since the start.", host.Surroundings.UptimeSeconds);
+        if (host.Watch.DiskRoom() is (long free, > 0 and long size))
+        {
+            to.Single("torc_disk_free_bytes", MetricType.Gauge, "Room on the file system of the data directory.", free);
+            to.Single("torc_disk_size_bytes", MetricType.Gauge, "Size of that file system.", size);
+        }
         to.Single("process_resident_memory_bytes", MetricType.Gauge, "Memory of the process.", Environment.WorkingSet);
         to.Single("process_cpu_seconds_total", MetricType.Counter, "Processor time of the process.", Environment.CpuUsage.TotalTime.TotalSeconds);
         to.Single("dotnet_gc_heap_bytes", MetricType.Gauge, "Managed memory.", GC.GetTotalMemory(forceFullCollection: false));

@@ -2,6 +2,7 @@ using System.Globalization;
 using Torc.Core.Maps;
 using Torc.Node.Control;
 using Torc.Server.CommandLine;
+using Torc.Server.Health;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Http;
@@ -105,7 +106,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         return goesOn ? $"{incomplete} of this node's {held} partitions do not count yet: they catch up with the other replicas" : null;
     }
 
-    public NodeStatus Self()
+    public NodeStatus Self(int seconds)
     {
         NodeStatus listed = Listed(AsMapped(NodeConfiguration.Self(settings, OwnId, 0), Host?.View.Map)) with
         {
@@ -130,6 +131,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                 .Select(static lag => new LagStatus(lag.DataCentre, lag.BehindMicros / 1e6, lag.HintBytes))],
             UptimeSeconds = host.Surroundings.UptimeSeconds,
             Problem = Problem(host, totals),
+            Vitals = host.Watch.Vitals(totals, seconds),
         };
         return host.View.Standing switch
         {
@@ -155,6 +157,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             Copies = (map?.Copies ?? settings.Get(SettingTable.ReplicationFactor)).ToString(),
             Partitions = map?.PartitionCount ?? settings.Get(SettingTable.Partitions),
             Nodes = [.. nodes.Select(Listed)],
+            Outlook = Host is { IsServing: true } host ? Outlooks.Of(view ?? host.View, host.Parts.Node.IsCompleteHere) : null,
         };
     }
 
@@ -169,7 +172,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         {
             (int first, int last) = map.SlotsOf(partition);
             int[] holders = [.. map.ReplicasOf(partition).ToArray().Select(static node => (int)node)];
-            partitions.Add(new PartitionStatus(partition, first, last, holders));
+            partitions.Add(new PartitionStatus(partition, first, last, holders) { Next = map.MoveOf(partition)?.Replicas.ToArray().Select(static node => (int)node).ToArray() });
             foreach (int holder in holders)
                 replicas[holder] = replicas.GetValueOrDefault(holder) + 1;
             firsts[holders[0]] = firsts.GetValueOrDefault(holders[0]) + 1;

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Torc.Node.Peers.Links;
 using Torc.Server.CommandLine;
+using Torc.Server.Dashboard;
 using Torc.Server.Data;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Http;
@@ -161,6 +162,7 @@ internal static class ServerProcess
         web.Use(HttpEndpoints.Guide);
         web.Use(new HttpGate(host.Parts.Node.Access, host.Settings).Guard);
         HttpEndpoints.Map(web, report, survey);
+        new CommandDoor(host, report, survey).Map(web);
         return web;
     }
 

@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using Torc.Server.Health;
 using Torc.Server.Tls;
 
 namespace Torc.Server.Http;
@@ -12,6 +14,7 @@ namespace Torc.Server.Http;
 public sealed class ClusterSurvey : IDisposable
 {
     private const int AnswerTimeoutMs = 1_500;
+    private const string NotHeardOf = "not heard of yet";
     private readonly HttpClient _client;
 
     public ClusterSurvey()
@@ -26,25 +29,42 @@ public sealed class ClusterSurvey : IDisposable
     /// <param name="self">This node.</param>
     /// <param name="authorization">Of the request, or null. It is passed on: users are the same on every node.</param>
     /// <param name="cancelled">Ends the wait.</param>
-    public async Task<ClusterStatus> Complete(ClusterStatus cluster, NodeStatus self, string? authorization, CancellationToken cancelled)
+    /// <param name="seconds">Of the history of each node's load.</param>
+    public async Task<ClusterStatus> Complete(ClusterStatus cluster, NodeStatus self, string? authorization, CancellationToken cancelled, int seconds = 0)
     {
         NodeStatus[] nodes = await Task.WhenAll(cluster.Nodes.Select(node =>
-            node.Id == self.Id ? Task.FromResult(self) : Ask(node, authorization, cancelled)));
-        return cluster with { Nodes = nodes };
+            node.Id == self.Id ? Task.FromResult(self) : Ask(node, authorization, seconds, cancelled)));
+        cluster = cluster with { Nodes = nodes };
+        return cluster with { Verdict = Verdict.Of(cluster) };
+    }
+
+    /// <summary>Another node's answer, or else why there is none.</summary>
+    internal async Task<(T? Answer, string Problem)> Post<T>(NodeStatus node, string path, HttpContent body, string? authorization, JsonTypeInfo<T> type, CancellationToken cancelled)
+    {
+        if (node.HttpAddress.Length == 0)
+            return (default, NotHeardOf);
+        try
+        {
+            using HttpResponseMessage response = await Send(HttpMethod.Post, node, path, body, authorization, cancelled);
+            return response.IsSuccessStatusCode ? (await response.Content.ReadFromJsonAsync(type, cancelled), "an empty answer")
+                : response.StatusCode == HttpStatusCode.NotFound ? (default, "it is of an older version")
+                : (default, (await response.Content.ReadAsStringAsync(cancelled)).Split('\n')[0]);
+        }
+        catch (Exception error) when (error is HttpRequestException or JsonException or OperationCanceledException)
+        {
+            return (default, Why(error));
+        }
     }
 
     public void Dispose() => _client.Dispose();
 
-    private async Task<NodeStatus> Ask(NodeStatus node, string? authorization, CancellationToken cancelled)
+    private async Task<NodeStatus> Ask(NodeStatus node, string? authorization, int seconds, CancellationToken cancelled)
     {
         if (node.HttpAddress.Length == 0)
-            return node with { Problem = "not heard of yet" };
+            return node with { Problem = NotHeardOf };
         try
         {
-            using var request = new HttpRequestMessage(HttpMethod.Get, $"http://{node.HttpAddress}/v1/node");
-            if (AuthenticationHeaderValue.TryParse(authorization, out AuthenticationHeaderValue? login))
-                request.Headers.Authorization = login;
-            using HttpResponseMessage response = await _client.SendAsync(request, cancelled);
+            using HttpResponseMessage response = await Send(HttpMethod.Get, node, seconds == 0 ? "/v1/node" : $"/v1/node?seconds={seconds}", null, authorization, cancelled);
             NodeStatus? answer = await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(StatusJson.Default.NodeStatus, cancelled);
             return answer is not null && answer.Id == node.Id ? answer : node with { State = "down", Problem = "another node answers at its address" };
         }
@@ -52,6 +72,14 @@ public sealed class ClusterSurvey : IDisposable
         {
             return node with { State = "down", Problem = Why(error) };
         }
+    }
+
+    private async Task<HttpResponseMessage> Send(HttpMethod method, NodeStatus node, string path, HttpContent? body, string? authorization, CancellationToken cancelled)
+    {
+        using var request = new HttpRequestMessage(method, $"http://{node.HttpAddress}{path}") { Content = body };
+        if (AuthenticationHeaderValue.TryParse(authorization, out AuthenticationHeaderValue? login))
+            request.Headers.Authorization = login;
+        return await _client.SendAsync(request, cancelled);
     }
 
     private static string Why(Exception error) => error switch

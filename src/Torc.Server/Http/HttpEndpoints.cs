@@ -1,20 +1,21 @@
 using Microsoft.AspNetCore.Http.HttpResults;
+using Torc.Server.Dashboard;
 using Torc.Server.Metrics;
 
 namespace Torc.Server.Http;
 
 /// <summary>
 /// The HTTP door: health for an orchestrator, metrics for Prometheus, status for people and for <c>torc status</c>.
-/// Read-only. <see cref="HttpGate"/> guards all but the probes. HEAD is answered as GET is, without the text.
+/// Only <see cref="CommandDoor"/> changes anything. <see cref="HttpGate"/> guards all but the probes and the dashboard's files. HEAD is answered as GET is, without the text.
 /// </summary>
 public static class HttpEndpoints
 {
-    private const string AllowedMethods = "GET, HEAD";
     private static readonly string[] Methods = [HttpMethods.Get, HttpMethods.Head];
 
     /// <summary>What a person is told of each route.</summary>
     private static readonly (string Path, string Meaning)[] Routes =
     [
+        ("/", "the dashboard, in a browser"),
         ("/healthz", "200 while the process answers"),
         ("/readyz", "200 while the node takes commands, otherwise 503 and why not"),
         ("/startz", "the same, but 200 also when all that the node lacks is other nodes: the next one may be started"),
@@ -33,13 +34,14 @@ public static class HttpEndpoints
         Answer("/readyz", () => Verdict(node.NotReadyBecause, node.Limitation is { } limitation ? $"ready, but {limitation}\n" : "ready\n"));
         Answer("/startz", () => Verdict(node.NotStartedBecause, "started\n"));
         Answer("/metrics", () => Metrics(node)).WithMetadata(new TellsAs("info"));
-        Answer("/v1/node", () => TypedResults.Json(node.Self(), StatusJson.Default.NodeStatus)).WithMetadata(new TellsAs("info"));
+        Answer("/v1/node", (HttpRequest request) => TypedResults.Json(node.Self(Seconds(request)), StatusJson.Default.NodeStatus)).WithMetadata(new TellsAs("info"));
         Answer("/v1/status", async (HttpRequest request, CancellationToken cancelled) =>
-            TypedResults.Json(await survey.Complete(node.Cluster(), node.Self(), request.Headers.Authorization, cancelled), StatusJson.Default.ClusterStatus)).WithMetadata(new TellsAs("info"));
+            TypedResults.Json(await survey.Complete(node.Cluster(), node.Self(Seconds(request)), request.Headers.Authorization, cancelled, Seconds(request)), StatusJson.Default.ClusterStatus)).WithMetadata(new TellsAs("info"));
         Answer("/v1/ring", Results<JsonHttpResult<RingStatus>, ContentHttpResult> () => node.Ring() is { } ring
             ? TypedResults.Json(ring, StatusJson.Default.RingStatus)
             : Unavailable("the cluster is not formed yet")).WithMetadata(new TellsAs("cluster|slots"));
-        Answer("/", static () => TypedResults.Text("Torc answers GET and HEAD at\n" + Listing));
+        Answer("/", Front);
+        Answer("/dashboard/{file:file}", static (string file, HttpResponse response) => DashboardPage.Serve(file, response));
 
         RouteHandlerBuilder Answer(string path, Delegate handler) => routes.MapMethods(path, Methods, handler);
     }
@@ -52,7 +54,9 @@ public static class HttpEndpoints
             await Refuse(context, StatusCodes.Status404NotFound, "there is nothing at this path. Torc answers GET and HEAD at\n" + Listing);
             return;
         }
-        if (Methods.Contains(context.Request.Method))
+        bool takesCommands = context.Request.Path == CommandDoor.LoginPath || context.Request.Path == CommandDoor.RunPath;
+        string[] methods = takesCommands ? [HttpMethods.Post] : Methods;
+        if (methods.Contains(context.Request.Method))
         {
             try
             {
@@ -64,8 +68,8 @@ public static class HttpEndpoints
             }
             return;
         }
-        context.Response.Headers.Allow = AllowedMethods;
-        await Refuse(context, StatusCodes.Status405MethodNotAllowed, "use GET or HEAD: nothing can be changed over HTTP\n");
+        context.Response.Headers.Allow = string.Join(", ", methods);
+        await Refuse(context, StatusCodes.Status405MethodNotAllowed, $"use {string.Join(" or ", methods)} for this path\n");
     }
 
     internal static Task Refuse(HttpContext context, int code, string text)
@@ -74,6 +78,15 @@ public static class HttpEndpoints
         context.Response.ContentType = "text/plain; charset=utf-8";
         return context.Response.WriteAsync(text, context.RequestAborted);
     }
+
+    private static IResult Front(HttpContext context)
+    {
+        context.Response.Headers.Vary = "Accept";
+        return DashboardPage.IsWantedBy(context.Request) ? DashboardPage.Serve(DashboardPage.Index, context.Response) : TypedResults.Text("Torc answers GET and HEAD at\n" + Listing);
+    }
+
+    /// <summary>Of history: as much as was asked for and is kept.</summary>
+    private static int Seconds(HttpRequest request) => int.TryParse(request.Query["seconds"], out int seconds) ? Math.Max(seconds, 0) : 0;
 
     private static ContentHttpResult Verdict(string? problem, string good) => problem is null ? TypedResults.Text(good) : Unavailable(problem);
 

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Torc.Node.Access;
+using Torc.Server.Dashboard;
 using Torc.Server.Hosting;
 using Torc.Server.Settings;
 using Torc.Server.Tls;
@@ -30,12 +31,14 @@ internal sealed class HttpGate(AccessControl access, LiveSettings live)
             case HttpVerdict.Forbidden:
                 return HttpEndpoints.Refuse(context, StatusCodes.Status403Forbidden, $"this user has no permissions to run '{route.Command}', which this path takes\n");
             default:
-                context.Response.Headers.WWWAuthenticate = "Basic realm=\"torc\", charset=\"UTF-8\"";
+                // The dashboard has a form of its own, and the browser is not to ask.
+                if (!context.Request.Headers.ContainsKey(Visit.Mark))
+                    context.Response.Headers.WWWAuthenticate = "Basic realm=\"torc\", charset=\"UTF-8\"";
                 return HttpEndpoints.Refuse(context, StatusCodes.Status401Unauthorized, $"give the name and password of a user who may run '{route.Command}'\n");
         }
     }
 
-    private static HttpCaller CallerOf(HttpContext context)
+    internal static HttpCaller CallerOf(HttpContext context)
     {
         string address = context.Connection.RemoteIpAddress is { } host ? new IPEndPoint(host, context.Connection.RemotePort).ToString() : "";
         if (!AuthenticationHeaderValue.TryParse(context.Request.Headers.Authorization, out AuthenticationHeaderValue? header)

@@ -14,7 +14,8 @@ public interface INodeReport
     /// <summary>What a node that takes commands refuses or leaves to others all the same, and why; null: nothing.</summary>
     string? Limitation { get; }
 
-    NodeStatus Self();
+    /// <param name="seconds">Of the history of its load.</param>
+    NodeStatus Self(int seconds);
 
     /// <summary>The cluster as this node sees it; other nodes' figures are filled in by asking them.</summary>
     ClusterStatus Cluster();

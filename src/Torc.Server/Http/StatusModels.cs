@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using Torc.Server.Health;
 
 namespace Torc.Server.Http;
 
@@ -66,6 +67,9 @@ public sealed record NodeStatus
 
     /// <summary>Null while no port of the node takes TLS.</summary>
     public TlsStatus? Tls { get; init; }
+
+    /// <summary>Null from a node that does not serve yet, or is of an older version.</summary>
+    public NodeVitals? Vitals { get; init; }
 }
 
 /// <summary>A node's TLS: off, optional or required for each kind of port; who signed its certificate and when that ends; and the connections that are plain still.</summary>
@@ -93,10 +97,21 @@ public sealed record ClusterStatus
     public required int Partitions { get; init; }
 
     public required IReadOnlyList<NodeStatus> Nodes { get; init; }
+
+    /// <summary>Null from a node that is no member, or is of an older version.</summary>
+    public Outlook? Outlook { get; init; }
+
+    /// <summary>What all this comes to. Null from a node of an older version.</summary>
+    public Verdict? Verdict { get; init; }
 }
 
 /// <summary>One partition and the nodes that hold it, in order of preference.</summary>
-public sealed record PartitionStatus(int Partition, int FirstSlot, int LastSlot, IReadOnlyList<int> Replicas);
+public sealed record PartitionStatus(int Partition, int FirstSlot, int LastSlot, IReadOnlyList<int> Replicas)
+{
+    /// <summary>Those that are to hold it when the change under way is over; left out where it does not move.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<int>? Next { get; init; }
+}
 
 /// <summary>A node's part of the ring.</summary>
 public sealed record ShareStatus(int Node, string RespAddress, string DataCentre, string Rack, int Weight, int Replicas, int Firsts);

@@ -37,7 +37,7 @@ public static class SettingTable
 
     public static readonly Setting<int> Port = Number(Network, "port", 6379, 1, 65535, "", "Port for Redis clients.");
     public static readonly Setting<int> PeerPort = Number(Network, "peer-port", 7379, 1, 65535, "", "Port for the other nodes of the cluster.");
-    public static readonly Setting<int> HttpPort = Number(Network, "http-port", 8379, 1, 65535, "", "Port for health, metrics and status over HTTP.");
+    public static readonly Setting<int> HttpPort = Number(Network, "http-port", 8379, 1, 65535, "", "Port for the dashboard, and for health, metrics and status over HTTP.");
     public static readonly Setting<int> ClusterPort = PortOrNone(Network, "cluster-port", "Port for clients that are told to use a cluster; auto: 10000 above the port, or below it where that is too high. It is another port for Redis clients, not the bus port of Redis Cluster.");
     public static readonly Setting<string> Bind = Words(Network, "bind", "127.0.0.1", "an IP address", "Address that all ports listen on; 0.0.0.0 for every interface.", static text => IPAddress.TryParse(text, out _));
     public static readonly Setting<int> EventLoops = Number(Network, "event-loops", 0, 0, EventLoopsMax, "; 0: one for two processors", "Threads that serve clients and peers.");
@@ -117,6 +117,7 @@ public static class SettingTable
         .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
+        Dashboard.DashboardSettings.Commands,
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,

@@ -5,7 +5,7 @@ using Torc.Node.Control;
 namespace Torc.Node.Commands.Cluster;
 
 /// <summary>Why a change of the cluster does not go on, in words for the operator, as far as this node sees it.</summary>
-internal static class ChangeWaits
+public static class ChangeWaits
 {
     public static IReadOnlyList<string> Of(ClusterView view)
     {

@@ -44,7 +44,7 @@ public sealed class ClusterSurveyTests
         JsonDocument.Parse(json).RootElement.EnumerateObject().Select(static property => property.Name).ShouldBe(
         [
             "id", "state", "peerAddress", "respAddress", "httpAddress", "clusterAddress", "dataCentre", "rack", "weight", "processId", "epoch", "keys", "bytes",
-            "diskBytes", "partitions", "incompletePartitions", "clients", "uptimeSeconds", "version", "durability", "storage", "remoteDataCentres", "problem", "warnings", "tls",
+            "diskBytes", "partitions", "incompletePartitions", "clients", "uptimeSeconds", "version", "durability", "storage", "remoteDataCentres", "problem", "warnings", "tls", "vitals",
         ]);
     }
 

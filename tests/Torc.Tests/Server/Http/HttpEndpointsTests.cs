@@ -100,7 +100,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
 
         public string? NotStartedBecause => null;
 
-        public NodeStatus Self() => new()
+        public NodeStatus Self(int seconds) => new()
         {
             Id = 0,
             State = "up",
@@ -112,7 +112,7 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
             Weight = 100,
         };
 
-        public ClusterStatus Cluster() => new() { ClusterId = "x", Epoch = 1, AnsweredBy = 0, ReplicationFactor = 1, Partitions = 4, Nodes = [Self()] };
+        public ClusterStatus Cluster() => new() { ClusterId = "x", Epoch = 1, AnsweredBy = 0, ReplicationFactor = 1, Partitions = 4, Nodes = [Self(0)] };
 
         public RingStatus? Ring() => null;
 

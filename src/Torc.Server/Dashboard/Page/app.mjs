@@ -1,0 +1,180 @@
+// The frame around the pages: which one is open, when it is refreshed, and what its buttons do.
+// A page has view(), and may have load(), whose result view() gets, and the right that load() takes.
+
+import * as api from "./api.mjs";
+import * as changes from "./changes.mjs";
+import { h, show } from "./dom.mjs";
+import { moment, plural } from "./format.mjs";
+import { logIn } from "./login.mjs";
+import * as nodes from "./nodes.mjs";
+import * as overview from "./overview.mjs";
+import { empty, icon, locked, nameOf } from "./parts.mjs";
+import * as placement from "./placement.mjs";
+import { start } from "./plans.mjs";
+import * as slow from "./slow.mjs";
+import { may, refreshCluster, refreshVisitor, state, STEP_MS } from "./state.mjs";
+
+const PAGES = new Map([
+  ["overview", ["Overview", overview]], ["nodes", ["Nodes", nodes]], ["placement", ["Placement", placement]],
+  ["slow", ["Slow", slow]], ["changes", ["Changes", changes]],
+]);
+
+/** A tab that nobody looks at keeps only its title fresh. */
+const HIDDEN_STEP_MS = 15_000;
+
+/** What a page loads is a command, which may be a line of the audit. */
+const LOAD_STEP_MS = 5_000;
+
+const main = document.getElementById("main");
+let timer = 0, turn = 0, loadedMs = 0;
+
+function openName() {
+  return PAGES.has(location.hash.slice(1)) ? location.hash.slice(1) : "overview";
+}
+
+function openPage() {
+  return PAGES.get(openName())[1];
+}
+
+/** Asks the node now, and from then on regularly. An earlier turn that still waits for it does nothing more. */
+async function refresh() {
+  const own = ++turn;
+  clearTimeout(timer);
+  await refreshCluster();
+  if (own !== turn)
+    return;
+  timer = setTimeout(refresh, document.hidden ? HIDDEN_STEP_MS : STEP_MS);
+  draw();
+  await load();
+}
+
+async function load() {
+  const page = openPage(), isDue = !page.right || (may(page.right) && Date.now() - loadedMs >= LOAD_STEP_MS);
+  if (!page.load || !isDue || state.failure || !state.cluster || document.hidden)
+    return;
+  const begun = loadedMs = Date.now();
+  const extra = await Promise.resolve(page.load(state.extra?.value)).then(value => ({ value }), error => ({ error }));
+  if (page !== openPage() || begun !== loadedMs)
+    return;
+  state.extra = extra;
+  if (page.right && [401, 403].includes(extra.error?.status))
+    await refreshVisitor();
+  draw();
+}
+
+function forgetLoaded() {
+  state.extra = null;
+  loadedMs = 0;
+}
+
+function draw() {
+  const { cluster, failure } = state, name = openName();
+  const severity = failure ? "critical" : cluster?.verdict.severity, isBad = severity === "warning" || severity === "critical";
+  document.title = `${failure ? failureTitle() : cluster?.verdict.headline ?? "Dashboard"} · Torc`;
+  show(document.getElementById("pages"), [...PAGES].map(([id, [title]]) => h("a", { href: `#${id}`, "aria-current": id === name && "page" }, icon(id), title)));
+  show(document.getElementById("tools"), tools());
+  show(main, failure && failureBanner(),
+    !failure && isBad && name !== "overview" && h(`a.note.${severity}`, { href: "#overview" }, icon(severity), `${cluster.verdict.headline}: ${cluster.verdict.findings[0].title}`),
+    cluster && !(failure && name === "overview") && h(failure ? "div.page.stale" : "div.page", { inert: failure !== null }, content(openPage())));
+  show(document.getElementById("footer"), cluster && [cluster.clusterId && `Cluster ${cluster.clusterId}`, `epoch ${cluster.epoch}`, plural(cluster.nodes.length, "node"),
+    `seen by ${nameOf(cluster.answeredBy).toLowerCase()} at ${moment(state.seenMs)}`].filter(Boolean).join(" · "));
+}
+
+function content(page) {
+  if (!page.load)
+    return page.view();
+  if (page.right && !may(page.right))
+    return locked(page.right);
+  return state.extra?.error ? h("section.card", empty("warning", "This cannot be shown", state.extra.error.message))
+    : state.extra ? page.view(state.extra.value) : h("p.small.centred", "Asking…");
+}
+
+function tools() {
+  const { visitor, failure } = state;
+  return [
+    h(failure ? "span.live.critical" : "span.live.well", failure ? "Not live" : "Live"),
+    h("button.button.quiet", { "data-action": "theme", "aria-label": "Change between light and dark" }, icon("theme")),
+    visitor && !visitor.isGuest && h("span.user", visitor.user),
+    api.hasPassword() ? h("button.button", { "data-action": "logout" }, "Log out") : h("button.button", { "data-action": "login" }, "Log in"),
+  ];
+}
+
+function failureTitle() {
+  return [401, 403].includes(state.failure.status) ? "Log in to look" : "This node does not answer";
+}
+
+function failureBanner() {
+  const { failure, cluster } = state;
+  if ([401, 403].includes(failure.status))
+    return h("section.card", empty("lock", failureTitle(), "This cluster tells how it is to users who may run INFO."), h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
+  const others = cluster?.nodes.filter(node => node.id !== cluster.answeredBy && node.state !== "down").slice(0, 3) ?? [];
+  return overview.banner("critical", failureTitle(), cluster ? `Its last answer came at ${moment(state.seenMs)}. The page keeps asking.` : "The page keeps asking.", [], [
+    overview.findingItem("critical", "How the cluster is now is not known", failure.status ? failure.message : "The node is down, or the way to it is.",
+      others.length > 0 ? "Ask another node." : "See whether it runs.",
+      others.map(node => h("a.button", { href: `${location.protocol}//${node.httpAddress}/` }, nameOf(node.id)))),
+  ]);
+}
+
+function setTheme(theme) {
+  if (theme)
+    document.documentElement.dataset.theme = theme;
+}
+
+const ACTIONS = {
+  skip: () => main.focus(),
+  theme() {
+    const isDark = (document.documentElement.dataset.theme ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light")) === "dark";
+    setTheme(isDark ? "light" : "dark");
+    remembered(storage => storage.setItem("theme", document.documentElement.dataset.theme));
+  },
+  login: () => logIn(),
+  async logout() {
+    api.logOut();
+    forgetLoaded();
+    await refreshVisitor();
+  },
+  order([order]) {
+    state.hotOrder = order;
+    loadedMs = 0;
+  },
+  async change(words) {
+    if (await start(words))
+      location.hash = "changes";
+  },
+};
+
+/** A browser may forbid storage; the choice then lasts until the page is left. */
+function remembered(use) {
+  try {
+    return use(localStorage);
+  } catch {
+    return null;
+  }
+}
+
+document.addEventListener("click", async event => {
+  const [name, ...words] = event.target.closest("[data-action]")?.dataset.action.split(" ") ?? [];
+  if (!name)
+    return;
+  await ACTIONS[name](words);
+  await refresh();
+});
+document.addEventListener("input", event => {
+  if (event.target.dataset.input !== "key")
+    return;
+  state.key = event.target.value;
+  draw();
+});
+document.addEventListener("visibilitychange", refresh);
+window.addEventListener("hashchange", () => {
+  forgetLoaded();
+  main.replaceChildren();
+  draw();
+  main.focus({ preventScroll: true });
+  window.scrollTo(0, 0);
+  load();
+});
+
+setTheme(remembered(storage => storage.getItem("theme")));
+draw();
+refresh();

@@ -1,0 +1,54 @@
+// Elements are made of names, attributes and text. No string is ever read as markup, so a key may be named anything.
+
+const SVG = new Set(["svg", "path", "circle"]);
+
+/** h("p.note", {title: "…"}, "text", [more]): attributes and children that are null, undefined or false are left out. */
+export function h(selector, ...rest) {
+  const [name, ...classes] = selector.split(".");
+  const element = SVG.has(name) ? document.createElementNS("http://www.w3.org/2000/svg", name) : document.createElement(name);
+  if (classes.length > 0)
+    element.setAttribute("class", classes.join(" "));
+  const attributes = rest[0]?.constructor === Object ? rest.shift() : {};
+  for (const [attribute, value] of Object.entries(attributes).filter(([, value]) => isGiven(value)))
+    element.setAttribute(attribute, value === true ? "" : value);
+  element.append(...rest.flat(Infinity).filter(isGiven));
+  return element;
+}
+
+function isGiven(value) {
+  return value !== null && value !== undefined && value !== false;
+}
+
+/** Gives an element new content by changing what differs: focus, selection and scrolling stay where they are. */
+export function show(element, ...content) {
+  patchChildren(element, h("div", content));
+}
+
+function patchChildren(old, fresh) {
+  const children = [...fresh.childNodes];
+  children.forEach((child, place) => {
+    const there = old.childNodes[place];
+    if (!there)
+      old.append(child);
+    else if (there.nodeName !== child.nodeName || there.dataset?.action !== child.dataset?.action)
+      there.replaceWith(child);
+    else
+      patch(there, child);
+  });
+  while (old.childNodes.length > children.length)
+    old.lastChild.remove();
+}
+
+function patch(old, fresh) {
+  if (old.nodeType === Node.TEXT_NODE) {
+    if (old.data !== fresh.data)
+      old.data = fresh.data;
+    return;
+  }
+  old.getAttributeNames().filter(name => !fresh.hasAttribute(name)).forEach(name => old.removeAttribute(name));
+  for (const { name, value } of fresh.attributes) {
+    if (old.getAttribute(name) !== value)
+      old.setAttribute(name, value);
+  }
+  patchChildren(old, fresh);
+}

@@ -1,0 +1,81 @@
+// The first screen: whether all is well, what is not, and what to do. The node says so; this only shows it.
+
+import { combined, ring, sparkline } from "./charts.mjs";
+import { h } from "./dom.mjs";
+import { bytes, count, micros, moment, NONE, percent, plural, span, sum } from "./format.mjs";
+import { badge, changeButton, gauge, icon, nameOf } from "./parts.mjs";
+import { state } from "./state.mjs";
+
+const CHANGES = { join: "Show the plan to join", remove: "Show the plan to remove", cancel: "Cancel the change" };
+
+/** The page that tells more of a kind of finding. */
+const MORE = { change: ["changes", "Watch it"], "catching-up": ["changes", "Watch it"], busy: ["hot", "See the hot keys"], failures: ["slow", "See the slow requests"] };
+
+const NODES_SHOWN_MAX = 12;
+
+export function view() {
+  const { verdict, nodes, outlook } = state.cluster;
+  return [
+    banner(verdict.severity, verdict.headline, verdict.summary, nodes, verdict.findings.map(finding)),
+    outlook && tiles(),
+    h("div.nodes", nodes.toSorted((one, other) => nodes.length > NODES_SHOWN_MAX ? (one.state === "up") - (other.state === "up") : 0).slice(0, NODES_SHOWN_MAX).map(nodeCard)),
+    nodes.length > NODES_SHOWN_MAX && h("p.centred", h("a", { href: "#nodes" }, `All ${nodes.length} nodes`)),
+  ];
+}
+
+export function banner(severity, headline, summary, nodes, findings) {
+  return h(`section.verdict.${severity === "notice" ? "well" : severity}`, { id: "verdict" },
+    h("div.verdict-head", ring(severity, nodes), h("div", { role: "status" }, h("h1", headline), h("p", summary))),
+    findings.length > 0 && h("ul.findings", findings));
+}
+
+export function findingItem(severity, title, detail, advice, ...actions) {
+  return h(`li.finding.${severity}`,
+    h("span.sign", { role: "img", "aria-label": severity }, icon(severity)),
+    h("div.what", h("h2", title), detail && h("p", detail)),
+    h("div.advice", h("p.label", "What to do"), h("p", advice)),
+    h("div.actions", actions));
+}
+
+function finding({ severity, kind, title, detail, advice, change }) {
+  return findingItem(severity, title, detail || null, advice,
+    change.length > 0 && changeButton(CHANGES[change[0]], change, change[0] === "join" ? ".primary" : ""),
+    MORE[kind] !== undefined && h("a.button", { href: `#${MORE[kind][0]}` }, MORE[kind][1]));
+}
+
+function tiles() {
+  const { nodes, partitions, replicationFactor } = state.cluster;
+  const loads = nodes.map(node => node.vitals?.load).filter(Boolean), busy = loads.filter(load => load.p99Micros > 0);
+  const failures = sum(loads, load => load.failures), processors = sum(nodes, node => node.vitals?.processors);
+  // Each key is counted by each of its replicas that answers.
+  const once = partitions / Math.max(sum(nodes, node => node.partitions), 1);
+  const total = figures => sum(figures, figure => figure);
+  return h("div.tiles",
+    tile("Requests a second", count(sum(loads, load => load.requests)), failures > 0 ? `${count(failures)} fail` : "none fail", combined(point => point.requests, total)),
+    tile("Latency, p99", busy.length > 0 ? micros(Math.max(...busy.map(load => load.p99Micros))) : NONE, busy.length > 0 ? "of the slowest node" : "no requests", combined(point => point.p99Micros, figures => Math.max(...figures))),
+    tile("Processors", percent(sum(loads, load => load.processors) / processors), `of ${processors} in all nodes`, combined(point => point.processors, total)),
+    h("section.tile", h("h2", "Keys"), h("p.big", count(Math.round(once * sum(nodes, node => node.keys)))), h("p.small", `${plural(Math.min(replicationFactor, nodes.length), "copy", "copies")} of each`),
+      h("dl.facts", fact("Data", bytes(once * sum(nodes, node => node.bytes))), fact("Clients", count(sum(nodes, node => node.clients))))));
+}
+
+function tile(title, figure, note, points) {
+  return h("section.tile", h("h2", title), h("p.big", figure), h("p.small", note), sparkline(points));
+}
+
+function fact(name, value) {
+  return h("div", h("dt", name), h("dd", value));
+}
+
+function nodeCard(node) {
+  const { vitals } = node, load = vitals?.load, last = state.history.get(node.id)?.at(-1);
+  return h("section.card.node", { "data-node": node.id },
+    h("div.node-head", h("h2", nameOf(node.id)), badge(node)),
+    h("p.small", [node.respAddress || node.peerAddress, node.dataCentre && `${node.dataCentre}/${node.rack}`, vitals && `up for ${span(node.uptimeSeconds)}`].filter(Boolean).join(" · ")),
+    vitals
+      ? h("dl.facts",
+        fact("Requests/s", count(load?.requests)), fact("p99", micros(load?.p99Micros || undefined)), fact("Keys", count(node.keys)),
+        fact("Processors", gauge(percent(load?.processors / vitals.processors), load?.processors / vitals.processors)),
+        fact("Memory", gauge(bytes(vitals.memoryBytes), vitals.memoryBytes / vitals.memoryBytesMax)),
+        fact("Disk free", vitals.diskSizeBytes > 0 ? gauge(bytes(vitals.diskFreeBytes), 1 - vitals.diskFreeBytes / vitals.diskSizeBytes) : NONE))
+      : h("p.absent", `No figures: ${node.problem || "it is of an older version"}.`, last && ` The last ones are from ${moment(last.atMs)}.`));
+}

@@ -1,0 +1,87 @@
+// Pieces that several pages have.
+
+import { h } from "./dom.mjs";
+import { conditionOf, state } from "./state.mjs";
+
+const ICONS = {
+  well: "M5 12.5l4.5 4.5L19 7.5",
+  notice: "M12 11v6M12 7v.01M12 2a10 10 0 1 0 0 20 10 10 0 0 0 0-20",
+  warning: "M12 10v4M12 17.5v.01M12 3l10 18H2z",
+  critical: "M9 9l6 6M15 9l-6 6M8 2h8l6 6v8l-6 6H8l-6-6V8z",
+  overview: "M2 12h5l3-8 4 16 3-8h5",
+  nodes: "M3 4h18v7H3zM3 14h18v7H3zM7 7.5v.01M7 17.5v.01",
+  placement: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",
+  hot: "M12 2c1 5 7 7 7 13a7 7 0 0 1-14 0c0-2 1-4 3-6 0 2 1 3 2 3 1-3 0-6 2-10",
+  slow: "M12 7v5l3 3M12 2a10 10 0 1 0 0 20 10 10 0 0 0 0-20",
+  changes: "M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4",
+  theme: "M12 3a9 9 0 1 0 0 18 9 9 0 0 0 0-18v18M12 8l5.5-2M12 13l8.5-3M12 18l8.5-3",
+  lock: "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4",
+};
+
+export function icon(name) {
+  return h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": "true" }, h("path", { d: ICONS[name] }));
+}
+
+export function heading(title, text, ...tools) {
+  return h("div.heading", h("div", h("h1", title), h("p", text)), tools);
+}
+
+export function card(title, ...content) {
+  return h("section.card", h("h2", title), content);
+}
+
+export function empty(name, title, ...text) {
+  return h("div.empty", icon(name), h("p.strong", title), h("p", text));
+}
+
+export function badge(node) {
+  const { word, severity } = conditionOf(node);
+  return h(`span.badge.${severity}`, word);
+}
+
+/** The class that gives a node its colour in charts. */
+export function colourOf(id) {
+  return `colour${Math.max(id, 0) % 8}`;
+}
+
+export function nameOf(id) {
+  return id < 0 ? "New node" : `Node ${id}`;
+}
+
+export function nodeName(id) {
+  return h("span.node-name", h(`span.swatch.${colourOf(id)}`), nameOf(id));
+}
+
+/** A figure with a bar below it. */
+export function gauge(text, share) {
+  return h("span.gauge", text, Number.isFinite(share) && h("progress", { value: Math.min(share, 1), "aria-hidden": "true" }));
+}
+
+/** Opens the plan of a change, given as the words after torc. */
+export function changeButton(label, words, style = "") {
+  return h(`button.button${style}`, { "data-action": `change ${words.join(" ")}` }, label);
+}
+
+/** Columns whose name begins with # hold figures. On a narrow screen each row becomes a block, and each cell shows its column's name. */
+export function table(columns, rows) {
+  const names = columns.map(column => column.replace("#", ""));
+  const cell = (name, place) => columns[place].startsWith("#") ? `${name}.figure` : name;
+  return h("div.table", h("table",
+    h("thead", h("tr", names.map((name, place) => h(cell("th", place), { scope: "col" }, name || h("span.unseen", "Action"))))),
+    h("tbody", rows.map(row => h("tr", row.map((content, place) => h(cell("td", place), { "data-name": names[place] }, content)))))));
+}
+
+/** In the place of what the visitor may not see. */
+export function locked(command) {
+  return h("section.card", empty("lock", "This takes a right", reasonFor(command)), h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
+}
+
+export function reasonFor(command) {
+  const name = command.replace("|", " ").toUpperCase();
+  return state.obstacle ?? (state.visitor ? `The user ${state.visitor.user} may not run ${name}.` : `Log in as a user who may run ${name}.`);
+}
+
+/** Nodes that were asked and could not answer. */
+export function absences(answers) {
+  return answers.filter(answer => answer.error).map(answer => h("p.note.warning", icon("warning"), `${nameOf(answer.node)}: ${answer.error}`));
+}

@@ -1,0 +1,52 @@
+// Who holds what: the partitions of each node, and those of one key.
+
+import * as api from "./api.mjs";
+import { h } from "./dom.mjs";
+import { bytes, count, percent, plural } from "./format.mjs";
+import { badge, card, colourOf, heading, nodeName } from "./parts.mjs";
+import { state } from "./state.mjs";
+
+export function load(known) {
+  return known?.epoch === state.cluster.epoch ? known : api.ring();
+}
+
+export function view(ring) {
+  const moving = ring.partitions.filter(partition => partition.next).length;
+  return [
+    heading("Placement", `The keys are cut into ${plural(ring.partitions.length, "partition")}, with ${plural(ring.partitions[0].replicas.length, "copy", "copies")} of each.${moving > 0 ? ` ${count(moving)} are still to move.` : ""}`,
+      h("p.legend.kinds", [["first", "First replica"], ["other", "Other replica"], ["coming", "On its way"]].map(([kind, name]) => h("span.node-name", h(`span.swatch.${kind}`), name)))),
+    h("section.card.strips", ring.nodes.map(share => strip(ring, share)), h("div.strip.axis", h("div"), h("p.times", h("span", "partition 0"), h("span", `${ring.partitions.length - 1}`)))),
+    card("Where is a key?",
+      h("label.field", h("span.unseen", "Name of a key"), h("input", { "data-input": "key", value: state.key, placeholder: "Name of a key, such as user:1", autocomplete: "off", spellcheck: "false" })),
+      h("p.found", { role: "status" }, state.key === "" ? h("span.small", "It is worked out here. The key need not exist.") : holders(ring))),
+  ];
+}
+
+function strip({ partitions }, share) {
+  const node = state.cluster.nodes.find(node => node.id === share.node);
+  const cells = test => partitions.filter(test).map(({ partition }) => `M${partition},0h1v1h-1z`).join("");
+  return h("div.strip", { "data-node": share.node },
+    h("div",
+      h("p.node-head", h("span.strong", nodeName(share.node)), node && badge(node)),
+      h("p.small", `${share.replicas} copies (${percent(share.replicas / partitions.length)})`, node?.vitals && ` · ${bytes(node.bytes)}`, ` · weight ${share.weight} · ${share.dataCentre}/${share.rack}`)),
+    h(`svg.${colourOf(share.node)}`, { viewBox: `0 0 ${partitions.length} 1`, preserveAspectRatio: "none", role: "img", "aria-label": `First replica of ${share.firsts} partitions, another one of ${share.replicas - share.firsts}` },
+      h("path.other", { d: cells(({ replicas }) => replicas.indexOf(share.node) > 0) }),
+      h("path.first", { d: cells(({ replicas }) => replicas[0] === share.node) }),
+      h("path.coming", { d: cells(({ replicas, next }) => next?.includes(share.node) && !replicas.includes(share.node)) })));
+}
+
+function holders(ring) {
+  const slot = slotOf(state.key), { partition, replicas } = ring.partitions.find(({ lastSlot }) => slot <= lastSlot);
+  return [h("span", `Slot ${slot}, partition ${partition}:`), replicas.map(nodeName)];
+}
+
+/** As Redis Cluster has it: CRC-16/XMODEM of the key, or of what stands between its first braces. */
+function slotOf(key) {
+  let check = 0;
+  for (const byte of new TextEncoder().encode(/^[^{]*\{([^}]+)\}/.exec(key)?.[1] ?? key)) {
+    check ^= byte << 8;
+    for (let bit = 0; bit < 8; bit++)
+      check = ((check << 1) ^ (check & 0x8000 ? 0x1021 : 0)) & 0xffff;
+  }
+  return check % 16_384;
+}

@@ -1,0 +1,99 @@
+// Starting something: the right, the plan, the operator's word, the decision.
+
+import * as api from "./api.mjs";
+import { ask, close, problem } from "./dialog.mjs";
+import { h } from "./dom.mjs";
+import { bytes, count, percent, plural, sum } from "./format.mjs";
+import { logIn } from "./login.mjs";
+import { absences, gauge, icon, nodeName, reasonFor, table } from "./parts.mjs";
+import { may, state } from "./state.mjs";
+
+const POLL_MS = 200, POLLS_MAX = 150;
+
+const CHANGES = {
+  join: { title: nodes => `Take in ${nodes.join(", ")}`, send: "Start the join", style: ".primary" },
+  leave: { title: nodes => `Let node ${nodes.join(", ")} leave`, send: "Start the leave", style: ".danger", note: "A node that has left cannot come back with its data." },
+  remove: {
+    title: nodes => `Remove node ${nodes.join(", ")}`, send: "Remove for ever", style: ".danger",
+    note: "Nothing waits for what it holds, and it cannot come back with its data. Remove only what is gone for ever.",
+  },
+};
+
+/** Goes through with a change, given as the words after torc. True: it was started. */
+export async function start([verb, ...subjects]) {
+  const rights = verb === "repair" ? ["torc.repair|start"] : [...(verb === "cancel" ? [] : ["plan"]), verb, "request"].map(name => `torc.cluster|${name}`);
+  for (let lacking; (lacking = rights.find(right => !may(right)));) {
+    if (!await logIn(reasonFor(lacking)))
+      return false;
+  }
+  const title = CHANGES[verb]?.title(subjects) ?? (verb === "repair" ? "Repair all copies" : "Cancel the change");
+  try {
+    return await (verb === "repair" ? repair(title) : verb === "cancel" ? cancel(title) : change(title, verb, subjects));
+  } catch (error) {
+    await ask(title, problem(error instanceof api.Refusal ? error.message : "The node did not answer. What was asked for may have been started: look before you ask again."));
+    return false;
+  }
+}
+
+async function change(title, verb, subjects) {
+  const { send, style, note } = CHANGES[verb], words = [verb.toUpperCase(), ...subjects];
+  let plan = await api.run("TORC.CLUSTER", "PLAN", ...words), isOther = false;
+  do {
+    const notes = [isOther && "The cluster has changed meanwhile, and this is the plan now.", ...plan.warnings, note].filter(Boolean);
+    if (!await ask(title, [planView(plan), notes.map(text => h("p.note.warning", icon("warning"), text)), same([verb, ...subjects])], send, style))
+      return false;
+    const shown = JSON.stringify([plan.nodes, plan.warnings]);
+    plan = await api.run("TORC.CLUSTER", "PLAN", ...words);
+    isOther = shown !== JSON.stringify([plan.nodes, plan.warnings]);
+  } while (isOther);
+  return decided((await api.run("TORC.CLUSTER", ...words)).request);
+}
+
+function planView({ copies, replicas, partitions, bytes: size, nodes }) {
+  const most = Math.max(...nodes.flatMap(([, , , now, then]) => [now, then]), 1);
+  return [
+    h("p", copies === 0 ? "Nothing is copied." : `${count(copies)} of ${count(replicas)} copies are made anew (${percent(copies / replicas)}): about ${bytes(size)}, in ${plural(partitions, "partition")}.`),
+    table(["Node", "#Copies now", "#Then", "#Takes"], nodes.map(([id, address, role, now, then, taken]) =>
+      [[h("span.strong", nodeName(id)), h("span.small.below", role === "normal" ? address : `${address} · ${role}`)], gauge(count(now), now / most), gauge(count(then), then / most), count(taken)])),
+  ];
+}
+
+function same(words) {
+  return h("p.small", "The same in a terminal: ", h("code", `torc ${words.join(" ")}`));
+}
+
+async function cancel(title) {
+  return await ask(title, [h("p", "What has moved stays moved, and what was begun goes back."), same(["cancel"])], "Cancel the change", ".danger") !== null
+    && decided(await api.run("TORC.CLUSTER", "CANCEL"));
+}
+
+async function decided(request) {
+  for (let poll = 0; poll < POLLS_MAX; poll++) {
+    const [outcome, text] = await api.run("TORC.CLUSTER", "REQUEST", `${request}`);
+    if (outcome === "refused")
+      throw new api.Refusal(200, text);
+    if (outcome === "decided") {
+      close();
+      return true;
+    }
+    await new Promise(resolve => setTimeout(resolve, POLL_MS));
+  }
+  throw new api.Refusal(200, "The voters have not decided yet. They still may: look before you ask again.");
+}
+
+async function repair(title) {
+  const up = state.cluster.nodes.filter(node => node.state !== "down"), down = state.cluster.nodes.length - up.length;
+  const plan = [
+    h("p", `Each node compares its copies with their other replicas, and fetches what it lacks. That is ${count(sum(up, node => node.partitions))} copies with ${bytes(sum(up, node => node.bytes))}.`),
+    table(["Node", "#Copies", "#Data"], up.map(node => [h("span.strong", nodeName(node.id)), count(node.partitions), bytes(node.bytes)])),
+    down > 0 && h("p.note.warning", icon("warning"), `Left out: ${plural(down, "node that does", "nodes that do")} not answer.`),
+    same(["repair"]),
+  ];
+  if (!await ask(title, plan, "Start the repair"))
+    return false;
+  const answers = await api.runOnAll("TORC.REPAIR", "START"), started = answers.filter(answer => !answer.error).length;
+  if (started < answers.length)
+    await ask(title, [h("p", `It was started on ${started} of ${answers.length} nodes.`), absences(answers)]);
+  close();
+  return started > 0;
+}

@@ -1,0 +1,72 @@
+// What the page knows, and how it is kept fresh. Views only read it.
+
+import * as api from "./api.mjs";
+
+export const HISTORY_MS = 300_000;
+export const STEP_MS = 2_000;
+
+export const state = {
+  /** Of /v1/status, and when it came. */
+  cluster: null,
+  seenMs: 0,
+  /** Why the last request for it failed. */
+  failure: null,
+  /** For each node's id its points of load, oldest first. */
+  history: new Map(),
+  /** {user, isGuest, may}, or null with the reason in obstacle; both are null for who has to log in. */
+  visitor: null,
+  obstacle: null,
+  /** What the open page has fetched for itself: {value} or {error}. */
+  extra: null,
+  /** Choices on the pages. */
+  hotOrder: "REQUESTS",
+  key: "",
+};
+
+export async function refreshVisitor() {
+  try {
+    Object.assign(state, { visitor: await api.visitor(), obstacle: null });
+  } catch (error) {
+    Object.assign(state, { visitor: null, obstacle: error.status === 401 ? null : error.message });
+  }
+}
+
+export async function refreshCluster() {
+  try {
+    const cluster = await api.status(Math.ceil(Math.min(Date.now() - state.seenMs + 3 * STEP_MS, HISTORY_MS) / 1000));
+    // Users are in the cluster's map, so rights may have changed with its epoch.
+    const mayHaveChanged = state.failure !== null || cluster.epoch !== state.cluster?.epoch;
+    Object.assign(state, { cluster, seenMs: Date.now(), failure: null });
+    state.history = new Map(cluster.nodes.map(node => [node.id, merged(state.history.get(node.id) ?? [], node.vitals?.history ?? [])]));
+    if (mayHaveChanged)
+      await refreshVisitor();
+  } catch (error) {
+    state.failure = error;
+    if (error.status === 401)
+      Object.assign(state, { cluster: null, visitor: null, seenMs: 0 });
+  }
+}
+
+function merged(known, fresh) {
+  return [...known.filter(point => fresh.length === 0 || point.atMs < fresh[0].atMs), ...fresh].slice(-HISTORY_MS / STEP_MS);
+}
+
+export function may(command) {
+  return state.visitor?.may.includes(command) ?? false;
+}
+
+export function memberOf(node) {
+  return state.cluster.outlook?.members.find(member => member.id === node.id);
+}
+
+/** A node's state in one word, and how bad that is. */
+export function conditionOf(node) {
+  const member = memberOf(node);
+  if (member?.role === "gone")
+    return { word: "being removed", severity: "notice" };
+  if (node.state === "down")
+    return member?.isUp ? { word: "no figures", severity: "warning" } : { word: "down", severity: "critical" };
+  const own = state.cluster.verdict.findings.find(finding => finding.nodes.includes(node.id) && finding.severity !== "notice" && !["security", "failures"].includes(finding.kind));
+  const word = member && member.role !== "normal" ? member.role : node.state === "incomplete" ? "catching up" : node.state;
+  return own ? { word: word === "up" ? "in trouble" : word, severity: own.severity } : { word, severity: word === "up" ? "well" : "notice" };
+}

@@ -1,0 +1,65 @@
+using System.Text.Json;
+using Torc.Base;
+using Torc.Node.Access;
+using Torc.Protocols.Resp;
+using Torc.Server.Shell;
+using Torc.Server.Sql;
+
+namespace Torc.Server.Dashboard;
+
+/// <summary>A visitor as a client of the node, for one request: it logs in, is judged and is audited as any other. Its calls wait.</summary>
+internal sealed class VisitorSession : IDisposable
+{
+    private readonly InnerConnection _connection;
+    private readonly CancellationTokenRegistration _ending;
+
+    /// <param name="ended">Ends a call that waits, with the exception of <see cref="InnerConnection.Call"/>.</param>
+    internal VisitorSession(InnerConnection connection, CancellationToken ended)
+    {
+        _connection = connection;
+        connection.Client.Session.LibraryName = "dashboard";
+        _ending = ended.Register(() => connection.Client.End("the dashboard waits no longer"));
+    }
+
+    internal Login Login => _connection.Client.Session.Login;
+
+    /// <summary>False: a password is missing or wrong.</summary>
+    internal bool TryLogIn(HttpCaller caller)
+    {
+        if (caller.Password is null && !Login.IsIn)
+            return false;
+        using var hello = new ByteWriter();
+        hello.ArrayHeader(caller.Password is null ? 2 : 5);
+        hello.Bulk("HELLO"u8);
+        hello.Bulk("3"u8);
+        if (caller.Password is not null)
+        {
+            hello.Bulk("AUTH"u8);
+            hello.Bulk(caller.User!);
+            hello.Bulk(caller.Password);
+        }
+        return !Call(hello).IsError;
+    }
+
+    internal NodeAnswer Run(int node, IReadOnlyList<string> words)
+    {
+        using var command = new ByteWriter();
+        command.ArrayHeader(words.Count);
+        foreach (string word in words)
+            command.Bulk(word);
+        RespValue reply = Call(command);
+        if (reply.IsError)
+            return new NodeAnswer(node, null, reply.Text);
+        using var json = new ByteWriter();
+        ReplyText.Write(json, reply, ReplyStyle.Json, isReport: false);
+        return new NodeAnswer(node, JsonElement.Parse(json.Written), null);
+    }
+
+    public void Dispose()
+    {
+        _ending.Dispose();
+        _connection.Client.End("it left");
+    }
+
+    private RespValue Call(ByteWriter command) => _connection.Call(command.Written, 1, static () => false)[0];
+}

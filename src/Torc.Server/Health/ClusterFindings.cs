@@ -1,0 +1,138 @@
+using System.Globalization;
+using Torc.Server.CommandLine;
+using Torc.Server.Http;
+
+namespace Torc.Server.Health;
+
+/// <summary>What is to be said of a cluster as a whole: members that are missing, keys that lack copies, changes.</summary>
+internal static class ClusterFindings
+{
+    /// <summary>From so far behind a data centre is told of.</summary>
+    private const double BehindSecondsMin = 10;
+
+    /// <summary>From this share of all requests on, failures are told of.</summary>
+    private const double FailureShareMin = 0.01;
+
+    internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
+        ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), Failures(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
+            .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster))
+        : [NoMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
+
+    private static Finding NoMember(NodeStatus? self)
+    {
+        (string title, string advice) = self?.State switch
+        {
+            "forming" => ("The cluster is not formed yet", "Start all nodes that first-nodes names, each with the same list."),
+            "joining" => ("This node waits to be taken in", "Let it in from the dashboard of a member, or there with 'torc join'."),
+            "removed" => ("This node was taken out of its cluster", "Stop it, and ask a member how the cluster is."),
+            "replaced" => ("Another process has taken this node's place", "Both run with copies of one data directory. Stop the one that you do not want."),
+            "starting" => ("This node is starting", "Wait until it has read its data, or ask another node."),
+            _ => ("This node is of an older version", "Ask a node that was upgraded."),
+        };
+        return new Finding(Severity.Critical, "no-member", title, Wording.Sentence(self?.Problem ?? ""), advice);
+    }
+
+    /// <summary>Members that neither have a link nor answer, and that nobody has given up.</summary>
+    private static int[] DownOf(ClusterStatus cluster, Outlook outlook) =>
+        [.. outlook.Members.Where(member => member is { IsUp: false, Role: not "gone" } && !cluster.Nodes.Any(node => node.Id == member.Id && node.State != "down")).Select(static member => member.Id)];
+
+    private static bool HasMajority(Outlook outlook) => 2 * outlook.Members.Count(static member => member is { IsVoter: true, IsUp: true }) > outlook.Members.Count(static member => member.IsVoter);
+
+    private static Finding? Down(ClusterStatus cluster, Outlook outlook)
+    {
+        if (DownOf(cluster, outlook) is not { Length: > 0 } down)
+            return null;
+        bool isOne = down.Length == 1, isShort = outlook.PartitionsShort > 0;
+        string detail = isShort ? "Keys that lack copies are answered with UNAVAILABLE at the default levels."
+            : outlook.PartitionsAtRisk == cluster.Partitions ? "Clients go on through the others, but no key can spare another copy."
+            : outlook.PartitionsAtRisk > 0 ? $"Clients go on through the others, but {Wording.Percent(outlook.PartitionsAtRisk, cluster.Partitions)} of the keys cannot spare another copy."
+            : "Clients go on through the others.";
+        string advice = isOne ? "Start it again with the same command and data: it fetches what it missed." : "Start them again with the same commands and data: they fetch what they missed.";
+        var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down", $"{Wording.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice) { Nodes = down };
+
+        // To remove what may hold the last copy of a write is nothing to be offered.
+        return isShort || outlook.IsChanging || !HasMajority(outlook) ? finding : finding with
+        {
+            Advice = $"{advice} Remove {(isOne ? "it only if it is" : "them only if they are")} gone for ever.",
+            Change = ["remove", .. down.Select(static id => id.ToString(CultureInfo.InvariantCulture))],
+        };
+    }
+
+    private static Finding? Short(ClusterStatus cluster, Outlook outlook) => outlook.PartitionsShort == 0 || DownOf(cluster, outlook).Length > 0 ? null : new Finding(
+        Severity.Critical, "copies-short", $"{outlook.PartitionsShort} of {cluster.Partitions} partitions have too few copies that count",
+        "Their keys are answered with UNAVAILABLE at the default levels.", "Stop no node. This ends when all nodes are linked and have caught up.");
+
+    private static Finding? Voters(Outlook outlook) => HasMajority(outlook) ? null : new Finding(
+        Severity.Warning, "voters", "Most voters are down", "Members, users and indexes cannot be changed.", "Bring them back. Only if they are gone for ever, see 'torc recover-voters --help'.")
+    {
+        Nodes = [.. outlook.Members.Where(static member => member is { IsVoter: true, IsUp: false }).Select(static member => member.Id)],
+    };
+
+    /// <summary>The link and the HTTP port say different things of a member.</summary>
+    private static IEnumerable<Finding> OutOfReach(ClusterStatus cluster, Outlook outlook)
+    {
+        foreach (NodeStatus node in cluster.Nodes)
+        {
+            Finding? finding = (outlook.Members.FirstOrDefault(member => member.Id == node.Id), node.State) switch
+            {
+                ({ IsUp: true }, "down") => new Finding(
+                    Severity.Warning, "no-http", $"Node {node.Id} serves, but does not tell how it is", Wording.Sentence(node.Problem), $"See that node {cluster.AnsweredBy} can reach its HTTP port at {node.HttpAddress}."),
+                ({ IsUp: false, Role: not "gone" }, "up" or "incomplete") => new Finding(
+                    Severity.Warning, "no-link", $"Node {node.Id} runs, but node {cluster.AnsweredBy} has no link with it", "", $"If that stays so, look at their logs, and at the network to {node.PeerAddress}."),
+                _ => null,
+            };
+            if (finding is not null)
+                yield return finding with { Nodes = [node.Id] };
+        }
+    }
+
+    private static Finding? Failures(ClusterStatus cluster)
+    {
+        double requests = cluster.Nodes.Sum(static node => node.Vitals?.Load?.Requests ?? 0), failures = cluster.Nodes.Sum(static node => node.Vitals?.Load?.Failures ?? 0);
+        int[] nodes = [.. cluster.Nodes.Where(static node => node.Vitals?.Load?.Failures > 0).Select(static node => node.Id)];
+        return failures == 0 || failures < FailureShareMin * requests ? null : new Finding(
+            Severity.Warning, "failures", $"{Wording.Percent(failures, requests)} of the requests of the last ten seconds failed", $"{Wording.Nodes(nodes)} answered with timeouts or refusals.",
+            "'INFO errorstats' there says which. Where nothing else explains them, look at the slow requests.")
+        {
+            Nodes = nodes,
+        };
+    }
+
+    private static Finding? Change(ClusterStatus cluster, Outlook outlook)
+    {
+        if (!outlook.IsChanging)
+            return null;
+        Work? work = cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy)?.Vitals?.Work.FirstOrDefault(static work => work is { Kind: Work.Change, EndedMs: 0 });
+        string what = work?.What ?? "A change", progress = work is { Total: > 0 } ? $"{work.Done} of {work.Total} partitions have moved." : "";
+
+        // Between two maps a change waits for a moment, too.
+        return outlook.Waits.Count > 0 && outlook.Members.Any(static member => member is { IsUp: false, Role: not "gone" })
+            ? new Finding(Severity.Warning, "change-waits", $"{what} waits", progress, string.Join(' ', outlook.Waits)) { Change = ["cancel"] }
+            : new Finding(Severity.Notice, "change", $"{what} is under way", string.Join(' ', [progress, .. outlook.Waits]).Trim(), "It goes on by itself.");
+    }
+
+    private static Finding? Candidates(Outlook outlook)
+    {
+        if (outlook.Candidates.Count == 0 || outlook.IsChanging)
+            return null;
+        bool isOne = outlook.Candidates.Count == 1;
+        return new Finding(
+            Severity.Notice, "candidates", isOne ? "A new node waits to join" : $"{outlook.Candidates.Count} new nodes wait to join",
+            $"{(isOne ? "It is" : "They are")} at {string.Join(", ", outlook.Candidates)}.", isOne ? "Let it in, if you started it." : "Let them in, if you started them.")
+        {
+            Change = ["join", .. outlook.Candidates],
+        };
+    }
+
+    private static Finding? Versions(ClusterStatus cluster) =>
+        cluster.Nodes.Select(static node => node.Version).Where(static version => version.Length > 0).Distinct().Order(StringComparer.Ordinal).ToArray() is { Length: > 1 } versions
+            ? new Finding(Severity.Notice, "versions", "Nodes run different versions", $"They are {string.Join(" and ", versions)}.", "Finish the upgrade, node by node.")
+            : null;
+
+    private static IEnumerable<Finding> Lags(ClusterStatus cluster) =>
+        from lag in StatusCommand.LagsOf(cluster)
+        where lag.Seconds >= BehindSecondsMin
+        select new Finding(
+            Severity.Warning, "dc-behind", string.Create(CultureInfo.InvariantCulture, $"Data centre {lag.To} is {lag.Seconds:0} s behind {lag.From}"),
+            "Local reads there may be that old.", "Look at the network between them. It catches up by itself.");
+}

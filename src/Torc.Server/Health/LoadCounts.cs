@@ -1,0 +1,60 @@
+using Torc.Node;
+using Torc.Node.Commands;
+
+namespace Torc.Server.Health;
+
+/// <summary>A node's counters at one moment. They only rise, but for <c>CONFIG RESETSTAT</c>.</summary>
+internal sealed class LoadCounts
+{
+    /// <summary>First words of the errors that no client can be blamed for.</summary>
+    internal static readonly string[] Faults = ["DAMAGED", "DISKFULL", "OOM", "TIMEOUT", "UNAVAILABLE"];
+
+    internal long MonotonicMicros { get; set; }
+
+    internal long ProcessorMicros { get; set; }
+
+    internal long Requests { get; set; }
+
+    internal long Failures { get; set; }
+
+    /// <summary>As <see cref="CommandCounter.AddLatenciesTo"/> has them.</summary>
+    internal long[] Latencies { get; } = new long[CommandCounter.Places];
+
+    /// <summary>What a node answers from what it knows is no load, and the time of what is made to wait is no latency.</summary>
+    internal void Read(CommandTable commands, NodeMetrics metrics)
+    {
+        Array.Clear(Latencies);
+        Requests = 0;
+        foreach (CommandSpec command in commands.Public)
+        {
+            Add(command, metrics);
+            for (int i = 0; i < command.Subcommands.Count; i++)
+                Add(command.Subcommands[i], metrics);
+        }
+        Failures = metrics.Errors.ByWord.Where(static errors => Faults.Contains(errors.Word)).Sum(static errors => errors.Count);
+    }
+
+    /// <summary>The load from an earlier moment to this one.</summary>
+    internal LoadPoint Since(LoadCounts earlier, long wallMs)
+    {
+        Span<long> latencies = stackalloc long[CommandCounter.Places];
+        for (int place = 0; place < latencies.Length; place++)
+            latencies[place] = Math.Max(Latencies[place] - earlier.Latencies[place], 0);
+        double micros = Math.Max(MonotonicMicros - earlier.MonotonicMicros, 1);
+        return new LoadPoint(
+            wallMs, Rate(Requests - earlier.Requests), Rate(Failures - earlier.Failures), CommandCounter.Percentile(latencies, 0.5), CommandCounter.Percentile(latencies, 0.99),
+            Math.Round((ProcessorMicros - earlier.ProcessorMicros) / micros, 3));
+
+        double Rate(long count) => Math.Round(Math.Max(count, 0) * 1e6 / micros, 1);
+    }
+
+    private void Add(CommandSpec command, NodeMetrics metrics)
+    {
+        CommandCounter counter = metrics.Commands[command.Number];
+        if (command.Kind == CommandKind.Session || command.Has(CommandFlags.Admin) || counter.Calls == 0)
+            return;
+        Requests += counter.Calls;
+        if (!command.Has(CommandFlags.Blocking))
+            counter.AddLatenciesTo(Latencies);
+    }
+}
