@@ -9,6 +9,7 @@ using Torc.Server.Logging;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
 using Torc.Server.Sql;
+using Torc.Server.Telemetry;
 using Torc.Server.Tls;
 using Torc.Server.Users;
 using Torc.Storage.Disk;
@@ -68,6 +69,7 @@ internal static class ServerProcess
             log.NoRing();
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax), Tls = tls };
         using var users = new UsersHost(host.Parts.Node, live, log);
+        using IDisposable? telemetry = NodeTelemetry.Start(settings, host.Parts.Node.Metrics, host.Watch.Work, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
         host.Surroundings.StopRequested = stop.Ask;
         EmbeddedSqlite.Offer();
         var sql = new SqlRunner(live, clients, host.OpenClient);

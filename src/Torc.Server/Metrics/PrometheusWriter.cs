@@ -6,6 +6,9 @@ namespace Torc.Server.Metrics;
 /// <summary>The type of a metric family, as Prometheus names it.</summary>
 public enum MetricType { Counter, Gauge, Histogram }
 
+/// <summary>One line of the page, with what its family says.</summary>
+internal sealed record MetricSample(string Name, MetricType Type, string Help, double Value, (string Label, string Value)[] Labels);
+
 /// <summary>
 /// Writes the Prometheus text exposition format, version 0.0.4: each family once, its HELP and TYPE lines before its
 /// samples, label values escaped, numbers in the invariant culture, every line ended by a line feed.
@@ -15,7 +18,10 @@ public sealed class PrometheusWriter
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
     private readonly StringBuilder _text = new(16 * 1024);
     private readonly HashSet<string> _families = new(StringComparer.Ordinal);
-    private string _family = "";
+    private (string Name, MetricType Type, string Help) _family = ("", default, "");
+
+    /// <summary>Gets the samples, which are then not written.</summary>
+    internal Action<MetricSample>? Taker { get; init; }
 
     public override string ToString() => _text.ToString();
 
@@ -23,7 +29,7 @@ public sealed class PrometheusWriter
     public PrometheusWriter Family(string name, MetricType type, string help)
     {
         Base.Check.That(_families.Add(name));
-        _family = name;
+        _family = (name, type, help);
         _text.Append("# HELP ").Append(name).Append(' ').Append(help.Replace("\\", "\\\\").Replace("\n", "\\n")).Append('\n');
         _text.Append("# TYPE ").Append(name).Append(' ').Append(type switch
         {
@@ -75,7 +81,12 @@ public sealed class PrometheusWriter
 
     private PrometheusWriter Line(string suffix, double value, ReadOnlySpan<(string Label, string Value)> labels, string? upperBound)
     {
-        _text.Append(_family).Append(suffix);
+        if (Taker is not null)
+        {
+            Taker(new MetricSample(_family.Name + suffix, _family.Type, _family.Help, value, upperBound is null ? [.. labels] : [.. labels, ("le", upperBound)]));
+            return this;
+        }
+        _text.Append(_family.Name).Append(suffix);
         char separator = '{';
         foreach ((string label, string text) in labels)
         {

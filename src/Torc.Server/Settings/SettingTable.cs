@@ -123,6 +123,7 @@ public static class SettingTable
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
         .. Backups.BackupSettings.All,
         .. TlsSettings.All,
+        .. Telemetry.TelemetrySettings.All,
     ];
 
     private static readonly Dictionary<string, Setting> ByName = All.ToDictionary(static setting => setting.Name, StringComparer.Ordinal);
