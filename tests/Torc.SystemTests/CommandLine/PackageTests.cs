@@ -1,4 +1,3 @@
-using System.Reflection;
 using Torc.Server.CommandLine;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
@@ -8,9 +7,7 @@ namespace Torc.SystemTests.CommandLine;
 /// <summary>What users install starts a cluster far from any checkout: the .NET tool, and the single file for machines without .NET.</summary>
 public sealed class PackageTests
 {
-    private static readonly string Checkout = typeof(PackageTests).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static data => data.Key == "Checkout").Value!;
-
-    private static readonly string Project = Path.Combine(Checkout, "src", "Torc.Server");
+    private static readonly string Project = Checkout.Sub("src/Torc.Server");
 
     [SystemFact]
     public void The_tool_out_of_its_package_starts_a_cluster()
@@ -28,7 +25,7 @@ public sealed class PackageTests
     public void The_single_file_starts_a_cluster_and_building_it_leaves_the_lock_files_alone()
     {
         using var root = new TemporaryDirectory();
-        string[] locks = [.. Directory.EnumerateFiles(Path.Combine(Checkout, "src"), "packages.lock.json", SearchOption.AllDirectories).Where(static path => !path.Contains("/obj/", StringComparison.Ordinal))];
+        string[] locks = [.. Directory.EnumerateFiles(Checkout.Sub("src"), "packages.lock.json", SearchOption.AllDirectories).Where(static path => !path.Contains("/obj/", StringComparison.Ordinal))];
         string[] before = [.. locks.Select(File.ReadAllText)];
 
         Tool.Compile("publish", Project, "-c", "Release", "-r", "linux-x64", "--self-contained", "-p:PublishSingleFile=true", "-o", root.Sub("out")).ShouldSucceed();

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Torc.Protocols.Resp;
 using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
 
@@ -41,6 +42,8 @@ public sealed class SlowDiskTests(ITestOutputHelper output)
         }
         Figures.Report(output, $"syncs of node {slow} of three take {DelayMs} ms longer: p99 of SET, GET and INCR at quorum, over clients of all nodes, {before.TotalMilliseconds:0.0} ms before and {with.TotalMilliseconds:0.0} ms with it");
         with.ShouldBeLessThan(LatencyMax);
+        using var terminal = new PageTerminal();
+        terminal.TakeLog("failures.md#a-disk-is-slow", () => cluster[slow].Process.Errors, "the disk is slow");
     }
 
     /// <summary>A client for each node, one command at a time; how long each took.</summary>

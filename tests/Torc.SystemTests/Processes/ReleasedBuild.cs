@@ -1,5 +1,4 @@
 using System.Formats.Tar;
-using System.Reflection;
 using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Processes;
@@ -11,8 +10,6 @@ internal sealed class ReleasedBuild : IDisposable
 
     /// <summary>It is built as it was, whatever a later SDK thinks of it.</summary>
     private static readonly string[] Options = ["-c", "Release", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false"];
-
-    private static readonly string Checkout = typeof(ReleasedBuild).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>().Single(static data => data.Key == "Checkout").Value!;
 
     private readonly TemporaryDirectory _tree = new();
 
@@ -38,10 +35,10 @@ internal sealed class ReleasedBuild : IDisposable
 
     private void Build()
     {
-        ToolResult found = Tool.Run("git", "-C", Checkout, "cat-file", "-e", $"{Commit}^{{commit}}");
-        found.ExitCode.ShouldBe(0, $"{Checkout} lacks {Commit}, the released version, perhaps because it is a shallow clone (git fetch --unshallow): {found.Errors}");
+        ToolResult found = Tool.Run("git", "-C", Checkout.Root, "cat-file", "-e", $"{Commit}^{{commit}}");
+        found.ExitCode.ShouldBe(0, $"{Checkout.Root} lacks {Commit}, the released version, perhaps because it is a shallow clone (git fetch --unshallow): {found.Errors}");
         string archive = _tree.Sub("released.tar");
-        Tool.Run("git", "-C", Checkout, "archive", "--output", archive, Commit, "src", "Directory.Build.props", "Directory.Packages.props").ShouldSucceed();
+        Tool.Run("git", "-C", Checkout.Root, "archive", "--output", archive, Commit, "src", "Directory.Build.props", "Directory.Packages.props").ShouldSucceed();
         TarFile.ExtractToDirectory(archive, _tree.Path, overwriteFiles: false);
         Tool.Run("dotnet", ["build", Project, .. Options]).ShouldSucceed();
     }

@@ -1,0 +1,51 @@
+using System.CommandLine;
+using System.Reflection;
+using Torc.Server.CommandLine;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Pages;
+
+/// <summary>
+/// <c>torc</c> and <c>redis-cli</c> for the commands of a page. A command that names no node goes to the one in <c>PAGE_PORT</c>, never to the default port,
+/// where a stranger may listen. Replies are readable, as on a terminal, unless <c>PAGE_PIPED</c> is set.
+/// </summary>
+internal static class PagePrograms
+{
+    private const string Readable = """[ -n "$PAGE_PIPED" ] || set -- --no-raw "$@" """;
+
+    internal static void WriteTo(string folder)
+    {
+        var root = (Command)typeof(TorcCommands).GetMethod("Make", BindingFlags.NonPublic | BindingFlags.Static)!.Invoke(null, null)!;
+        Write(folder, "torc", $"""
+            case " $* " in
+                *" --node"[\ =]* | *" --at"[\ =]*) ;;
+                " cli "*) shift; {Readable}; set -- cli -p "$PAGE_PORT" "$@" ;;
+                " sql "*) shift; set -- sql -p "$PAGE_PORT" "$@" ;;
+                " serve "*) set -- "$@" --stop-with-input ;;
+                {string.Join('\n', Cases(root, " "))}
+            esac
+            exec dotnet '{TorcProcess.Executable}' "$@"
+            """);
+        Write(folder, "redis-cli", $"""
+            {Readable}
+            exec '{Tool.Find("redis-cli")}' -p "$PAGE_PORT" "$@"
+            """);
+    }
+
+    /// <summary>Subcommands come before their command.</summary>
+    private static IEnumerable<string> Cases(Command command, string words, string? inherited = null)
+    {
+        Option? own = command.Options.FirstOrDefault(static option => option.Name is "--node" or "--at");
+        string? option = own?.Name ?? inherited;
+        return command.Subcommands.SelectMany(sub => Cases(sub, $"{words}{sub.Name} ", own is { Recursive: true } ? option : inherited))
+            .Append(option is null ? $"\"{words}\"*) ;;" : $"\"{words}\"*) set -- \"$@\" \"{option}=127.0.0.1:$PAGE_PORT\" ;;");
+    }
+
+    private static void Write(string folder, string name, string script)
+    {
+        string path = Path.Combine(Directory.CreateDirectory(folder).FullName, name);
+        File.WriteAllText(path, $"#!/bin/sh\n{script}\n");
+        Tool.Run("chmod", "+x", path).ShouldSucceed();
+    }
+}

@@ -1,0 +1,77 @@
+using System.Text.RegularExpressions;
+
+namespace Torc.Tests.Pages;
+
+/// <summary>Something that a page shows as a program's own words.</summary>
+/// <param name="Section">The anchor of the heading above it.</param>
+/// <param name="Command">What stands behind <c>$ </c>; empty for lines of a log.</param>
+/// <param name="Start">The index of the first line of the output.</param>
+/// <param name="End">The index of the line behind it.</param>
+internal sealed record Shown(string Section, string Command, int Start, int End);
+
+/// <summary>
+/// A page of <c>docs/operations</c>. A block marked <c>console</c> has commands behind <c>$ </c>, each with its output; one marked <c>log</c> has a line of a log.
+/// System tests take both from real nodes (<c>PageTerminal</c>), and name a place as <c>page.md</c> or <c>page.md#section</c>.
+/// </summary>
+internal sealed class OperatorPage
+{
+    internal const string Fence = "```";
+    internal const string Prompt = "$ ";
+    private readonly string _path;
+    private readonly List<Shown> _shown = [];
+    private readonly List<int> _unmarked = [];
+
+    internal OperatorPage(string checkout, string place)
+    {
+        _path = Path.Combine(checkout, "docs", "operations", place.Split('#')[0]);
+        Lines = File.ReadAllLines(_path);
+        string section = "";
+        for (int line = 0; line < Lines.Length; line++)
+        {
+            if (Lines[line].StartsWith('#'))
+                section = Regex.Replace(Lines[line].TrimStart('#', ' ').ToLowerInvariant(), @"[^\w -]", "").Replace(' ', '-');
+            else if (Lines[line].StartsWith(Fence, StringComparison.Ordinal))
+                line = ReadBlock(section, line);
+            else if (Lines[line].TrimStart().StartsWith(Prompt, StringComparison.Ordinal))
+                _unmarked.Add(line);
+        }
+    }
+
+    internal string[] Lines { get; }
+
+    internal IReadOnlyList<Shown> AllShown => _shown;
+
+    /// <summary>Indexes of lines that may be output and that no test can take: a block of no kind, a prompt outside <c>console</c>, output before the first prompt.</summary>
+    internal IReadOnlyList<int> Unmarked => _unmarked;
+
+    /// <summary>The command at this place that is <paramref name="beginning"/>, or else the only one that begins so. Empty: the log there.</summary>
+    internal Shown Find(string place, string beginning)
+    {
+        Shown[] here = [.. _shown.Where(shown => place.Split('#') is not [_, string section] || shown.Section == section)];
+        Shown[] found = [.. here.Where(shown => shown.Command == beginning)];
+        if (found.Length == 0 && beginning.Length > 0)
+            found = [.. here.Where(shown => shown.Command.StartsWith(beginning, StringComparison.Ordinal))];
+        return found is [Shown only]
+            ? only
+            : throw new InvalidOperationException($"{place} has {found.Length} of '{(beginning.Length > 0 ? Prompt + beginning : Fence + "log")}', where a test needs one; page.md#section tells equal ones apart");
+    }
+
+    internal void Rewrite(Shown shown, IEnumerable<string> output) => File.WriteAllLines(_path, [.. Lines[..shown.Start], .. output, .. Lines[shown.End..]]);
+
+    /// <summary>The index of the line that closes it.</summary>
+    private int ReadBlock(string section, int opening)
+    {
+        int closing = Array.IndexOf(Lines, Fence, opening + 1);
+        if (closing < 0)
+            throw new InvalidOperationException($"{_path}: the block of line {opening + 1} has no end");
+        int[] prompts = [.. Enumerable.Range(opening, closing - opening).Where(line => Lines[line].StartsWith(Prompt, StringComparison.Ordinal))];
+        string kind = Lines[opening][Fence.Length..];
+        if (kind == "log")
+            _shown.Add(new Shown(section, "", opening + 1, closing));
+        else if (kind == "console" && prompts.FirstOrDefault() == opening + 1)
+            _shown.AddRange(prompts.Select((line, i) => new Shown(section, Lines[line][Prompt.Length..], line + 1, prompts.ElementAtOrDefault(i + 1) is > 0 and int next ? next : closing)));
+        else if (kind is "" or "text" or "console" || prompts.Length > 0)
+            _unmarked.Add(opening);
+        return closing;
+    }
+}
