@@ -51,7 +51,11 @@ internal static class ClusterFindings
         var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down", $"{Wording.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice) { Nodes = down };
 
         // To remove what may hold the last copy of a write is nothing to be offered.
-        return isShort || outlook.IsChanging || !HasMajority(outlook) ? finding : finding with
+        if (isShort || outlook.IsChanging || !HasMajority(outlook))
+            return finding;
+        if (isOne && outlook.Candidates is [string candidate])
+            return finding with { Advice = $"{advice} Only if it is gone for ever, put the new node in its place.", Change = ["replace", $"{down[0]}", candidate] };
+        return finding with
         {
             Advice = $"{advice} Remove {(isOne ? "it only if it is" : "them only if they are")} gone for ever.",
             Change = ["remove", .. down.Select(static id => id.ToString(CultureInfo.InvariantCulture))],
@@ -107,7 +111,7 @@ internal static class ClusterFindings
 
         // Between two maps a change waits for a moment, too.
         return outlook.Waits.Count > 0 && outlook.Members.Any(static member => member is { IsUp: false, Role: not "gone" })
-            ? new Finding(Severity.Warning, "change-waits", $"{what} waits", progress, string.Join(' ', outlook.Waits)) { Change = ["cancel"] }
+            ? new Finding(Severity.Warning, "change-waits", $"{what} may have to wait", progress, string.Join(' ', outlook.Waits)) { Change = ["cancel"] }
             : new Finding(Severity.Notice, "change", $"{what} is under way", string.Join(' ', [progress, .. outlook.Waits]).Trim(), "It goes on by itself.");
     }
 
@@ -115,12 +119,12 @@ internal static class ClusterFindings
     {
         if (outlook.Candidates.Count == 0 || outlook.IsChanging)
             return null;
-        bool isOne = outlook.Candidates.Count == 1;
+        bool isOne = outlook.Candidates.Count == 1, areAllUp = outlook.Members.All(static member => member.IsUp);
         return new Finding(
             Severity.Notice, "candidates", isOne ? "A new node waits to join" : $"{outlook.Candidates.Count} new nodes wait to join",
-            $"{(isOne ? "It is" : "They are")} at {string.Join(", ", outlook.Candidates)}.", isOne ? "Let it in, if you started it." : "Let them in, if you started them.")
+            $"{(isOne ? "It is" : "They are")} at {string.Join(", ", outlook.Candidates)}.", $"Let {(isOne ? "it" : "them")} in, {(areAllUp ? $"if you started {(isOne ? "it" : "them")}" : "once all members are up")}.")
         {
-            Change = ["join", .. outlook.Candidates],
+            Change = areAllUp ? ["join", .. outlook.Candidates] : [],
         };
     }
 

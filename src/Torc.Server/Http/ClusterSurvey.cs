@@ -14,6 +14,7 @@ namespace Torc.Server.Http;
 public sealed class ClusterSurvey : IDisposable
 {
     private const int AnswerTimeoutMs = 1_500;
+    private const int CommandTimeoutMs = 8_000;
     private const string NotHeardOf = "not heard of yet";
     private readonly HttpClient _client;
 
@@ -22,8 +23,7 @@ public sealed class ClusterSurvey : IDisposable
     {
     }
 
-    internal ClusterSurvey(HttpMessageHandler handler) =>
-        _client = new HttpClient(handler) { Timeout = TimeSpan.FromMilliseconds(AnswerTimeoutMs) };
+    internal ClusterSurvey(HttpMessageHandler handler) => _client = new HttpClient(handler);
 
     /// <param name="cluster">As this node sees it.</param>
     /// <param name="self">This node.</param>
@@ -79,7 +79,9 @@ public sealed class ClusterSurvey : IDisposable
         using var request = new HttpRequestMessage(method, $"http://{node.HttpAddress}{path}") { Content = body };
         if (AuthenticationHeaderValue.TryParse(authorization, out AuthenticationHeaderValue? login))
             request.Headers.Authorization = login;
-        return await _client.SendAsync(request, cancelled);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        patience.CancelAfter(body is null ? AnswerTimeoutMs : CommandTimeoutMs);
+        return await _client.SendAsync(request, patience.Token);
     }
 
     private static string Why(Exception error) => error switch

@@ -26,7 +26,7 @@ const HIDDEN_STEP_MS = 15_000;
 const LOAD_STEP_MS = 5_000;
 
 const main = document.getElementById("main");
-let timer = 0, turn = 0, loadedMs = 0;
+let timer = 0, isAsking = false, isWantedAgain = false, loadedMs = 0;
 
 function openName() {
   return PAGES.has(location.hash.slice(1)) ? location.hash.slice(1) : "overview";
@@ -36,14 +36,16 @@ function openPage() {
   return PAGES.get(openName())[1];
 }
 
-/** Asks the node now, and from then on regularly. An earlier turn that still waits for it does nothing more. */
+/** Asks the node now, and from then on regularly. A node that is slow to answer is not asked twice at a time. */
 async function refresh() {
-  const own = ++turn;
+  isWantedAgain = isAsking;
+  if (isAsking)
+    return;
+  isAsking = true;
   clearTimeout(timer);
   await refreshCluster();
-  if (own !== turn)
-    return;
-  timer = setTimeout(refresh, document.hidden ? HIDDEN_STEP_MS : STEP_MS);
+  isAsking = false;
+  timer = setTimeout(refresh, isWantedAgain ? 0 : document.hidden ? HIDDEN_STEP_MS : STEP_MS);
   draw();
   await load();
 }

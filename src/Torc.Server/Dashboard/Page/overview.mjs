@@ -4,9 +4,9 @@ import { combined, ring, sparkline } from "./charts.mjs";
 import { h } from "./dom.mjs";
 import { bytes, count, micros, moment, NONE, percent, plural, span, sum } from "./format.mjs";
 import { badge, changeButton, gauge, icon, nameOf } from "./parts.mjs";
-import { state } from "./state.mjs";
+import { conditionOf, state } from "./state.mjs";
 
-const CHANGES = { join: "Show the plan to join", remove: "Show the plan to remove", cancel: "Cancel the change" };
+const CHANGES = { join: "Show the plan to join", remove: "Show the plan to remove", replace: "Show the plan to replace", cancel: "Cancel the change" };
 
 /** The page that tells more of a kind of finding. */
 const MORE = { change: ["changes", "Watch it"], "catching-up": ["changes", "Watch it"], busy: ["hot", "See the hot keys"], failures: ["slow", "See the slow requests"] };
@@ -68,7 +68,8 @@ function fact(name, value) {
 
 function nodeCard(node) {
   const { vitals } = node, load = vitals?.load, last = state.history.get(node.id)?.at(-1);
-  return h("section.card.node", { "data-node": node.id },
+  const taken = 1 - vitals?.diskFreeBytes / vitals?.diskSizeBytes;
+  return h(`section.card.node.${conditionOf(node).severity}`, { "data-node": node.id },
     h("div.node-head", h("h2", nameOf(node.id)), badge(node)),
     h("p.small", [node.respAddress || node.peerAddress, node.dataCentre && `${node.dataCentre}/${node.rack}`, vitals && `up for ${span(node.uptimeSeconds)}`].filter(Boolean).join(" · ")),
     vitals
@@ -76,6 +77,6 @@ function nodeCard(node) {
         fact("Requests/s", count(load?.requests)), fact("p99", micros(load?.p99Micros || undefined)), fact("Keys", count(node.keys)),
         fact("Processors", gauge(percent(load?.processors / vitals.processors), load?.processors / vitals.processors)),
         fact("Memory", gauge(bytes(vitals.memoryBytes), vitals.memoryBytes / vitals.memoryBytesMax)),
-        fact("Disk free", vitals.diskSizeBytes > 0 ? gauge(bytes(vitals.diskFreeBytes), 1 - vitals.diskFreeBytes / vitals.diskSizeBytes) : NONE))
+        fact("Disk", vitals.diskSizeBytes > 0 ? gauge(`${percent(taken)} full`, taken) : NONE))
       : h("p.absent", `No figures: ${node.problem || "it is of an older version"}.`, last && ` The last ones are from ${moment(last.atMs)}.`));
 }

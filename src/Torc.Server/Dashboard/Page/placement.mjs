@@ -27,8 +27,8 @@ function strip({ partitions }, share) {
   const cells = test => partitions.filter(test).map(({ partition }) => `M${partition},0h1v1h-1z`).join("");
   return h("div.strip", { "data-node": share.node },
     h("div",
-      h("p.node-head", h("span.strong", nodeName(share.node)), node && badge(node)),
-      h("p.small", `${share.replicas} copies (${percent(share.replicas / partitions.length)})`, node?.vitals && ` · ${bytes(node.bytes)}`, ` · weight ${share.weight} · ${share.dataCentre}/${share.rack}`)),
+      h("p.node-head", h("span.strong", nodeName(share.node)), node && badge(node), h("span.small", `${share.dataCentre}/${share.rack}`)),
+      h("p.small", `${share.replicas} copies (${percent(share.replicas / partitions.length)})`, node?.vitals && ` · ${bytes(node.bytes)}`, ` · weight ${share.weight}`)),
     h(`svg.${colourOf(share.node)}`, { viewBox: `0 0 ${partitions.length} 1`, preserveAspectRatio: "none", role: "img", "aria-label": `First replica of ${share.firsts} partitions, another one of ${share.replicas - share.firsts}` },
       h("path.other", { d: cells(({ replicas }) => replicas.indexOf(share.node) > 0) }),
       h("path.first", { d: cells(({ replicas }) => replicas[0] === share.node) }),

@@ -17,6 +17,10 @@ const CHANGES = {
     title: nodes => `Remove node ${nodes.join(", ")}`, send: "Remove for ever", style: ".danger",
     note: "Nothing waits for what it holds, and it cannot come back with its data. Remove only what is gone for ever.",
   },
+  replace: {
+    title: ([old, address]) => `Put ${address} in the place of node ${old}`, send: "Start the replacement", style: ".danger",
+    note: "The old node cannot come back with its data. Replace only what is gone for ever.",
+  },
 };
 
 /** Goes through with a change, given as the words after torc. True: it was started. */
@@ -53,8 +57,8 @@ function planView({ copies, replicas, partitions, bytes: size, nodes }) {
   const most = Math.max(...nodes.flatMap(([, , , now, then]) => [now, then]), 1);
   return [
     h("p", copies === 0 ? "Nothing is copied." : `${count(copies)} of ${count(replicas)} copies are made anew (${percent(copies / replicas)}): about ${bytes(size)}, in ${plural(partitions, "partition")}.`),
-    table(["Node", "#Copies now", "#Then", "#Takes"], nodes.map(([id, address, role, now, then, taken]) =>
-      [[h("span.strong", nodeName(id)), h("span.small.below", role === "normal" ? address : `${address} · ${role}`)], gauge(count(now), now / most), gauge(count(then), then / most), count(taken)])),
+    table(["Node", "#Now", "#Then", "#Takes"], nodes.map(([id, address, role, now, then, taken]) =>
+      [[h("span.strong", nodeName(id)), role !== "normal" && [" ", h("span.small", role)], h("span.small.below", address)], gauge(count(now), now / most), gauge(count(then), then / most), count(taken)])),
   ];
 }
 

@@ -45,6 +45,9 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
     [InlineData("/v1/node")]
     [InlineData("/v1/status")]
     [InlineData("/v1/ring")]
+    [InlineData("/v1/node?seconds=-5")]
+    [InlineData("/v1/status?seconds=many")]
+    [InlineData("/dashboard/app.mjs")]
     public async Task Head_is_answered_as_get_without_the_text(string path)
     {
         using HttpResponseMessage get = await Ask("GET", path), head = await Ask("HEAD", path);
@@ -71,6 +74,26 @@ public sealed class HttpEndpointsTests : IAsyncLifetime
         using HttpResponseMessage answer = await Ask("GET", "/health");
         answer.StatusCode.ShouldBe(HttpStatusCode.NotFound);
         (await answer.Content.ReadAsStringAsync()).ShouldContain("/healthz");
+    }
+
+    [Fact]
+    public async Task A_browser_gets_the_dashboard_where_others_get_the_routes()
+    {
+        (await _client.GetStringAsync("/")).ShouldStartWith("Torc answers GET and HEAD at");
+        _client.DefaultRequestHeaders.Add("Accept", "text/html,*/*;q=0.8");
+        using HttpResponseMessage page = await Ask("GET", "/");
+        page.Content.Headers.ContentType!.MediaType.ShouldBe("text/html");
+        page.Headers.GetValues("Content-Security-Policy").Single().ShouldSatisfyAllConditions(
+            static policy => policy.ShouldStartWith("default-src 'none';"), static policy => policy.ShouldContain("frame-ancestors 'none'"), static policy => policy.ShouldNotContain("unsafe"));
+    }
+
+    [Fact]
+    public async Task A_file_of_the_dashboard_is_not_sent_again_and_no_other_is_sent_at_all()
+    {
+        using HttpResponseMessage first = await Ask("GET", "/dashboard/style.css"), other = await Ask("GET", "/dashboard/..%2Ftorc.dll");
+        _client.DefaultRequestHeaders.IfNoneMatch.Add(first.Headers.ETag!);
+        using HttpResponseMessage again = await Ask("GET", "/dashboard/style.css"), script = await Ask("GET", "/dashboard/app.mjs");
+        (again.StatusCode, script.StatusCode, other.StatusCode).ShouldBe((HttpStatusCode.NotModified, HttpStatusCode.OK, HttpStatusCode.NotFound));
     }
 
     [Fact]

@@ -1,0 +1,79 @@
+# promtool test rules alerts.test.yml
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: a cluster that is well, with one restart of a minute, raises nothing
+    interval: 1m
+    input_series:
+      - {series: 'up{job="torc", instance="a"}', values: 1x30 0 1x30}
+      - {series: 'up{job="other", instance="x"}', values: 0x60}
+      - {series: 'torc_peer_up{job="torc", instance="b", peer="0"}', values: 1x30 0 1x30}
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 1x30 0 0 1x30}
+      - {series: 'torc_commands_total{job="torc", instance="a", command="get", outcome="ok"}', values: 0+10000x60}
+      - {series: 'torc_failures_total{job="torc", instance="a", error="TIMEOUT"}', values: 0+10x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="get", le="0.002048"}', values: 0+1000x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="get", le="+Inf"}', values: 0+1000x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="blpop", le="8.388608"}', values: 0+1000x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="blpop", le="+Inf"}', values: 0+2000x60}
+      - {series: 'torc_disk_full{job="torc", instance="a", shard="0"}', values: 0x60}
+      - {series: 'torc_memory_full{job="torc", instance="a", shard="0"}', values: 0x60}
+      - {series: 'torc_disk_free_bytes{job="torc", instance="a"}', values: 200x60}
+      - {series: 'torc_disk_size_bytes{job="torc", instance="a"}', values: 1000x60}
+      - {series: 'torc_partitions_incomplete{job="torc", instance="a"}', values: 256-2x60}
+      - {series: 'torc_events_total{job="torc", instance="a", event="hint_refused"}', values: 7x60}
+      - {series: 'torc_events_total{job="torc", instance="a", event="hint_stored"}', values: 0+5x60}
+      - {series: 'torc_segments_damaged{job="torc", instance="a", shard="0"}', values: 0x60}
+      - {series: 'torc_clock_trusted{job="torc", instance="a"}', values: 1x60}
+      - {series: 'torc_dc_behind_seconds{job="torc", instance="a", dc="dc2"}', values: 0.2x60}
+      - {series: 'torc_index_parts_given_up{job="torc", instance="a"}', values: 0x60}
+      - {series: 'torc_tls_expiry_timestamp_seconds{job="torc", instance="a", certificate="node"}', values: 9000000x60}
+      - {series: 'torc_tls_files_bad{job="torc", instance="a"}', values: 0x60}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
+
+  - name: each trouble raises its alert, once
+    interval: 1m
+    input_series:
+      - {series: 'up{job="torc", instance="c"}', values: 0x60}
+      - {series: 'torc_peer_up{job="torc", instance="a", peer="2"}', values: 0x60}
+      - {series: 'torc_peer_up{job="torc", instance="b", peer="2"}', values: 0x60}
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 0x60}
+      - {series: 'torc_commands_total{job="torc", instance="a", command="get", outcome="ok"}', values: 0+1000x60}
+      - {series: 'torc_failures_total{job="torc", instance="a", error="TIMEOUT"}', values: 0+50x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="get", le="0.131072"}', values: 0+900x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="get", le="0.524288"}', values: 0+1000x60}
+      - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="get", le="+Inf"}', values: 0+1000x60}
+      - {series: 'torc_disk_full{job="torc", instance="a", shard="0"}', values: 1x60}
+      - {series: 'torc_disk_full{job="torc", instance="a", shard="1"}', values: 1x60}
+      - {series: 'torc_memory_full{job="torc", instance="a", shard="0"}', values: 1x60}
+      - {series: 'torc_disk_free_bytes{job="torc", instance="b"}', values: 280-2x60}
+      - {series: 'torc_disk_size_bytes{job="torc", instance="b"}', values: 1000x60}
+      - {series: 'torc_partitions_incomplete{job="torc", instance="a"}', values: 12x60}
+      - {series: 'torc_events_total{job="torc", instance="a", event="hint_refused"}', values: 0+1x60}
+      - {series: 'torc_segments_damaged{job="torc", instance="a", shard="0"}', values: 1x60}
+      - {series: 'torc_clock_trusted{job="torc", instance="a"}', values: 0x60}
+      - {series: 'torc_dc_behind_seconds{job="torc", instance="a", dc="dc2"}', values: 0+60x60}
+      - {series: 'torc_index_parts_given_up{job="torc", instance="a"}', values: 1x60}
+      - {series: 'torc_tls_expiry_timestamp_seconds{job="torc", instance="a", certificate="node"}', values: 600000x60}
+      - {series: 'torc_tls_files_bad{job="torc", instance="a"}', values: 1x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="TorcNodeNotScraped"}', value: 1}
+          - {labels: '{alertname="TorcMemberDown"}', value: 1}
+          - {labels: '{alertname="TorcNodeNotReady"}', value: 1}
+          - {labels: '{alertname="TorcRequestsFail"}', value: 1}
+          - {labels: '{alertname="TorcLatencyHigh"}', value: 1}
+          - {labels: '{alertname="TorcDiskFull"}', value: 1}
+          - {labels: '{alertname="TorcDiskFillsUp"}', value: 1}
+          - {labels: '{alertname="TorcMemoryFull"}', value: 1}
+          - {labels: '{alertname="TorcCatchingUpStalls"}', value: 1}
+          - {labels: '{alertname="TorcHintsRefused"}', value: 1}
+          - {labels: '{alertname="TorcDiskDamaged"}', value: 1}
+          - {labels: '{alertname="TorcClockWrong"}', value: 1}
+          - {labels: '{alertname="TorcDataCentreBehind"}', value: 1}
+          - {labels: '{alertname="TorcIndexGivenUp"}', value: 1}
+          - {labels: '{alertname="TorcCertificateExpires"}', value: 1}
+          - {labels: '{alertname="TorcTlsFilesBad"}', value: 1}

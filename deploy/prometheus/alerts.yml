@@ -1,0 +1,129 @@
+# Alerts for Torc. They take each cluster to be one job, whose name begins with "torc".
+# critical: clients are refused. warning: they are served, and somebody has to see to it.
+groups:
+  - name: torc
+    rules:
+      - alert: TorcNodeNotScraped
+        expr: up{job=~"torc.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not answer"
+          description: Start it again. If it runs, look at the way to its HTTP port and at Prometheus's password.
+
+      - alert: TorcMemberDown
+        expr: min by (job, peer) (torc_peer_up) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.peer }} of {{ $labels.job }} is down or cut off"
+          description: Start it again with the same command and data. Remove it only if it is gone for ever.
+
+      - alert: TorcNodeNotReady
+        expr: torc_ready == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is not ready"
+          description: Its /readyz says why.
+
+      - alert: TorcRequestsFail
+        expr: sum by (job) (rate(torc_failures_total[5m])) / sum by (job) (rate(torc_commands_total[5m])) > 0.01
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the commands of {{ $labels.job }} time out or are refused"
+          description: The dashboard of any node, or torc status, says why and what to do.
+
+      - alert: TorcLatencyHigh
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(torc_command_seconds_bucket{command=~"get|set|incr|hget|hset"}[5m]))) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Simple commands at {{ $labels.instance }} take more than 100 ms at p99"
+          description: Look at the slow requests, the hot keys and the load of each node in the dashboard.
+
+      - alert: TorcDiskFull
+        expr: max by (job, instance) (torc_disk_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is full"
+          description: Free space, or enlarge the disk. The node notices by itself.
+
+      - alert: TorcDiskFillsUp
+        expr: torc_disk_free_bytes / torc_disk_size_bytes < 0.05 or (torc_disk_free_bytes / torc_disk_size_bytes < 0.3 and predict_linear(torc_disk_free_bytes[1h], 6 * 3600) < 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full, or will be within six hours"
+          description: Free space, enlarge the disk, or add nodes.
+
+      - alert: TorcMemoryFull
+        expr: max by (job, instance) (torc_memory_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} refuses writes for lack of memory"
+          description: Delete keys, raise maxmemory, or add nodes.
+
+      - alert: TorcCatchingUpStalls
+        expr: torc_partitions_incomplete > 0 and delta(torc_partitions_incomplete[15m]) >= 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} copies of {{ $labels.instance }} do not count, and get no fewer"
+          description: They may wait for a node that is down. Stop no other node.
+
+      - alert: TorcHintsRefused
+        expr: sum by (job, instance) (increase(torc_events_total{event="hint_refused"}[10m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps no more writes for a node that is down"
+          description: Bring that node back, or raise hint-bytes-max.
+
+      - alert: TorcDiskDamaged
+        expr: sum by (job, instance) (torc_segments_damaged) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has damaged files"
+          description: The rows are fetched from other replicas. Ask why the disk does that; the node's log names the files.
+
+      - alert: TorcClockWrong
+        expr: torc_clock_trusted == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} is wrong"
+          description: Set it right, and run NTP.
+
+      - alert: TorcDataCentreBehind
+        expr: max by (job, dc) (torc_dc_behind_seconds) > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Data centre {{ $labels.dc }} of {{ $labels.job }} is behind"
+          description: Look at the network to it. It catches up by itself.
+
+      - alert: TorcIndexGivenUp
+        expr: torc_index_parts_given_up > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has no room for an index"
+          description: Raise index-memory-max, or drop an index.
+
+      - alert: TorcCertificateExpires
+        expr: torc_tls_expiry_timestamp_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within two weeks"
+          description: Put a new one in its place; the node reads it by itself.
+
+      - alert: TorcTlsFilesBad
+        expr: torc_tls_files_bad == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its files of TLS, and would not start with them"
+          description: Its log says what is wrong with them.

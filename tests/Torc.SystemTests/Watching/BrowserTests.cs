@@ -1,0 +1,28 @@
+using System.Text.Json;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Watching;
+
+/// <summary>The dashboard in Chromium; what is done and seen there is in <c>node/dashboard.js</c>.</summary>
+public sealed class BrowserTests
+{
+    [SystemFact]
+    public void An_operator_looks_logs_in_joins_repairs_lets_a_node_leave_and_sees_one_die()
+    {
+        using var directory = new TemporaryDirectory();
+        File.WriteAllLines(directory.Sub("users"), ["user default off", "user root on >pässword ~* &* +@all", "user viewer on >looking +info"]);
+        string[] options = ["--partitions=8", $"--aclfile={directory.Sub("users")}", "--slowlog-log-slower-than=0", "--slowlog-max-len=10000"];
+        using TorcCluster cluster = TorcCluster.Start(3, id => [$"--audit-log={directory.Sub($"audit-{id}")}"], options);
+        using TorcNode joiner = cluster.AddJoiner(options);
+        joiner.Start();
+
+        Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "dashboard.js"), Tool.Find("chromium"), $"{cluster[0].HttpPort}", $"{cluster[1].Port}", $"{cluster[2].Process.Id}", $"{cluster[0].Process.Id}"])
+            .ShouldSucceed().Output.Trim().ShouldBe("ok");
+
+        string[] audit = [.. File.ReadLines(directory.Sub("audit-0")).Select(static line => JsonElement.Parse(line)).Select(static line => $"{line.GetProperty("user")} {line.GetProperty("outcome")} {line.GetProperty("command")}")];
+        audit.Where(static line => line.EndsWith("join", StringComparison.Ordinal) || line.EndsWith("start", StringComparison.Ordinal) || line.EndsWith("leave", StringComparison.Ordinal))
+            .ShouldBe(["root allowed torc.cluster|join", "root allowed torc.repair|start", "root allowed torc.cluster|leave"]);
+        audit.ShouldContain("viewer denied hello");
+    }
+}

@@ -1,0 +1,62 @@
+using System.Net;
+using System.Text;
+using System.Text.Json;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Watching;
+
+/// <summary>Whose commands the HTTP port of a real node runs.</summary>
+public sealed class DashboardDoorTests : IDisposable
+{
+    private const string Repair = """{"command":["TORC.REPAIR","START"]}""", SlowLog = """{"command":["SLOWLOG","GET"],"onAllNodes":true}""";
+    private static readonly (string, string) Mark = ("Torc-Dashboard", "1");
+    private readonly HttpClient _client = new(new SocketsHttpHandler { UseProxy = false });
+
+    public void Dispose() => _client.Dispose();
+
+    [SystemFact]
+    public void Only_the_own_page_of_a_visitor_with_the_right_has_a_command_run()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1);
+        _client.BaseAddress = new Uri($"http://127.0.0.1:{cluster[0].HttpPort}");
+        using RespClient client = cluster[0].Connect();
+
+        Post(Repair).ShouldBe((403, "Commands are run for the dashboard's own page only.\n"));
+        Post(Repair, Mark, ("Origin", "http://other.example")).Code.ShouldBe(403);
+        Post(Repair, Mark, ("Host", "rebound.example"), ("Origin", "http://rebound.example")).Text.ShouldContain("does not know as its own");
+        Post(Repair, Mark, ("Host", "rebound.example"), Login("default:anything")).Text.ShouldContain("does not know as its own");
+        Post(Repair, Mark, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("own machine only");
+        using HttpResponseMessage preflight = _client.Send(new HttpRequestMessage(HttpMethod.Options, "/dashboard/run"));
+        (preflight.StatusCode, preflight.Headers.Contains("Access-Control-Allow-Origin")).ShouldBe((HttpStatusCode.MethodNotAllowed, false));
+        string[] unsound = ["", "null", "{", "{}", """{"command":[]}""", """{"command":["SLOWLOG",null]}""", """{"command":["FLUSHALL"]}""", """{"command":["SLOWLOG","RESET"]}""",
+            """{"command":["TORC.CLUSTER","JOIN"],"onAllNodes":true}""", $$"""{"command":["SLOWLOG","GET","{{new string('1', 70_000)}}"]}"""];
+        unsound.ShouldAllBe(body => Post(body, Mark).Code == 400);
+        client.Text("INFO", "commandstats")!.ShouldNotMatch("repair|flushall|slowlog");
+        Post(Repair, Mark).ShouldBe((200, """[{"node":0,"reply":"OK"}]"""));
+
+        // The status is still open then, as it always was; the slow log has keys and values.
+        client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
+        JsonElement.Parse(cluster[0].Get("/v1/status")).GetProperty("verdict").GetProperty("headline").GetString().ShouldBe("All is well");
+        (Post(SlowLog, Mark).Code, Post(SlowLog, Mark, Login("default:wrong")).Code, Post(SlowLog, Mark, Login("nobody:long-password")).Code).ShouldBe((401, 401, 401));
+        Post(SlowLog, Mark, ("Host", "torc.example"), ("X-Forwarded-For", "192.0.2.1"), Login("default:long-password")).Text.ShouldStartWith("""[{"node":0,"reply":[""");
+        client.Text("ACL", "SETUSER", "viewer", "on", ">other-password", "+info").ShouldBe("OK");
+        Post(Repair, Mark, Login("viewer:other-password")).Text.ShouldStartWith("""[{"node":0,"error":"NOPERM""");
+        client.Text("CONFIG", "SET", "dashboard-commands", "off").ShouldBe("OK");
+        Post(SlowLog, Mark, Login("default:long-password")).Code.ShouldBe(403);
+
+        File.ReadAllText($"/proc/{cluster[0].Process.Id}/maps").ShouldNotContain("OpenTelemetry", customMessage: "a node without a collector has loaded the library");
+    }
+
+    private static (string, string) Login(string login) => ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}");
+
+    private (int Code, string Text) Post(string body, params (string Name, string Value)[] headers)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Post, "/dashboard/run") { Content = new StringContent(body) };
+        Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
+        using HttpResponseMessage response = _client.Send(request);
+        using var text = new StreamReader(response.Content.ReadAsStream());
+        return ((int)response.StatusCode, text.ReadToEnd());
+    }
+}

@@ -1,0 +1,57 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Tls;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Watching;
+
+/// <summary>What <c>deploy/prometheus</c> and <c>deploy/grafana</c> hold.</summary>
+public sealed class DeployedRulesTests
+{
+    private static readonly string Deploy = Path.GetFullPath(Path.Combine(Tool.Scripts, "..", "..", "..", "deploy"));
+
+    private static string Alerts => File.ReadAllText($"{Deploy}/prometheus/alerts.yml");
+
+    private static string Dashboard => File.ReadAllText($"{Deploy}/grafana/torc.json");
+
+    [SystemFact]
+    public void Prometheus_takes_the_rules_and_each_fires_when_it_should()
+    {
+        Tool.Run("promtool", "check", "config", $"{Deploy}/prometheus/prometheus.yml").ShouldSucceed();
+        Tool.Run("promtool", "test", "rules", $"{Deploy}/prometheus/alerts.test.yml").ShouldSucceed();
+        Found(File.ReadAllText($"{Deploy}/prometheus/alerts.test.yml"), "alertname=\"(\\w+)\"").ShouldBe(Found(Alerts, @"alert: (\w+)"));
+    }
+
+    [SystemFact]
+    public void Prometheus_can_read_each_query_of_Grafana()
+    {
+        var rules = JsonElement.Parse(Dashboard).GetProperty("panels").EnumerateArray().Where(static panel => panel.GetProperty("type").GetString() != "row")
+            .SelectMany(static panel => panel.GetProperty("targets").EnumerateArray())
+            .Select(static (target, place) => new { record = $"query{place}", expr = target.GetProperty("expr").GetString()!.Replace("$__rate_interval", "1m", StringComparison.Ordinal) }).ToArray();
+        using var directory = new TemporaryDirectory();
+        File.WriteAllText(directory.Sub("queries.json"), JsonSerializer.Serialize(new { groups = new[] { new { name = "grafana", rules } } }));
+        Tool.Run("promtool", "check", "rules", directory.Sub("queries.json")).ShouldSucceed().Output.ShouldMatch(@"SUCCESS: [1-9]\d rules");
+    }
+
+    [SystemFact]
+    public void A_node_has_every_metric_that_they_name()
+    {
+        using var certificates = new CertificateSet();
+        using TorcCluster cluster = TorcCluster.Start(1, ["--tls-clients=optional", .. certificates.NodeOptions(0)]);
+        using (RespClient client = cluster[0].Connect())
+            client.Text("SET", "a", "b").ShouldBe("OK");
+        string page = cluster[0].Get("/metrics");
+
+        // A family of peers or data centres has no sample on a node that is alone.
+        string[] known = [.. Found(page, @"(?m)^# TYPE (\w+) (?:gauge|counter)"), .. Found(page, @"(?m)^(\w+)")];
+        string[] named = Found(Alerts + Dashboard, @"\b((?:torc|process|dotnet)_\w+)");
+        named.Length.ShouldBeGreaterThan(20);
+        named.Except(known).ShouldBeEmpty();
+        Found(Alerts, "(torc_\\w+\\{\\w+=\"\\w+\")").ShouldAllBe(series => page.Contains(series));
+        Tool.RunWithInput(page, "promtool", "check", "metrics").Errors.ShouldNotContain("error");
+    }
+
+    private static string[] Found(string text, string pattern) => [.. Regex.Matches(text, pattern).Select(static match => match.Groups[1].Value).Distinct().Order()];
+}

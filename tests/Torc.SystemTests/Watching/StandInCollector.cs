@@ -1,0 +1,83 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Text;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Watching;
+
+internal sealed record CollectedSpan(string Name, ulong Nanoseconds, Dictionary<string, string> Attributes);
+
+/// <param name="Type">gauge, counter (a monotonic sum) or sum.</param>
+internal sealed record CollectedPoint(string Name, string Type, Dictionary<string, string> Attributes, double Value);
+
+/// <summary>Takes OTLP on loopback, over HTTP or gRPC. The numbers of fields are those of opentelemetry-proto 1.</summary>
+internal sealed class StandInCollector : IAsyncDisposable
+{
+    private const int GrpcHeadBytes = 5;
+    private readonly WebApplication _web;
+    private readonly bool _isGrpc;
+
+    internal StandInCollector(bool isGrpc)
+    {
+        _isGrpc = isGrpc;
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, Port, options => options.Protocols = isGrpc ? HttpProtocols.Http2 : HttpProtocols.Http1));
+        _web = builder.Build();
+        _web.Run(Take);
+    }
+
+    internal int Port { get; } = FreePorts.Take();
+
+    internal string Address => $"http://127.0.0.1:{Port}";
+
+    internal ConcurrentQueue<CollectedSpan> Spans { get; } = new();
+
+    /// <summary>Of the last export.</summary>
+    internal CollectedPoint[] Points { get; private set; } = [];
+
+    internal Dictionary<string, string> Resource { get; private set; } = [];
+
+    /// <summary>The header <c>X-Key</c> of each request, and its bytes as letters.</summary>
+    internal ConcurrentQueue<(string Key, string Body)> Requests { get; } = new();
+
+    internal Task Start() => _web.StartAsync();
+
+    public ValueTask DisposeAsync() => _web.DisposeAsync();
+
+    private async Task Take(HttpContext context)
+    {
+        using var body = new MemoryStream();
+        await context.Request.Body.CopyToAsync(body);
+        Requests.Enqueue((context.Request.Headers["X-Key"].ToString(), Encoding.Latin1.GetString(body.ToArray())));
+        ProtobufMessage ofResource = new ProtobufMessage(body.ToArray().AsSpan(_isGrpc ? GrpcHeadBytes : 0)).All(1).Single();
+        Resource = Attributes(ofResource.All(1).Single(), 1);
+        IEnumerable<ProtobufMessage> items = ofResource.All(2).SelectMany(static ofScope => ofScope.All(2));
+        string path = context.Request.Path;
+        if (path == (_isGrpc ? "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export" : "/v1/metrics"))
+            Points = [.. items.SelectMany(PointsOf)];
+        else if (path == (_isGrpc ? "/opentelemetry.proto.collector.trace.v1.TraceService/Export" : "/v1/traces"))
+            items.Select(static span => new CollectedSpan(span.Text(5), span.Number(8) - span.Number(7), Attributes(span, 9))).ToList().ForEach(Spans.Enqueue);
+        else
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+        context.Response.ContentType = context.Request.ContentType;
+        if (!_isGrpc)
+            return;
+        context.Response.AppendTrailer("grpc-status", "0");
+        await context.Response.Body.WriteAsync(new byte[GrpcHeadBytes]);
+    }
+
+    private static IEnumerable<CollectedPoint> PointsOf(ProtobufMessage metric)
+    {
+        ProtobufMessage data = metric.All(5).Concat(metric.All(7)).Single();
+        string type = metric.Has(5) ? "gauge" : data.Number(3) == 1 ? "counter" : "sum";
+        return data.All(1).Select(point => new CollectedPoint(metric.Text(1), type, Attributes(point, 7), BitConverter.UInt64BitsToDouble(point.Number(4))));
+    }
+
+    /// <summary>Values are strings, or else booleans or integers, as numbers.</summary>
+    private static Dictionary<string, string> Attributes(ProtobufMessage message, int field) =>
+        message.All(field).ToDictionary(static pair => pair.Text(1), static pair => pair.All(2).Select(static value => value.Has(1) ? value.Text(1) : $"{value.Number(value.Has(2) ? 2 : 3)}").Single());
+}
