@@ -22,9 +22,12 @@ public sealed class ClusterPageTests
         terminal.Take("running.md", "torc ring");
         terminal.Take("failures.md", "torc repair", varies: @"(?<=^ +\d .*)" + Varying.Numbers);
         terminal.Take("cluster-clients.md", "redis-cli --cluster check");
+        terminal.Take("monitoring.md", "curl -s http://127.0.0.1:8379/readyz");
+        terminal.Take("monitoring.md", "curl -s http://127.0.0.1:8379/metrics");
 
         cluster[2].Kill();
         terminal.Take("failures.md", "torc status", until: "down", varies: Processes);
+        terminal.Take("dashboard.md", "torc status", until: "Node 2 is down");
         cluster[1].Kill();
         terminal.Take("failures.md", "torc cli set", exitCode: 1, until: "UNAVAILABLE");
         terminal.Take("changing.md", "torc remove 1 2", exitCode: 1);

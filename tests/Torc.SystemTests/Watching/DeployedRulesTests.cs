@@ -10,7 +10,7 @@ namespace Torc.SystemTests.Watching;
 /// <summary>What <c>deploy/prometheus</c> and <c>deploy/grafana</c> hold.</summary>
 public sealed class DeployedRulesTests
 {
-    private static readonly string Deploy = Path.GetFullPath(Path.Combine(Tool.Scripts, "..", "..", "..", "deploy"));
+    private static readonly string Deploy = Checkout.Sub("deploy");
 
     private static string Alerts => File.ReadAllText($"{Deploy}/prometheus/alerts.yml");
 
