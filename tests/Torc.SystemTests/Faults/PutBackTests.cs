@@ -50,8 +50,10 @@ public sealed class PutBackTests
                 RespClient.TextOf(client.ReadReply()).ShouldBe("newer", $"key:{key}: one copy is asked, and this node's does not count");
         }
         // What a process logs arrives here a moment later than what it does.
+        Wait.UntilHolds(() => node.Process.Errors.ShouldContain("Was its data directory put back to an earlier state?"));
         using var terminal = new PageTerminal();
-        terminal.TakeLog("failures.md#a-disk-was-put-back-to-an-earlier-state", () => node.Process.Errors, @"Was its data directory put back to an earlier state\?", Varying.Numbers);
+        if (lonelyRuns == 0)
+            terminal.TakeLog("failures.md#a-disk-was-put-back-to-an-earlier-state", () => node.Process.Errors, "put back to an earlier state", Varying.Numbers);
         Wait.UntilHolds(() => node.Get("/v1/node").ShouldContain("\"incompletePartitions\": 0"));
     }
 

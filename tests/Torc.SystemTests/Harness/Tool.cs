@@ -25,10 +25,13 @@ internal static class Tool
     internal static string Scripts { get; } = typeof(Tool).Assembly.GetCustomAttributes<AssemblyMetadataAttribute>()
         .Single(static data => data.Key == "ClientScripts").Value!;
 
+    /// <summary>PATH, behind the folder for what <c>.ci/setup</c> does not get from Debian.</summary>
+    internal static string SearchPath { get; } = $"{Checkout.Sub("tests/tools/bin")}:{Environment.GetEnvironmentVariable("PATH")}";
+
     /// <summary>The tool's full path. A tool that is not there fails the test.</summary>
     internal static string Find(string name)
     {
-        IEnumerable<string> folders = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(':', StringSplitOptions.RemoveEmptyEntries);
+        IEnumerable<string> folders = SearchPath.Split(':', StringSplitOptions.RemoveEmptyEntries);
         string? found = Path.IsPathRooted(name)
             ? (File.Exists(name) ? name : null)
             : folders.Select(folder => Path.Combine(folder, name)).FirstOrDefault(File.Exists);
@@ -42,7 +45,7 @@ internal static class Tool
     /// <summary>A command of the SDK that compiles the whole server, which takes minutes on a small machine.</summary>
     internal static ToolResult Compile(params string[] arguments) => RunWithin(TimeSpan.FromMinutes(10), "", "dotnet", arguments);
 
-    private static ToolResult RunWithin(TimeSpan limit, string input, string name, string[] arguments)
+    internal static ToolResult RunWithin(TimeSpan limit, string input, string name, string[] arguments)
     {
         var start = new ProcessStartInfo(Find(name), arguments)
         {

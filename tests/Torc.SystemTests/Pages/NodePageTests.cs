@@ -67,8 +67,7 @@ public sealed class NodePageTests
         terminal.Take("encryption.md", "torc inspect", varies: Varying.Numbers);
         terminal.Take("running.md", "torc settings --maxmemory");
         terminal.Take("running.md", "torc settings --durability", ExitCode.Usage);
-        foreach ((string name, int port) in new[] { ("PORT", node.Port), ("PEER_PORT", node.PeerPort), ("HTTP_PORT", node.HttpPort), ("CLUSTER_PORT", node.ClusterPort) })
-            terminal.Variables["TORC_" + name] = $"{port}";
+        terminal.ExportPortsOf(node);
         terminal.Take("encryption.md", "torc serve", ExitCode.Data);
     }
 

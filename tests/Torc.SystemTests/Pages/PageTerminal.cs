@@ -45,6 +45,13 @@ internal sealed class PageTerminal : IDisposable
         Alias($"{Home}/torc-data/node-{number ?? node.Id}", node.Directory);
     }
 
+    /// <summary>A node that a command starts gets the ports of this one.</summary>
+    internal void ExportPortsOf(TorcNode node)
+    {
+        foreach ((string name, string value) in node.PortVariables)
+            Variables[name] = value;
+    }
+
     /// <summary>A port, a path or another word of pages stands for one of this run, in commands and in output. Of two for the same, output gets the later one.</summary>
     internal void Alias(string shown, string real) => _realOf[shown] = real;
 
@@ -108,7 +115,7 @@ internal sealed class PageTerminal : IDisposable
 
     private TorcProcess Shell(string line) => TorcProcess.StartOther("env", Folder,
     [
-        $"PATH={_root.Sub("bin")}:{Environment.GetEnvironmentVariable("PATH")}", $"PAGE_PORT={Port}", $"PAGE_PIPED={(Regex.IsMatch(line, " [|>] ") ? "1" : "")}", "no_proxy=*", "TERM=dumb",
+        $"PATH={_root.Sub("bin")}:{Tool.SearchPath}", $"PAGE_PORT={Port}", $"PAGE_PIPED={(Regex.IsMatch(line, " [|>] ") ? "1" : "")}", "no_proxy=*", "TERM=dumb", "KUBECONFIG=/dev/null",
         .. Variables.Select(static pair => $"{pair.Key}={pair.Value}"),
         "bash", "-o", "pipefail", "-c", "exec 2>&1; " + Translate(line, _realOf, keepsColumns: false),
     ]);

@@ -54,6 +54,10 @@ internal sealed class TorcNode : IDisposable
     internal IEnumerable<string> Arguments =>
         [$"--port={Port}", $"--peer-port={PeerPort}", $"--http-port={HttpPort}", .. ClusterPortOption, $"--data={Directory}", .. _arguments];
 
+    /// <summary>Its ports, for a process that is started in another way.</summary>
+    internal Dictionary<string, string> PortVariables =>
+        new() { ["TORC_PORT"] = $"{Port}", ["TORC_PEER_PORT"] = $"{PeerPort}", ["TORC_HTTP_PORT"] = $"{HttpPort}", ["TORC_CLUSTER_PORT"] = $"{ClusterPort}" };
+
     /// <summary>The released version has no such port.</summary>
     private string[] ClusterPortOption => Released is null ? [$"--cluster-port={ClusterPort}"] : [];
 

@@ -3,29 +3,51 @@ using System.Net;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
 
-namespace Torc.SystemTests.CommandLine;
+namespace Torc.SystemTests.Deploy;
 
-/// <summary>The manifest of <c>docs/operations/kubernetes.md</c>, without Kubernetes: its nodes start with the very arguments that it gives them, on other addresses.</summary>
+/// <summary>The manifests of <c>deploy/kubernetes</c>, without Kubernetes: nodes start with the very arguments that a pod gives them, on other addresses.</summary>
 public sealed class KubernetesTests : IDisposable
 {
     private const int Pods = 3;
-    private const string ToJson = "import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(sys.stdin))))";
-    private static readonly string Page = Path.Combine(Tool.Scripts, "../../../docs/operations/kubernetes.md");
+    private const string Folder = "deploy/kubernetes";
     private readonly TemporaryDirectory _directory = new();
 
     public void Dispose() => _directory.Dispose();
+
+    [SystemFact]
+    public void The_objects_fit_together()
+    {
+        Manifests manifests = Manifests.Render(Folder);
+        JsonElement set = manifests.One("StatefulSet").GetProperty("spec"), pod = set.GetProperty("template").GetProperty("spec"), container = pod.GetProperty("containers")[0];
+        JsonElement peers = manifests.One("Service", set.GetProperty("serviceName").GetString()).GetProperty("spec"), clients = manifests.One("Service", "torc").GetProperty("spec");
+        JsonElement budget = manifests.One("PodDisruptionBudget").GetProperty("spec");
+        string labels = set.GetProperty("template").GetProperty("metadata").GetProperty("labels").GetRawText();
+
+        new[] { peers, clients }.Select(static service => service.GetProperty("selector").GetRawText()).ShouldAllBe(selector => selector == labels);
+        new[] { set, budget }.Select(static one => one.GetProperty("selector").GetProperty("matchLabels").GetRawText()).ShouldAllBe(selector => selector == labels);
+        Ports(peers, "port").Concat(Ports(clients, "port")).ShouldBeSubsetOf(Ports(container, "containerPort"));
+        pod.GetProperty("volumes")[0].GetProperty("configMap").GetProperty("name").GetString().ShouldBe(manifests.One("ConfigMap").GetProperty("metadata").GetProperty("name").GetString());
+        set.GetProperty("podManagementPolicy").GetString().ShouldBe("Parallel");
+        peers.GetProperty("publishNotReadyAddresses").GetBoolean().ShouldBeTrue();
+        budget.GetProperty("maxUnavailable").GetInt32().ShouldBe(1);
+        container.GetProperty("readinessProbe").GetProperty("httpGet").GetProperty("path").GetString().ShouldBe("/readyz");
+        using var terminal = new PageTerminal();
+        terminal.Alias(Folder, Checkout.Sub(Folder));
+        terminal.Take("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-)\w{10}");
+    }
 
     /// <summary>Kubernetes starts the next pod when the one before is ready, unless it is told otherwise.</summary>
     [SystemFact]
     public void Nodes_of_the_manifest_make_a_cluster_also_when_each_waits_for_the_one_before()
     {
-        JsonElement[] objects = Objects();
-        JsonElement set = objects.Single(static one => one.GetProperty("kind").GetString() == "StatefulSet").GetProperty("spec");
+        Manifests manifests = Manifests.Render(Folder);
+        JsonElement set = manifests.One("StatefulSet").GetProperty("spec");
         JsonElement container = set.GetProperty("template").GetProperty("spec").GetProperty("containers")[0];
-        string configuration = objects.Single(static one => one.GetProperty("kind").GetString() == "ConfigMap").GetProperty("data").GetProperty("torc.conf").GetString()!;
+        string configuration = manifests.One("ConfigMap").GetProperty("data").GetProperty("torc.conf").GetString()!;
         string file = Path.Combine(_directory.Path, "torc.conf");
         File.WriteAllText(file, configuration);
         int[] ports = [.. Enumerable.Range(0, Pods).Select(static _ => FreePorts.Take(TorcCluster.PortsPerNode))];
@@ -38,6 +60,7 @@ public sealed class KubernetesTests : IDisposable
         {
             foreach (TorcNode node in nodes)
             {
+                Directory.CreateDirectory(Path.Combine(node.Directory, "lost+found")); // as in a new volume
                 node.Start();
                 Wait.Until($"node {node.Id} to let the next one start", () => node.TryGet("/startz") is (HttpStatusCode.OK, _), null, () => node.Process.Errors);
                 if (node.Id == 0)
@@ -56,12 +79,7 @@ public sealed class KubernetesTests : IDisposable
         }
     }
 
-    private static JsonElement[] Objects()
-    {
-        string manifest = Regex.Match(File.ReadAllText(Page), "```yaml\n(.*?)```", RegexOptions.Singleline).Groups[1].Value;
-        string json = Tool.RunWithInput(manifest, Tool.Python, "-c", ToJson).ShouldSucceed().Output;
-        return [.. JsonDocument.Parse(json).RootElement.EnumerateArray()];
-    }
+    private static IEnumerable<int> Ports(JsonElement owner, string field) => owner.GetProperty("ports").EnumerateArray().Select(port => port.GetProperty(field).GetInt32());
 
     /// <summary>What the container's script would run, by a torc that only tells its arguments.</summary>
     private string[] ArgumentsOf(JsonElement container, string pod)

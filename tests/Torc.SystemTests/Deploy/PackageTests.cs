@@ -2,10 +2,11 @@ using Torc.Server.CommandLine;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 
-namespace Torc.SystemTests.CommandLine;
+namespace Torc.SystemTests.Deploy;
 
 /// <summary>What users install starts a cluster far from any checkout: the .NET tool, and the single file for machines without .NET.</summary>
-public sealed class PackageTests
+[Collection(SingleFileTests.Name)]
+public sealed class PackageTests(SingleFile single)
 {
     private static readonly string Project = Checkout.Sub("src/Torc.Server");
 
@@ -25,14 +26,9 @@ public sealed class PackageTests
     public void The_single_file_starts_a_cluster_and_building_it_leaves_the_lock_files_alone()
     {
         using var root = new TemporaryDirectory();
-        string[] locks = [.. Directory.EnumerateFiles(Checkout.Sub("src"), "packages.lock.json", SearchOption.AllDirectories).Where(static path => !path.Contains("/obj/", StringComparison.Ordinal))];
-        string[] before = [.. locks.Select(File.ReadAllText)];
 
-        Tool.Compile("publish", Project, "-c", "Release", "-r", "linux-x64", "--self-contained", "-p:PublishSingleFile=true", "-o", root.Sub("out")).ShouldSucceed();
-
-        locks.Select(File.ReadAllText).ShouldBe(before);
-        Directory.GetFiles(root.Sub("out"), "*.so").ShouldBeEmpty();
-        ShouldStartCluster(root, Path.Combine(root.Sub("out"), "torc"));
+        Directory.GetFiles(Path.GetDirectoryName(single.Program)!, "*.so").ShouldBeEmpty();
+        ShouldStartCluster(root, single.Program);
     }
 
     /// <summary>Gives a shell the commands that it names, as they stand.</summary>

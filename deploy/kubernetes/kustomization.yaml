@@ -1,0 +1,16 @@
+# docs/operations/kubernetes.md says how to use it. The Secret "torc" is yours to make.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - services.yaml
+  - statefulset.yaml
+  - disruption-budget.yaml
+configMapGenerator:
+  # Its name ends in a hash of the file, so a changed setting restarts one pod after the other.
+  - name: torc
+    files:
+      - torc.conf
+images:
+  - name: torc
+    newName: registry.example/torc
+    newTag: 0.1.0

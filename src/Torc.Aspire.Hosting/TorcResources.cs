@@ -1,0 +1,41 @@
+using Aspire.Hosting.ApplicationModel;
+
+namespace Torc.Aspire.Hosting;
+
+/// <summary>One Torc node. Its connection string is StackExchange.Redis's: <c>host:port,password=…</c>.</summary>
+public interface ITorcResource : IResourceWithConnectionString, IResourceWithEndpoints, IResourceWithEnvironment
+{
+    /// <summary>The endpoint for Redis clients.</summary>
+    const string ClientsEndpoint = "tcp";
+
+    /// <summary>The endpoint of the dashboard, health and metrics.</summary>
+    const string HttpEndpoint = "http";
+
+    /// <summary>Of the user <c>default</c>.</summary>
+    ParameterResource Password { get; }
+
+    ReferenceExpression IResourceWithConnectionString.ConnectionStringExpression => ReferenceExpression.Create($"{Clients(EndpointProperty.HostAndPort)},password={Password}");
+
+    /// <summary>For clients in other languages, under the names that Aspire's Redis has.</summary>
+    IEnumerable<KeyValuePair<string, ReferenceExpression>> IResourceWithConnectionString.GetConnectionProperties() =>
+    [
+        new("Host", ReferenceExpression.Create($"{Clients(EndpointProperty.Host)}")),
+        new("Port", ReferenceExpression.Create($"{Clients(EndpointProperty.Port)}")),
+        new("Password", ReferenceExpression.Create($"{Password}")),
+        new("Uri", ReferenceExpression.Create($"redis://:{Password:uri}@{Clients(EndpointProperty.HostAndPort)}")),
+    ];
+
+    private EndpointReferenceExpression Clients(EndpointProperty property) => new EndpointReference(this, ClientsEndpoint).Property(property);
+}
+
+/// <summary>A node in a container.</summary>
+public sealed class TorcContainerResource(string name, ParameterResource password) : ContainerResource(name), ITorcResource
+{
+    public ParameterResource Password { get; } = password;
+}
+
+/// <summary>A node that is a process of this machine.</summary>
+public sealed class TorcExecutableResource(string name, string command, string workingDirectory, ParameterResource password) : ExecutableResource(name, command, workingDirectory), ITorcResource
+{
+    public ParameterResource Password { get; } = password;
+}

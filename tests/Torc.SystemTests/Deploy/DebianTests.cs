@@ -1,0 +1,80 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Deploy;
+
+/// <summary>The Debian package, unpacked and never installed. <c>TORC_NIGHTLY=1</c> also has lintian look at it.</summary>
+[Collection(SingleFileTests.Name)]
+public sealed class DebianTests(SingleFile single) : IDisposable
+{
+    private const string UnitPath = "/lib/systemd/system/torc.service";
+    private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
+    private readonly TemporaryDirectory _work = new();
+
+    private string Root => _work.Sub("root");
+
+    public void Dispose() => _work.Dispose();
+
+    [SystemFact]
+    public void Its_service_runs_within_what_its_unit_allows()
+    {
+        string[] build = [Checkout.Sub("deploy/debian/build"), "--architecture", "amd64", "--program", single.Program, "--output", _work.Path];
+        string package = Tool.Run("env", ["DPKG_DEB_COMPRESSOR_TYPE=gzip", "DPKG_DEB_COMPRESSOR_LEVEL=1", .. build]).ShouldSucceed().Output.Trim();
+        Tool.Run("dpkg-deb", "--raw-extract", package, Root).ShouldSucceed();
+        if (IsNightly)
+            Tool.Run("lintian", "--fail-on", "error,warning", package).ShouldSucceed();
+        File.ReadAllText(Root + "/DEBIAN/conffiles").ShouldBe("/etc/torc/torc.conf\n");
+        Directory.Exists(Root + "/var").ShouldBeFalse("dpkg would own it, and remove it");
+        Tool.Run("dpkg-deb", "--field", package, "Version").Output.ShouldBe(Tool.Run(Root + "/usr/bin/torc", "--version").Output);
+
+        MoveIntoRoot(UnitPath, "/usr/bin/torc", "/etc/torc");
+        MoveIntoRoot("/etc/torc/torc.conf", "/var/lib/torc");
+        ToolResult verified = Tool.Run("systemd-analyze", "verify", "--man=no", Root + UnitPath).ShouldSucceed();
+        (verified.Output + verified.Errors).ShouldNotContain("torc.service");
+
+        string trace = RunService();
+        string[] calls = [.. Regex.Matches(trace, @"(?m)^\d+ +(\w+)\(").Select(static call => call.Groups[1].Value).Distinct()];
+        calls.ShouldContain("fdatasync");
+        calls.Except(CallsOf(Unit("SystemCallFilter"))).ShouldBeEmpty();
+        Regex.Matches(trace, @"socket\((AF_\w+)").Select(static call => call.Groups[1].Value).Except(Unit("RestrictAddressFamilies").Split(' ')).ShouldBeEmpty();
+        string[] writable = [$"{Root}/var/lib/{Unit("StateDirectory")}", Unit("ReadWritePaths"), _work.Sub("tmp"), "/proc/self/"];
+        Regex.Matches(trace, @"open\w*\((?:AT_FDCWD, )?""(/[^""]*)"", O_(?:WRONLY|RDWR)").Select(static call => call.Groups[1].Value)
+            .Where(path => !writable.Any(place => path.StartsWith(place, StringComparison.Ordinal))).ShouldBeEmpty();
+    }
+
+    /// <summary>Starts, uses, reloads and stops it as systemd would; its system calls.</summary>
+    private string RunService()
+    {
+        Directory.CreateDirectory($"{Root}/var/lib/{Unit("StateDirectory")}");
+        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), "", []);
+        string[] variables = [$"TMPDIR={Directory.CreateDirectory(_work.Sub("tmp")).FullName}", .. node.PortVariables.Select(static pair => $"{pair.Key}={pair.Value}")];
+        using TorcProcess traced = TorcProcess.StartOther("env", "/", [.. variables, Tool.Find("strace"), "-f", "-o", _work.Sub("trace"), .. Unit("ExecStart").Split(' '), "--stop-with-input"]);
+        Wait.Until("the service", () => node.TryGet("/readyz") is (HttpStatusCode.OK, _), TimeSpan.FromMinutes(2), () => traced.Errors);
+        using RespClient client = node.Connect();
+        client.Text("SET", "packed", "1").ShouldBe("OK");
+        RespClient.IsError(client.Call("TORC.SQL", "SELECT 1")).ShouldBeFalse();
+        client.Text("CONFIG", "SET", "maxclients", "77").ShouldBe("OK");
+        client.Text("CONFIG", "REWRITE").ShouldBe("OK");
+        string main = Regex.Match(client.Text("INFO", "server")!, @"process_id:(\d+)").Groups[1].Value;
+
+        File.AppendAllText(Root + "/etc/torc/torc.conf", "timeout = 4321\n");
+        Tool.Run("env", $"MAINPID={main}", "sh", "-c", Unit("ExecReload")).ShouldSucceed();
+        Wait.UntilHolds(() => client.Call("CONFIG", "GET", "timeout").Items[1].Text.ShouldBe("4321"));
+
+        Tool.Run("sh", "-c", $"kill -TERM {main}").ShouldSucceed();
+        traced.WaitForExit().ShouldBe(0, traced.Errors);
+        File.Exists(Root + "/var/lib/torc/IDENTITY").ShouldBeTrue();
+        return File.ReadAllText(_work.Sub("trace"));
+    }
+
+    private string Unit(string key) => File.ReadLines(Root + UnitPath).Single(line => line.StartsWith(key + "=", StringComparison.Ordinal))[(key.Length + 1)..];
+
+    private void MoveIntoRoot(string file, params string[] paths) =>
+        File.WriteAllText(Root + file, paths.Aggregate(File.ReadAllText(Root + file), (text, path) => text.Replace(path, Root + path, StringComparison.Ordinal)));
+
+    private static IEnumerable<string> CallsOf(string group) => Tool.Run("systemd-analyze", "syscall-filter", group).ShouldSucceed().Output
+        .Split('\n', StringSplitOptions.TrimEntries).Skip(1).SelectMany(static entry => entry.StartsWith('@') ? CallsOf(entry) : [entry]);
+}
