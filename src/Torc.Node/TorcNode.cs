@@ -23,6 +23,7 @@ using Torc.Node.Indexes;
 using Torc.Node.Jobs;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Links;
+using Torc.Node.Scaling;
 using Torc.Node.Sessions;
 using Torc.Node.Shards;
 using Torc.Node.Subscriptions;
@@ -63,6 +64,8 @@ public sealed class TorcNode
         PartitionCount = identity.Map?.PartitionCount ?? settings.PartitionCount;
         _shards = new Shard?[identity.ShardCount];
         AllPartitions = [.. Enumerable.Range(0, PartitionCount).Select(static partition => (ushort)partition)];
+        Loads = new LoadBoard(this);
+        Autoscaler = new Autoscaler(this);
         Control = new ControlPlane(this, settings, identity.Self, identity.Map);
         Access = new AccessControl(this);
         Topology = new TopologyWatch(this);
@@ -114,6 +117,10 @@ public sealed class TorcNode
     public ClusterPorts ClusterPorts { get; } = new();
 
     public ControlPlane Control { get; }
+
+    public LoadBoard Loads { get; }
+
+    public Autoscaler Autoscaler { get; }
 
     /// <summary>Users and their rights.</summary>
     public AccessControl Access { get; }

@@ -25,10 +25,13 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     private static readonly CommandTable Commands = TorcNode.MakeCommandTable();
     private readonly PlacementLog _placements = new();
     private readonly ClusterContext _context;
+    private readonly Action<NodeHost>? _prepare;
 
     /// <summary>Returns when the first nodes have formed a cluster.</summary>
-    public LoadedCluster(RunSettings settings, ProcessorCosts costs, ulong seed)
+    /// <param name="prepare">Gets each process before it serves.</param>
+    public LoadedCluster(RunSettings settings, ProcessorCosts costs, ulong seed, Action<NodeHost>? prepare = null)
     {
+        _prepare = prepare;
         Random = new SeededRandom(seed);
         Machines = new Machines(_placements);
         var network = new SimulatedNetwork(Queue, Random.Fork("network"), settings.Network);
@@ -120,9 +123,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     {
     }
 
-    void INodeObserver.OnNodeStarted(int node, TorcNode torc)
-    {
-    }
+    void INodeObserver.OnNodeStarted(int node, TorcNode torc) => _prepare?.Invoke(Machines.All[node].Host!);
 
     void INodeObserver.OnWriteArrived(ushort node, UInt128 version, ulong epoch)
     {

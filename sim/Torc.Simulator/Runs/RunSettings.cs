@@ -33,6 +33,9 @@ public sealed record RunSettings
     /// <summary>Node i is in number i mod this.</summary>
     public int DataCentres { get; init; } = 1;
 
+    /// <summary>Of every node when it starts.</summary>
+    public int Weight { get; init; } = 1;
+
     public int Partitions { get; init; } = 8;
 
     public int Shards { get; init; } = 2;

@@ -24,6 +24,7 @@ public static class ChangePlanner
             ChangeRequest.Remove remove => Leave(draft, remove.Nodes, areGone: true),
             ChangeRequest.Replace replace => Leave(draft, [replace.Old], replace.IsGone) ?? Join(map, draft, [replace.New]) ?? FindUnlike(draft, replace),
             ChangeRequest.Weight weight => ChangeWeight(draft, weight),
+            ChangeRequest.MoveWeight move => AddWeight(draft, move.From, -move.Amount) ?? AddWeight(draft, move.To, move.Amount),
             ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Copies),
             ChangeRequest.Keyspaces keyspaces => ChangeKeyspaces(draft, keyspaces.Settings),
             _ => throw new InvariantException("An unknown kind of request"),
@@ -92,6 +93,9 @@ public static class ChangePlanner
         draft.Nodes[index] = draft.Nodes[index] with { Weight = weight.Value };
         return null;
     }
+
+    private static string? AddWeight(ClusterMapDraft draft, ushort node, int amount) =>
+        ChangeWeight(draft, new ChangeRequest.Weight(node, (Array.Find(draft.Nodes, member => member.Id == node)?.Weight ?? 0) + amount));
 
     private static string? ChangeFactor(ClusterMapDraft draft, CopiesWanted copies)
     {

@@ -17,6 +17,7 @@ public sealed class ClusterMap
     public const int UsersBytesMax = 1 << 20;
 
     public const int IndexesBytesMax = 1 << 20;
+    public const int ScalingBytesMax = 1 << 20;
 
     private readonly ushort[] _replicas;
     private readonly byte[] _counts;
@@ -41,6 +42,7 @@ public sealed class ClusterMap
         Places = draft.Places;
         Users = draft.Users;
         Indexes = draft.Indexes;
+        Scaling = draft.Scaling;
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
         _places = new ushort[draft.Nodes[^1].Id + 1];
@@ -97,6 +99,9 @@ public sealed class ClusterMap
 
     /// <summary>The definitions of indexes and their aliases, in an encoding that nothing here looks into. Empty while there are none.</summary>
     public ReadOnlyMemory<byte> Indexes { get; }
+
+    /// <summary>The policy and the state of the controller that scales the cluster, encoded likewise. Empty until an operator has told it anything.</summary>
+    public ReadOnlyMemory<byte> Scaling { get; }
 
     /// <summary>Copies wanted of each key, in all or in each data centre.</summary>
     public CopiesWanted Copies { get; }

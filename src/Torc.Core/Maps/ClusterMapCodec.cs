@@ -20,8 +20,7 @@ namespace Torc.Core.Maps;
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
 ///  then, if keyspaces have changed places or more follows: the place of each keyspace 1     from level 5 on
-///  then, if there are users or indexes: the length 4 of the users, and their bytes
-///  then, if there are indexes: their length 4, and their bytes
+///  then, users, indexes and scaling, up to the last that is not empty: length 4, bytes
 /// </code>
 /// </summary>
 internal static class ClusterMapCodec
@@ -62,13 +61,12 @@ internal static class ClusterMapCodec
             if (move is not null)
                 WriteSet(to, move.Replicas);
         }
-        bool hasBlobs = !map.Users.IsEmpty || !map.Indexes.IsEmpty;
-        if (!map.Places.AreOwn || hasBlobs)
+        ReadOnlyMemory<byte>[] blobs = [map.Users, map.Indexes, map.Scaling];
+        int written = Array.FindLastIndex(blobs, static blob => !blob.IsEmpty) + 1;
+        if (!map.Places.AreOwn || written > 0)
             to.Write(map.Places.All);
-        if (hasBlobs)
-            to.WriteBlob(map.Users.Span);
-        if (!map.Indexes.IsEmpty)
-            to.WriteBlob(map.Indexes.Span);
+        foreach (ReadOnlyMemory<byte> blob in blobs.AsSpan(0, written))
+            to.WriteBlob(blob.Span);
     }
 
     public static void WriteNode(ByteWriter to, NodeInfo node)
@@ -159,7 +157,10 @@ internal static class ClusterMapCodec
         if (from.Complete)
             return !draft.Users.IsEmpty;
         draft.Indexes = from.ReadBlob().ToArray();
-        return !draft.Indexes.IsEmpty;
+        if (from.Complete)
+            return !draft.Indexes.IsEmpty;
+        draft.Scaling = from.ReadBlob().ToArray();
+        return !draft.Scaling.IsEmpty;
     }
 
     private static void WriteByDataCentre(ByteWriter to, CopiesWanted copies)

@@ -27,6 +27,8 @@ internal sealed class ClusterMapDraft
 
     public ReadOnlyMemory<byte> Indexes { get; set; }
 
+    public ReadOnlyMemory<byte> Scaling { get; set; }
+
     /// <summary>Per partition its node ids.</summary>
     public required ushort[][] Replicas { get; init; }
 
@@ -51,6 +53,7 @@ internal sealed class ClusterMapDraft
             Places = map.Places,
             Users = map.Users,
             Indexes = map.Indexes,
+            Scaling = map.Scaling,
             Replicas = new ushort[map.PartitionCount][],
             Moves = new ReplicaMove?[map.PartitionCount],
             PartitionEpochs = new ulong[map.PartitionCount],

@@ -20,6 +20,8 @@ internal static class ClusterMapRules
             return "more users than the level has room for";
         if (map.Indexes.Length > (map.Level < ClusterLevel.Indexes ? 0 : ClusterMap.IndexesBytesMax))
             return "more indexes than the level has room for";
+        if (map.Scaling.Length > (map.Level < ClusterLevel.Scaling ? 0 : ClusterMap.ScalingBytesMax))
+            return "more about scaling than the level has room for";
         if (map.Epoch == 0)
             return "epoch 0";
         if (map.Replicas.Length is < 1 or > ClusterMap.PartitionsMax || !int.IsPow2(map.Replicas.Length))

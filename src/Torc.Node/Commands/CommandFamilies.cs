@@ -124,5 +124,6 @@ public static class CommandFamilies
         .. SqlCommands.Specs,
         .. ClusterCommands.Specs,
         .. ChangeCommands.Specs,
+        .. AutoscaleCommands.Specs,
     ];
 }

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Scaling;
 
 namespace Torc.Node.Control;
 
 /// <summary>
 /// Brings about changes of the cluster map, one proposal at a time (<see cref="MapRegister"/>). First comes what operators ask of this node, in order. Then this node's
-/// address, if the map has another. At last, while this node is the driver, the next step of the change under way.
+/// address, if the map has another. Then, while this node is the driver, the next step of the change under way. At last what the controller wants.
 /// </summary>
 public sealed class ChangeCoordinator
 {
@@ -27,6 +28,7 @@ public sealed class ChangeCoordinator
     private readonly ChangeDriver.IReports _reports;
     private readonly int _copiesPerNodeMax;
     private readonly Func<ClusterMap, ClusterMap?> _correct;
+    private readonly Func<ClusterMap, Instant, ClusterMap?> _scale;
     private readonly Queue<ClusterRequest> _waiting = new();
     private ClusterRequest? _proposed;
     private int _lost;
@@ -38,13 +40,16 @@ public sealed class ChangeCoordinator
     /// <param name="reports">What the nodes told.</param>
     /// <param name="copiesPerNodeMax">Partitions that one node takes at a time.</param>
     /// <param name="correct">The next map when the present one is wrong about this node, or null (<see cref="Core.Membership.Whereabouts"/>).</param>
-    internal ChangeCoordinator(ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax, Func<ClusterMap, ClusterMap?> correct)
+    /// <param name="scale">A step of the controller: the next map that it wants, or null.</param>
+    internal ChangeCoordinator(
+        ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax, Func<ClusterMap, ClusterMap?> correct, Func<ClusterMap, Instant, ClusterMap?> scale)
     {
         _self = self;
         _register = register;
         _reports = reports;
         _copiesPerNodeMax = copiesPerNodeMax;
         _correct = correct;
+        _scale = scale;
     }
 
     /// <summary>What became of the last requests, in the order in which they were made. Replaced, never changed: readable from anywhere.</summary>
@@ -90,11 +95,12 @@ public sealed class ChangeCoordinator
         bool mayPutOff = now.MonotonicMicros - _stuckSinceMicros >= PutOffAfterMs * Instant.MicrosPerMs;
         if (_proposed is not null)
             Settle(_proposed, map);
+        ClusterMap? scaled = _scale(map, now);
         if (!_register.CanPropose)
             return;
         while (_register.CanPropose && _waiting.TryDequeue(out ClusterRequest? request))
             Propose(request, map, now);
-        if (_register.CanPropose && (_correct(map) ?? Drive(map, mayPutOff)) is { } next)
+        if (_register.CanPropose && (_correct(map) ?? Drive(map, mayPutOff) ?? scaled) is { } next)
             _register.Propose(next, now);
     }
 
@@ -135,7 +141,7 @@ public sealed class ChangeCoordinator
         {
             case ClusterWish.Change change when ChangePlanner.Plan(map, change.Request) is var plan:
                 if (plan.Refusal is null)
-                    Submit(request, plan.First!, now);
+                    Submit(request, ScalingSteps.OfOperator(plan.First!, change.Request), now);
                 else
                     Report(request, ClusterRequestState.Refused, plan.Refusal);
                 break;
@@ -154,8 +160,11 @@ public sealed class ChangeCoordinator
             case ClusterWish.ChangeIndexes:
                 Report(request, ClusterRequestState.Refused, "The command does not fit the indexes.");
                 break;
+            case ClusterWish.ChangeScaling change:
+                Submit(request, ScalingSteps.SetPolicy(map, change.After(ScalingState.Of(map).Policy), change.Note), now);
+                break;
             case ClusterWish.Cancel when map.IsChanging:
-                Submit(request, ChangeSteps.Cancel(map), now);
+                Submit(request, ScalingSteps.Cancel(map, now.WallMs), now);
                 break;
             case ClusterWish.Cancel:
                 Report(request, ClusterRequestState.Refused, "No change is under way.");

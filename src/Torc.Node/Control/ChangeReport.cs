@@ -1,5 +1,6 @@
 using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Scaling;
 
 namespace Torc.Node.Control;
 
@@ -26,6 +27,11 @@ public abstract record ClusterWish
     /// <summary>Other indexes, also while a change is under way.</summary>
     /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
     public sealed record ChangeIndexes(Func<ClusterMap, byte[]?> After) : ClusterWish;
+
+    /// <summary>Another policy for the controller, also while a change is under way.</summary>
+    /// <param name="After">The one that is to follow a map's.</param>
+    /// <param name="Note">What the controller keeps of it.</param>
+    public sealed record ChangeScaling(Func<ScalingPolicy, ScalingPolicy> After, ScalingNote Note) : ClusterWish;
 
     /// <summary>Go on without these voters, which are gone for ever, although they are the majority.</summary>
     public sealed record RecoverVoters(IReadOnlyList<ushort> Lost) : ClusterWish;

@@ -29,6 +29,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     {
         _slowDisks.Forget(from);
         _knowOfStop.Remove(from);
+        node.Loads.LinkDown(from);
     }
 
     public void JudgeDisk(Instant now, Outbox outbox)
@@ -56,7 +57,11 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             _knowOfStop.Add(from);
     }
 
-    public void Send(ushort to, Instant now, Outbox outbox) => Write(to, PeerMessageKind.Heartbeat, now.MonotonicMicros, now, outbox);
+    public void Send(ushort to, Instant now, Outbox outbox)
+    {
+        Write(to, PeerMessageKind.Heartbeat, now.MonotonicMicros, now, outbox);
+        node.Loads.Tell(to, outbox);
+    }
 
     /// <summary>Answers a heartbeat with its own time.</summary>
     public void Echo(ushort to, in HeartbeatMessage heartbeat, Instant now, Outbox outbox) =>

@@ -32,7 +32,7 @@ internal static class ClusterChangeCommands
         Arity = new ArgumentArity(least, 1024),
     };
 
-    private static Option<string> At() => new("--at")
+    internal static Option<string> At() => new("--at")
     {
         Description = $"Either address of any node of the cluster, where Redis clients connect or for HTTP. Default {DefaultNode}.",
         HelpName = "HOST:PORT",
@@ -103,7 +103,7 @@ internal static class ClusterChangeCommands
         return command;
     }
 
-    private static Task<int> Complaining(Func<CancellationToken, Task> run) => Interruption.Watch(async cancelled =>
+    internal static Task<int> Complaining(Func<CancellationToken, Task> run) => Interruption.Watch(async cancelled =>
     {
         try
         {
@@ -126,7 +126,7 @@ internal static class ClusterChangeCommands
         }
     });
 
-    private static NodeConnection Connect(string address, NodeAccess access) => HostAndPort.TryParse(address, out _)
+    internal static NodeConnection Connect(string address, NodeAccess access) => HostAndPort.TryParse(address, out _)
         ? NodeConnection.Open(address, access)
         : throw new SettingException($"--at '{address}' is not host:port. Give a node's address, for example {DefaultNode}.");
 }

@@ -24,27 +24,31 @@ internal static class DevCommand
         };
         var join = new Option<bool>("--join") { Description = "Add a node to the cluster that 'torc dev' runs here. Give it the same --data and ports, if it has others than the default." };
         var tls = new Option<bool>("--tls") { Description = "Require TLS on every port. Without --tls-cert-file, certificates are made in --data." };
-        var command = new Command("dev", "Run a cluster on this machine: real processes; node i adds i to each port. Ctrl-C stops all.") { nodes, dataCentres, join, tls };
-        var options = new SettingOptions(command, SettingTable.FirstNodes, SettingTable.Seeds, SettingTable.Advertise);
+        var auto = new Option<bool>("--auto") { Description = "Start more nodes under load, up to twice as many, and end them when it is gone. See 'torc autoscale'." };
+        var command = new Command("dev", "Run a cluster on this machine: real processes; node i adds i to each port. Ctrl-C stops all.") { nodes, dataCentres, join, tls, auto };
+        var options = new SettingOptions(command, SettingTable.FirstNodes, SettingTable.Seeds, SettingTable.Advertise, ScalingSettings.Socket);
         command.SetAction(async (parsed, cancelled) =>
         {
             SettingValues settings = options.ReadAndWarn(parsed);
             EarlierPlace.Check(settings);
             var wish = new DevWish(parsed.GetValue(nodes), parsed.GetValue(dataCentres), settings, options.Given(parsed), options.ConfigFile(parsed));
             wish = DevTls.AddTo(wish, parsed.GetValue(tls), parsed.GetValue(join));
-            return parsed.GetValue(join) ? await Join(wish, cancelled) : await Start(wish);
+            if (parsed.GetValue(auto) && (parsed.GetValue(join) || wish.DataCentres > 1))
+                throw new SettingException("--auto starts a cluster in one data centre. Give it without --join and --dcs.");
+            using DevSupply? supply = parsed.GetValue(auto) ? new DevSupply(wish) : null;
+            return parsed.GetValue(join) ? await Join(wish, cancelled) : await Start(supply?.Wish ?? wish, supply);
         });
         return command;
     }
 
-    private static async Task<int> Start(DevWish wish)
+    private static async Task<int> Start(DevWish wish, DevSupply? supply)
     {
         IReadOnlyList<DevNodePlan> plans = DevStart.Plan(wish, out IReadOnlyList<string> notes);
         if (wish.Settings.IsDefault(SettingTable.ClusterName))
             plans = DevClusterName.AddTo(plans, wish.Root);
         foreach (string note in notes)
             Screen.Console.WriteLine(note);
-        using var cluster = new DevCluster(Screen.Console, plans, wish.Access);
+        using var cluster = new DevCluster(Screen.Console, plans, wish.Access) { Supply = supply };
         return await cluster.Run();
     }
 

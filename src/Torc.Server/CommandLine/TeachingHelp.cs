@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using Torc.Server.Bench;
+using Torc.Server.Scaling;
 using Torc.Server.Settings;
 
 namespace Torc.Server.CommandLine;
@@ -35,6 +36,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc dev --nodes 5 --data /tmp/five",
             "torc dev --port 7000 --peer-port 7100 --http-port 7200 --durability os",
             "torc dev --join                   one node more for the cluster that runs here",
+            "torc dev --auto                   a cluster that grows under load, and shrinks without",
             "torc dev --tls                    with TLS on every port, and certificates made for it",
         ],
         ["cli"] =
@@ -58,6 +60,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc settings --config /etc/torc.conf > all.conf      a file with every setting",
         ],
         ["certificates"] = CertificatesCommand.Examples,
+        ["autoscale"] = AutoscaleCommand.Examples,
         ["status"] =
         [
             "torc status",

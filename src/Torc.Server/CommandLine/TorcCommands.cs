@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.Reflection;
 using Torc.Server.Data;
+using Torc.Server.Scaling;
 using Torc.Server.Settings;
 using Torc.Server.Shell;
 using Torc.Server.Shell.Sql;
@@ -72,6 +73,7 @@ public static class TorcCommands
             StatusCommand.Make(),
             RingCommand.Make(),
             RepairCommand.Make(),
+            AutoscaleCommand.Make(),
             InspectCommand.Make(),
             BenchCommand.Make(),
         };

@@ -13,7 +13,8 @@ internal static class DevAdvice
     /// <param name="nodes">Those that run.</param>
     /// <param name="torc">What this program was started by.</param>
     /// <param name="isCluster">They are a cluster; else they joined one, which goes on without them.</param>
-    internal static IEnumerable<string> Try(IReadOnlyList<DevNode> nodes, string torc, bool isCluster)
+    /// <param name="httpScheme">With or without TLS.</param>
+    internal static IEnumerable<string> Try(IReadOnlyList<DevNode> nodes, string torc, bool isCluster, string httpScheme)
     {
         DevNodePlan first = nodes[0].Plan, last = nodes[^1].Plan;
         yield return "Try, in another terminal:";
@@ -22,6 +23,7 @@ internal static class DevAdvice
         yield return $"  {torc} status{(first.HttpAddress.ToString() == StatusCommand.DefaultNode ? "" : $" --node {first.HttpAddress}")}{first.TlsOptions}";
         if (!isCluster || (nodes.Count >= CopiesMin && HasCopies(first)))
             yield return $"  kill -9 {nodes[^1].ProcessId}        a node dies; the others go on";
+        yield return $"The dashboard: {httpScheme}://{first.HttpAddress}/";
         if (first.SqlPort > 0)
             yield return $"Clients of PostgreSQL connect too: psql -h {first.RespAddress.Host} -p {first.SqlPort} -U default torc";
         if (first.HasPassword)

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Spectre.Console;
 using Torc.Server.CommandLine;
@@ -23,6 +24,9 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     private readonly List<DevNode> _nodes = [];
     private readonly TaskCompletionSource _stop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HttpClient _client = access.MakeHttpClient(TimeSpan.FromSeconds(2));
+
+    /// <summary>Null for a cluster that does not scale.</summary>
+    internal DevSupply? Supply { get; init; }
 
     internal async Task<int> Run()
     {
@@ -123,7 +127,7 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
             }
             foreach (DevNode node in waiting.ToArray())
             {
-                if (!await IsReady(node))
+                if (!await Answers(node, "readyz"))
                     continue;
                 waiting.Remove(node);
                 onReady(node);
@@ -134,11 +138,11 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
         return true;
     }
 
-    private async Task<bool> IsReady(DevNode node)
+    private async Task<bool> Answers(DevNode node, string probe)
     {
         try
         {
-            using HttpResponseMessage response = await _client.GetAsync(new Uri($"http://{node.Plan.HttpAddress}/readyz"));
+            using HttpResponseMessage response = await _client.GetAsync(new Uri($"http://{node.Plan.HttpAddress}/{probe}"));
             return response.IsSuccessStatusCode;
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException)
@@ -151,11 +155,15 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     {
         Table table = Screen.Table("node", "Redis clients", "cluster clients", "HTTP", "process", "data");
         foreach (DevNode node in _nodes)
-            table.AddRow($"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node), $"{(access.HttpTls is null ? "http" : "https")}://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
+            table.AddRow($"{node.Plan.Number}", $"{node.Plan.RespAddress}", await ClusterAddressOf(node), $"{HttpScheme}://{node.Plan.HttpAddress}", $"{node.ProcessId}", Markup.Escape(node.Plan.Directory));
         Screen.WriteWhole(table);
-        foreach (string line in DevAdvice.Try(_nodes, OwnProgram.Typed, isCluster: letIn is null))
+        if (Supply is not null)
+            WriteToCopy(Supply.SwitchOn(plans));
+        foreach (string line in DevAdvice.Try(_nodes, OwnProgram.Typed, isCluster: letIn is null, HttpScheme))
             WriteToCopy(line);
     }
+
+    private string HttpScheme => access.HttpTls is null ? "http" : "https";
 
     /// <summary>The node says: it goes without when the port was taken.</summary>
     private async Task<string> ClusterAddressOf(DevNode node)
@@ -176,11 +184,17 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     private async Task WatchUntilStopped()
     {
         var alive = new List<DevNode>(_nodes);
+        Task<Socket>? asked = Supply?.Accept();
         while (alive.Count > 0)
         {
-            await Task.WhenAny(alive.Select(static node => node.Ended).Append(_stop.Task));
+            await Task.WhenAny([.. alive.Select(static node => node.Ended), _stop.Task, asked ?? _stop.Task]);
             if (_stop.Task.IsCompleted)
                 return;
+            if (asked is { IsCompleted: true })
+            {
+                await Supply!.Serve(await asked, plan => Add(plan, alive), address => GiveBack(address, alive));
+                asked = Supply.Accept();
+            }
             foreach (DevNode dead in alive.Where(static node => node.Ended.IsCompleted).ToArray())
             {
                 alive.Remove(dead);
@@ -190,6 +204,35 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
                     WriteToCopy($"  {DevAdvice.Serve(dead.Plan, OwnProgram.Typed)}");
             }
         }
+    }
+
+    /// <summary>Starts a node for the controller, and waits until it listens. Returns why it did not, or null.</summary>
+    private async Task<string?> Add(DevNodePlan plan, List<DevNode> alive)
+    {
+        var node = DevNode.Start(plan);
+        _nodes.Add(node);
+        alive.Add(node);
+        var began = System.Diagnostics.Stopwatch.StartNew();
+        while (!await Answers(node, "healthz") && !node.Ended.IsCompleted && !_stop.Task.IsCompleted && began.Elapsed < StartPatience)
+            await Task.Delay(ReadyPollMs);
+        if (node.Ended.IsCompleted)
+            return $"node {plan.Number} did not start; its log is {plan.LogFile}";
+        WriteToCopy($"node {plan.Number} is started for the controller: Redis clients {plan.RespAddress}, process {node.ProcessId}");
+        return null;
+    }
+
+    /// <summary>Ends a node that has left. One that was started elsewhere, or again by hand, is left alone.</summary>
+    private async Task GiveBack(string peerAddress, List<DevNode> alive)
+    {
+        if (alive.Find(node => $"{node.Plan.PeerAddress}" == peerAddress) is not { } node)
+            return;
+        alive.Remove(node);
+        _nodes.Remove(node);
+        using (node)
+            await node.Stop(StopPatience);
+        if (Directory.Exists(node.Plan.Directory))
+            Directory.Delete(node.Plan.Directory, recursive: true);
+        WriteToCopy($"node {node.Plan.Number} has left: it is stopped, and its data is deleted");
     }
 
     private void ShowDeath(DevNode node, string verb)

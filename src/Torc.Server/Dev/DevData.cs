@@ -49,7 +49,7 @@ internal sealed record DevData(string Root, string FirstNodes, IReadOnlyList<int
                 firstNodes = identity.FirstNodes;
         }
         string[] founders = firstNodes.Split(',', StringSplitOptions.RemoveEmptyEntries);
-        return new DevData(root, firstNodes, [.. members], [.. joined], next)
+        return new DevData(root, firstNodes, [.. members], [.. joined], Math.Max(next, newest?.NextNodeId() ?? 0))
         {
             Left = [.. Enumerable.Range(0, founders.Length).Where(node => !members.Contains(node) && (found.ContainsKey(node) || newest?.Nodes.Any(member => member.PeerAddress == founders[node]) == false))],
         };

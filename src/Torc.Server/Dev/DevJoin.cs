@@ -4,7 +4,6 @@ using Torc.Server.CommandLine;
 using Torc.Server.Hosting;
 using Torc.Server.Http;
 using Torc.Server.Settings;
-using Torc.Server.Shell;
 
 namespace Torc.Server.Dev;
 
@@ -28,8 +27,7 @@ internal sealed class DevJoin
     /// <summary>Null after the failure was printed.</summary>
     internal static async Task<DevJoin?> Find(DevWish wish, CancellationToken cancelled)
     {
-        string password = wish.Settings.Get(SettingTable.RequirePass) is { Length: > 0 } given ? given : ShellOptions.PasswordIn(Environment.GetEnvironmentVariable) ?? "";
-        NodeAccess access = wish.Access with { Password = password };
+        NodeAccess access = wish.AccessWithPassword;
         int http = wish.Settings.Get(SettingTable.HttpPort);
         HostAndPort[] doors = [.. Enumerable.Range(http, DevWish.NodesMax).Select(wish.Address)];
         HostAndPort door = Array.Find(doors, door => NodeDoors.ForClients(door, access) is not null);
@@ -43,11 +41,16 @@ internal sealed class DevJoin
         if (wish.Settings.IsDefault(SettingTable.Data) && Path.GetDirectoryName(Ask(member, access, SettingTable.Data)) is { Length: > 0 } root && Directory.Exists(root))
             wish = wish with { Root = root };
         int first = Math.Max(DevData.Read(wish.Root).Next, answer.Value.Nodes.Max(static node => node.Id) + 1);
-        int[] numbers = [.. Enumerable.Range(first, wish.Nodes ?? 1)];
-        IPAddress bind = IPAddress.Parse(wish.Settings.Get(SettingTable.Bind));
-        DevPorts ports = DevPorts.Wanted(numbers, wish.Settings).Free(port => ListeningPorts.IsFree(bind, port), out _);
-        IReadOnlyList<DevNodePlan> plans = DevPlanner.PlanJoin(wish, [.. up.Select(static node => node.PeerAddress)], numbers, ports);
+        IReadOnlyList<DevNodePlan> plans = PlanNodes(wish, [.. up.Select(static node => node.PeerAddress)], first, wish.Nodes ?? 1);
         return new DevJoin(member, access, wish.Settings.IsDefault(SettingTable.ClusterName) ? DevClusterName.Add(plans, Ask(member, access, SettingTable.ClusterName)) : plans);
+    }
+
+    /// <summary>So many nodes from a number on, on ports that are free.</summary>
+    internal static IReadOnlyList<DevNodePlan> PlanNodes(DevWish wish, IReadOnlyList<string> seeds, int first, int count)
+    {
+        int[] numbers = [.. Enumerable.Range(first, count)];
+        IPAddress bind = IPAddress.Parse(wish.Settings.Get(SettingTable.Bind));
+        return DevPlanner.PlanJoin(wish, seeds, numbers, DevPorts.Wanted(numbers, wish.Settings).Free(port => ListeningPorts.IsFree(bind, port), out _));
     }
 
     /// <summary>Waits until the nodes ask the cluster to be taken in, lets them, and shows how their part of the data moves to them.</summary>

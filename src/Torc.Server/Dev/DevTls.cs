@@ -18,7 +18,7 @@ internal static class DevTls
     internal static DevWish AddTo(DevWish wish, bool isRequired, bool isJoin)
     {
         if (isRequired && wish.Settings.IsDefault(TlsSettings.Mode))
-            wish = With(wish, (TlsSettings.Mode, "required"));
+            wish = wish.With((TlsSettings.Mode, "required"));
         if (!TlsPolicy.IsWanted(wish.Settings))
             return wish;
         if (wish.Settings.Get(TlsSettings.CertificateFile).Length == 0)
@@ -43,12 +43,6 @@ internal static class DevTls
             throw new SettingException($"{wish.Root} has no certificates of a cluster that runs. Give --data as that one has it.");
         if (!isJoin)
             directory.Write(node, directory.OpenAuthority(DateTimeOffset.UtcNow).ForNode([NodeName, wish.Host], DateTimeOffset.UtcNow, Lifetime));
-        return With(wish, (TlsSettings.CertificateFile, node.Certificate), (TlsSettings.KeyFile, node.Key), (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate));
+        return wish.With((TlsSettings.CertificateFile, node.Certificate), (TlsSettings.KeyFile, node.Key), (TlsSettings.AuthorityFile, directory.OfAuthority.Certificate));
     }
-
-    private static DevWish With(DevWish wish, params (Setting Setting, string Text)[] more) => wish with
-    {
-        Settings = wish.Settings.With(more.ToDictionary(static given => given.Setting.Name, static given => new WrittenValue(given.Setting.Parse(given.Text)!, "torc dev"))),
-        Given = wish.Given.Where(given => more.All(other => other.Setting.Name != given.Key)).Concat(more.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text))).ToDictionary(),
-    };
 }

@@ -1,5 +1,6 @@
 using Torc.Server.CommandLine;
 using Torc.Server.Settings;
+using Torc.Server.Shell;
 
 namespace Torc.Server.Dev;
 
@@ -23,8 +24,19 @@ internal sealed record DevWish(int? Nodes, int DataCentres, SettingValues Settin
     /// <summary>How this process reaches the nodes; without a password.</summary>
     internal NodeAccess Access { get; init; } = NodeAccess.Plain;
 
+    /// <summary>The same with the password that the nodes were given, or else the one that <c>torc cli</c> would find.</summary>
+    internal NodeAccess AccessWithPassword =>
+        Access with { Password = Settings.Get(SettingTable.RequirePass) is { Length: > 0 } given ? given : ShellOptions.PasswordIn(Environment.GetEnvironmentVariable) ?? "" };
+
     /// <summary>How a person does.</summary>
     internal TlsWish Tls { get; init; } = new();
 
     internal HostAndPort Address(int port) => new(Host, port);
+
+    /// <summary>As if the user had given these settings, too.</summary>
+    internal DevWish With(params (Setting Setting, string Text)[] more) => this with
+    {
+        Settings = Settings.With(more.ToDictionary(static given => given.Setting.Name, static given => new WrittenValue(given.Setting.Parse(given.Text)!, "torc dev"))),
+        Given = Given.Where(given => more.All(other => other.Setting.Name != given.Key)).Concat(more.Select(static given => KeyValuePair.Create(given.Setting.Name, given.Text))).ToDictionary(),
+    };
 }

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Node.Monitoring;
 
 namespace Torc.Server.Health;
 

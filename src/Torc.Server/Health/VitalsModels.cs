@@ -1,11 +1,6 @@
-namespace Torc.Server.Health;
+using Torc.Node.Monitoring;
 
-/// <summary>A node's load over some seconds that end at <paramref name="AtMs"/> of Unix time.</summary>
-/// <param name="Requests">A second: commands that use keys or other nodes.</param>
-/// <param name="Failures">A second: errors that are the cluster's fault (<see cref="LoadCounts.Faults"/>).</param>
-/// <param name="P50Micros">Of those requests, without the ones that are made to wait; 0 without any.</param>
-/// <param name="Processors">How many were kept busy.</param>
-public sealed record LoadPoint(long AtMs, double Requests, double Failures, long P50Micros, long P99Micros, double Processors);
+namespace Torc.Server.Health;
 
 /// <summary>Something that takes a while, as one node saw it.</summary>
 /// <param name="Kind"><see cref="Change"/>, <see cref="Repair"/> or <see cref="CatchUp"/>.</param>

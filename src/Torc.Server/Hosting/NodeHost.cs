@@ -12,6 +12,7 @@ using Torc.Server.Hosting.Clients;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Logging;
+using Torc.Server.Scaling;
 using Torc.Server.Settings;
 using Torc.Server.Sockets;
 using Torc.Server.Tls;
@@ -40,6 +41,7 @@ internal sealed class NodeHost : IDisposable
     private readonly HostParts _parts;
     private readonly ControlHost _control;
     private readonly BrokerHost _broker;
+    private readonly ScalingHost _scaling;
     private readonly IdleCollector _collector = new();
     private ShardHost[] _shards = [];
     private PeerDoor? _door;
@@ -73,6 +75,7 @@ internal sealed class NodeHost : IDisposable
         live.Changed += (_, now) => node.Configure(NodeConfiguration.Options(now), NodeConfiguration.Limits(now));
         Surroundings.Metrics = node.Metrics;
         Watch = new NodeWatch(node, home.DataPath);
+        _scaling = new ScalingHost(node, live, _log, _stopping.Token);
         var links = new PeerLinks(OnLinkUp, OnLinkDown);
         _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fate);
         _control = new ControlHost(_parts, map => Save(() => _home.SaveMap(map)), vote => Save(() => _home.SaveVote(vote)));
@@ -363,6 +366,7 @@ internal sealed class NodeHost : IDisposable
         _parts.Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
         Surroundings.Look();
         Watch.Look();
+        _scaling.Look(Totals(), Watch.DiskRoom() is (long free, > 0) ? free : null);
         _parts.Links.EndSilent(now, SilenceFactor * _parts.Node.Control.LinkSilenceMs);
         LogRoom(Totals());
         _home.Encryption.Tell(_log);

@@ -3,11 +3,12 @@ using Torc.Node;
 using Torc.Node.Commands.Server;
 using Torc.Node.Control;
 using Torc.Node.Indexes;
+using Torc.Node.Monitoring;
 using Torc.Node.Peers.Messages;
-using Torc.Server.Health;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Metrics;
+using Torc.Server.Scaling;
 using Torc.Storage;
 
 namespace Torc.Server.Hosting;
@@ -25,6 +26,7 @@ internal static class NodeMetricsPage
         WriteCluster(to, host);
         WriteRepair(to, RepairFigures.Of(host.Parts.Node));
         WriteIndexes(to, host.Parts.Node.Indexes);
+        ScalingHost.WriteMetrics(to, host.Parts.Node);
         to.Family("torc_events_total", MetricType.Counter, "What happened in the node, by kind: repairs, restamps, timeouts, expiries, speculative reads.");
         foreach ((NodeEventKind kind, long count) in host.Parts.Events.Counts)
             to.Sample(count, ("event", Snake(kind.ToString())));

@@ -122,6 +122,7 @@ public static class SettingTable
         .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
         .. Backups.BackupSettings.All,
+        .. ScalingSettings.All,
         .. TlsSettings.All,
         .. Telemetry.TelemetrySettings.All,
     ];

@@ -29,6 +29,7 @@ public sealed class LayerTests
         ["Placement"] = ["Maps"],
         ["Changes"] = ["Maps", "Placement", "Replication"],
         ["Membership"] = ["Changes", "Maps", "Placement"],
+        ["Scaling"] = ["Changes", "Maps", "Placement"],
         ["Consensus"] = ["Clocks", "Maps"],
         ["Repair"] = ["Cells", "Clocks", "Maps", "Replication"],
     };
@@ -85,7 +86,8 @@ public sealed class LayerTests
         ["Peers"] = ["ChangeSets", "Commands", "Control"],
         ["Control"] = ["Peers"],
         ["Monitoring"] = ["Commands"],
-        ["Commands"] = ["Access", "ChangeSets", "Control", "Indexes", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Sessions", "Shards", "Subscriptions"],
+        ["Scaling"] = ["Control", "Monitoring", "Peers"],
+        ["Commands"] = ["Access", "ChangeSets", "Control", "Indexes", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Scaling", "Sessions", "Shards", "Subscriptions"],
         ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
         ["Memcached"] = ["Commands", "Sessions"],
         ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],

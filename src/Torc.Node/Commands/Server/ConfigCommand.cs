@@ -17,7 +17,7 @@ internal static class ConfigCommand
         "REWRITE", "    Rewrite the configuration file.",
     ];
 
-    private static readonly string[] SecretMarks = ["pas", "secret", "auth", "encryption"];
+    private static readonly string[] SecretMarks = ["pas", "secret", "auth", "encryption", "autoscale-command"];
 
     public static IEnumerable<CommandSpec> Specs =>
     [

@@ -17,6 +17,7 @@ public enum PeerMessageKind : byte
     JoinAnswer = 12,
     Map = 13,
     MapQuestion = 14,
+    Load = 15,
 
     Write = 16,
     WriteReply = 17,

@@ -1,27 +1,26 @@
-using Torc.Node;
 using Torc.Node.Commands;
 
-namespace Torc.Server.Health;
+namespace Torc.Node.Monitoring;
 
 /// <summary>A node's counters at one moment. They only rise, but for <c>CONFIG RESETSTAT</c>.</summary>
-internal sealed class LoadCounts
+public sealed class LoadCounts
 {
     /// <summary>First words of the errors that no client can be blamed for.</summary>
-    internal static readonly string[] Faults = ["DAMAGED", "DISKFULL", "OOM", "TIMEOUT", "UNAVAILABLE"];
+    public static readonly string[] Faults = ["DAMAGED", "DISKFULL", "OOM", "TIMEOUT", "UNAVAILABLE"];
 
-    internal long MonotonicMicros { get; set; }
+    public long MonotonicMicros { get; set; }
 
-    internal long ProcessorMicros { get; set; }
+    public long ProcessorMicros { get; set; }
 
-    internal long Requests { get; set; }
+    public long Requests { get; set; }
 
-    internal long Failures { get; set; }
+    public long Failures { get; set; }
 
     /// <summary>As <see cref="CommandCounter.AddLatenciesTo"/> has them.</summary>
-    internal long[] Latencies { get; } = new long[CommandCounter.Places];
+    public long[] Latencies { get; } = new long[CommandCounter.Places];
 
     /// <summary>What a node answers from what it knows is no load, and the time of what is made to wait is no latency.</summary>
-    internal void Read(CommandTable commands, NodeMetrics metrics)
+    public void Read(CommandTable commands, NodeMetrics metrics)
     {
         Array.Clear(Latencies);
         Requests = 0;
@@ -35,7 +34,7 @@ internal sealed class LoadCounts
     }
 
     /// <summary>The load from an earlier moment to this one.</summary>
-    internal LoadPoint Since(LoadCounts earlier, long wallMs)
+    public LoadPoint Since(LoadCounts earlier, long wallMs)
     {
         Span<long> latencies = stackalloc long[CommandCounter.Places];
         for (int place = 0; place < latencies.Length; place++)

@@ -1,0 +1,231 @@
+// From the load to a decision. Pure: the same map, state and history give the same decision, with the same words.
+//
+// The first that applies:
+//   out of bounds                                   add or drain up to the bound
+//   nodes are over a limit on average               add as many as bring them under it; no weight could
+//   one node is far above the others                move weight from it to the idlest
+//   one node is too full, or busy ones miss p99     add one
+//   fewer nodes would have done for a cool-down     drain
+//
+// Nothing flaps, because nodes go only when those that stay would be well under every limit that brings new ones.
+
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using static Torc.Core.Scaling.ScalingWords;
+
+namespace Torc.Core.Scaling;
+
+internal sealed class ScalingRules
+{
+    /// <summary>Nodes that stay are to be at no more than this part of a limit.</summary>
+    private const double StayingPart = 0.87;
+
+    /// <summary>From this part of a limit on, load may be the cause of slow answers, and is worth spreading.</summary>
+    private const double BusyPart = 2.0 / 3;
+
+    /// <summary>A node with so many times the average is far above the others.</summary>
+    private const double UnevenFactor = 1.15;
+
+    /// <summary>Nodes that are as busy hide how much more is asked of them: they get half as many more at least.</summary>
+    private const double SaturatedShare = 0.95;
+
+    /// <summary>Of a node's weight in one move, and of the nodes in one drain: one in so many at most.</summary>
+    private const int StepOneIn = 4;
+
+    /// <summary>Weights stay between the first one divided and multiplied by this: what no partition causes, such as clients that all use one node, no weight cures.</summary>
+    private const int WeightFactorMax = 2;
+
+    private readonly ClusterMap _map;
+    private readonly ScalingState _state;
+    private readonly ScalingPolicy _policy;
+    private readonly LoadHistory _history;
+    private readonly LoadSlice _recent;
+    private readonly Resource _processor;
+    private readonly Resource[] _resources;
+
+    /// <param name="map">No change is under way in it.</param>
+    /// <param name="state">Of that map.</param>
+    /// <param name="history">Has recent slices.</param>
+    public ScalingRules(ClusterMap map, ScalingState state, LoadHistory history)
+    {
+        (_map, _state, _policy, _history) = (map, state, state.Policy, history);
+        _recent = LoadSlice.Mean(history.Recent);
+        _processor = Resource.Processor(_policy);
+        _resources = [_processor, Resource.Memory, Resource.Disk];
+    }
+
+    /// <summary>Members that are down now, or whose copies do not count.</summary>
+    public IReadOnlyList<ushort> Unwell { get; init; } = [];
+
+    /// <summary>False when a move of weight was found to move no partition.</summary>
+    public bool MayMoveWeight { get; init; } = true;
+
+    public IProvisioner? Provisioner { get; init; }
+
+    private int Nodes => _map.Nodes.Count;
+
+    private int NodesMin => Math.Max(_policy.NodesMin, _map.ReplicationFactor);
+
+    private bool MissesGoal => _history.Recent.All(slice => slice.P99Micros > _policy.P99GoalMs * Instant.MicrosPerMs);
+
+    private string Latency => $"p99 is {Ms(_recent.P99Micros)}, and the goal {_policy.P99GoalMs} ms";
+
+    public ScalingDecision Decide()
+    {
+        if (Nodes < _policy.NodesMin)
+            return new ScalingDecision.Add($"The cluster has {Count(Nodes)}, and the lower bound is {_policy.NodesMin}.", _policy.NodesMin - Nodes);
+        if (Nodes > _policy.NodesMax && Nodes > NodesMin)
+            return DownToBound();
+        return ForAverage() ?? ForUneven() ?? ForFullNode() ?? ForLatency() ?? ForIdle();
+    }
+
+    private ScalingDecision? ForAverage()
+    {
+        IReadOnlyList<LoadSlice> slices = _history.Recent;
+        foreach (Resource resource in _resources)
+        {
+            if (slices.Any(slice => resource.Mean(slice) <= resource.Limit))
+                continue;
+            LoadSlice last = slices[^1];
+            int up = last.Nodes.Count;
+            double expected = resource.Total(last) + Math.Max(0, resource.Total(last) - resource.Total(slices[0])); // new nodes take a while
+            int lacking = Math.Max((int)Math.Ceiling(expected / resource.Limit) - up, resource.Mean(last) >= SaturatedShare ? (up + 1) / 2 : 1);
+            return Adding($"Nodes are {resource.Tell(resource.Mean(last))} on average, and the limit is {Percent(resource.Limit)}.", Math.Min(lacking, up));
+        }
+        return null;
+    }
+
+    private ScalingDecision.MoveWeight? ForUneven()
+    {
+        if (!MayMoveWeight || Nodes <= _map.ReplicationFactor || Unwell.Count > 0)
+            return null;
+        foreach (Resource resource in _resources)
+        {
+            bool isUrgent = resource.ShareOf(resource.Highest(_recent).Value) > resource.Limit || (resource == _processor && MissesGoal);
+            if (!isUrgent && !_history.IsFull)
+                continue;
+            IReadOnlyList<LoadSlice> slices = isUrgent ? _history.Recent : _history.Slices;
+            LoadSlice mean = LoadSlice.Mean(slices);
+            ushort busy = resource.Highest(mean).Key;
+            if (mean.WasWhole && slices.All(slice => IsFarAbove(resource, slice, busy)) && MoveFrom(resource, mean) is { } move)
+                return move;
+        }
+        return null;
+    }
+
+    private static bool IsFarAbove(Resource resource, LoadSlice slice, ushort node) =>
+        slice.Nodes.Any(other => other.Key == node && resource.ShareOf(other.Value) >= Math.Max(resource.Limit * BusyPart, resource.Mean(slice) * UnevenFactor));
+
+    /// <summary>As much as brings the first of the two to the average, if load goes by weight.</summary>
+    private ScalingDecision.MoveWeight? MoveFrom(Resource resource, LoadSlice slice)
+    {
+        (ushort busy, NodeLoad high) = resource.Highest(slice);
+        double mean = resource.Mean(slice);
+        int weight = WeightOf(busy);
+        int spare = FirstWeightOf(busy) == FirstWeight.Kept ? 0 : weight - (FirstWeightOf(busy) + WeightFactorMax - 1) / WeightFactorMax;
+        int excess = Math.Min(Math.Min(spare, weight / StepOneIn), (int)(weight * (1 - mean / resource.ShareOf(high))));
+        foreach ((ushort idle, NodeLoad low) in slice.Nodes.OrderBy(node => resource.ShareOf(node.Value)))
+        {
+            // It is not made so busy or full in any way that it would have to give the weight back.
+            double growth = _resources.Min(other => (other == resource ? mean : Math.Max(other.Limit * BusyPart, other.Mean(slice))) / Math.Max(other.ShareOf(low), double.Epsilon)) - 1;
+            int room = Math.Min(FirstWeightOf(idle) * WeightFactorMax, NodeInfo.WeightMax) - WeightOf(idle);
+            int amount = (int)Math.Min(Math.Min(excess, room), WeightOf(idle) * growth);
+            if (amount > 0)
+                return new($"Node {busy} is {resource.Tell(resource.ShareOf(high))}, node {idle} {Percent(resource.ShareOf(low))}.", new ChangeRequest.MoveWeight(busy, idle, amount));
+        }
+        return null;
+    }
+
+    private int WeightOf(ushort node) => _map.NodeOf(node)!.Weight;
+
+    private int FirstWeightOf(ushort node) => _state.Weights.FirstOrDefault(first => first.Node == node)?.Weight ?? WeightOf(node);
+
+    private ScalingDecision? ForFullNode()
+    {
+        foreach (Resource resource in (Resource[])[Resource.Memory, Resource.Disk])
+        {
+            (ushort node, NodeLoad load) = resource.Highest(_recent);
+            if (_recent.WasWhole && _history.Recent.All(slice => resource.ShareOf(resource.Highest(slice).Value) > resource.Limit))
+                return Adding($"Node {node} is {resource.Tell(resource.ShareOf(load))}, the limit is {Percent(resource.Limit)}, and no weight can be moved.", 1);
+        }
+        return null;
+    }
+
+    private ScalingDecision? ForLatency()
+    {
+        double busy = _processor.Mean(_recent);
+        return MissesGoal && busy >= _processor.Limit * BusyPart
+            ? Adding($"{Latency}; nodes are {_processor.Tell(busy)} on average.", 1, _recent.WasWhole ? (int)(busy * 100) : 0)
+            : null;
+    }
+
+    private ScalingDecision Adding(string why, int count, int strainedPercent = 0) => Nodes < _policy.NodesMax
+        ? new ScalingDecision.Add(why, Math.Min(count, _policy.NodesMax - Nodes), strainedPercent)
+        : new ScalingDecision.Hold($"{why} More nodes are needed, but the upper bound is {_policy.NodesMax}.");
+
+    private ScalingDecision ForIdle()
+    {
+        (ushort busiest, NodeLoad high) = _processor.Highest(_recent);
+        string load = IsAsked(_recent) ? $"Nodes are {_processor.Tell(_processor.Mean(_recent))} on average" : "No requests come";
+        load += high.Processor > _processor.Limit && IsFarAbove(_processor, _recent, busiest) ? $", but node {busiest} is {_processor.Tell(high.Processor)}: see whether it has most clients or a hot key." : ".";
+        if (MissesGoal)
+            load += $" {Latency}; more nodes would not help.";
+        if (Nodes <= NodesMin)
+            return new ScalingDecision.Hold($"{load} {(Nodes <= _policy.NodesMin ? $"The lower bound is {_policy.NodesMin}" : $"{_map.ReplicationFactor} copies take {_map.ReplicationFactor} nodes")}.");
+        LoadSlice[] windows = [.. Enumerable.Range(0, _history.Slices.Count - LoadHistory.RecentSlices + 1)
+            .Select(first => LoadSlice.Mean([.. _history.Slices.Skip(first).Take(LoadHistory.RecentSlices)]))];
+        int staying = Nodes;
+        while (staying > Math.Max(NodesMin, Nodes - Math.Max(1, Nodes / StepOneIn)) && windows.All(window => WouldDo(staying - 1, window)))
+            staying--;
+        if (staying == Nodes)
+            return new ScalingDecision.Hold($"{load} All {Nodes} are needed.");
+        if (Unwell.Count == 0 && (!_history.IsFull || !_history.Slices.All(static slice => slice.WasWhole)))
+            return new ScalingDecision.Hold($"{load} Fewer would do, once that has been so for the cool-down of {_policy.CoolDownSeconds} s with all nodes up.");
+        string past = windows.Any(IsAsked) ? $"Nodes were at most {_processor.Tell(windows.Max(_processor.Mean))} on average" : "No requests came";
+        return Draining($"{past} for {_policy.CoolDownSeconds} s.", Nodes - staying);
+    }
+
+    private static bool IsAsked(LoadSlice slice) => slice.Nodes.Any(static node => node.Value.RequestsPerSecond > 0);
+
+    private bool WouldDo(int nodes, LoadSlice slice)
+    {
+        double busy = _processor.Total(slice) / nodes;
+        if (slice.P99Micros > _policy.P99GoalMs * Instant.MicrosPerMs && busy >= _processor.Limit * BusyPart * StayingPart)
+            return false;
+        if (nodes <= _state.StrainedNodes && busy * 100 >= _state.StrainedPercent * StayingPart)
+            return false;
+        return _resources.All(resource => HasRoom(resource, nodes, slice));
+    }
+
+    private static bool HasRoom(Resource resource, int nodes, LoadSlice slice) =>
+        resource.Total(slice) / nodes < resource.Limit * StayingPart && resource.ShareOf(resource.Highest(slice).Value) * slice.Nodes.Count / nodes < resource.Limit;
+
+    /// <summary>The bound counts for more than speed, and for less than room for the data.</summary>
+    private ScalingDecision DownToBound()
+    {
+        string why = $"The cluster has {Count(Nodes)}, and the upper bound is {_policy.NodesMax}.";
+        int staying = Nodes;
+        while (staying > Math.Max(_policy.NodesMax, NodesMin) && HasRoom(Resource.Memory, staying - 1, _recent) && HasRoom(Resource.Disk, staying - 1, _recent))
+            staying--;
+        return staying < Nodes ? Draining(why, Nodes - staying) : new ScalingDecision.Hold($"{why} Fewer would have no room for the data.");
+    }
+
+    /// <summary>The newest go first. Without a provisioner any may be suggested.</summary>
+    private ScalingDecision Draining(string why, int count)
+    {
+        if (Unwell.Count > 0)
+            return new ScalingDecision.Hold($"{why} No node is drained while one is down or catches up: {Named(Unwell)}.");
+        List<NodeInfo> staying = [.. _map.Nodes];
+        var going = new List<ushort>();
+        foreach (NodeInfo node in _map.Nodes.Reverse())
+        {
+            if (going.Count == count || (Provisioner is not null && !(_state.Added.Contains(node.Id) && Provisioner.CanGiveBack(node.PeerAddress, [.. staying.Where(other => other != node)]))))
+                continue;
+            going.Add(node.Id);
+            staying.Remove(node);
+        }
+        return going.Count > 0
+            ? new ScalingDecision.Drain(why, going)
+            : new ScalingDecision.Hold($"{why} Fewer would do, but the next to go was not added by the controller: 'torc leave' takes it out.");
+    }
+}

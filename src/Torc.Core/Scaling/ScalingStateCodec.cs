@@ -1,0 +1,99 @@
+using System.Collections.Immutable;
+using System.Text;
+
+namespace Torc.Core.Scaling;
+
+/// <summary>
+/// The bytes of a <see cref="ScalingState"/> in the cluster map. Little-endian; a text is a 32-bit length and UTF-8, a list a count of 2 and its items.
+/// <code>
+///  policy:  mode 1, paused 1, least nodes 2, most nodes 2, goal for p99 in ms 4, cool-down in s 4, processor percent 1
+///  then:    controller 2, task 1, orders 4, calls 4, attempts 1, wanted 2, strained percent 2, strained nodes 2
+///  lists:   addresses (text), added (id 2), weights (id 2, weight 4), notes (wall clock in ms 8, text)
+/// </code>
+/// </summary>
+internal static class ScalingStateCodec
+{
+    private delegate T ItemReader<T>(ref ByteReader from);
+
+    public static byte[] Write(ScalingState state)
+    {
+        using var to = new ByteWriter();
+        ScalingPolicy policy = state.Policy;
+        Check.That(policy.IsSound);
+        to.WriteByte((byte)policy.Mode);
+        to.WriteByte(policy.IsPaused ? (byte)1 : (byte)0);
+        to.WriteUInt16((ushort)policy.NodesMin);
+        to.WriteUInt16((ushort)policy.NodesMax);
+        to.WriteUInt32((uint)policy.P99GoalMs);
+        to.WriteUInt32((uint)policy.CoolDownSeconds);
+        to.WriteByte((byte)policy.ProcessorPercent);
+        to.WriteUInt16(state.Controller);
+        to.WriteByte((byte)state.Task);
+        to.WriteUInt32(state.Orders);
+        to.WriteUInt32(state.Calls);
+        to.WriteByte((byte)state.Attempts);
+        to.WriteUInt16((ushort)state.Wanted);
+        to.WriteUInt16((ushort)state.StrainedPercent);
+        to.WriteUInt16((ushort)state.StrainedNodes);
+        WriteList(to, state.Addresses, address => to.WriteBlob(Encoding.UTF8.GetBytes(address)));
+        WriteList(to, state.Added, to.WriteUInt16);
+        WriteList(to, state.Weights, weight =>
+        {
+            to.WriteUInt16(weight.Node);
+            to.WriteUInt32((uint)weight.Weight);
+        });
+        WriteList(to, state.Notes, note =>
+        {
+            to.WriteInt64(note.WallMs);
+            to.WriteBlob(Encoding.UTF8.GetBytes(note.Text));
+        });
+        return to.Written.ToArray();
+    }
+
+    /// <summary>Null for what is no state.</summary>
+    public static ScalingState? Read(ReadOnlySpan<byte> bytes)
+    {
+        var from = new ByteReader(bytes);
+        var state = new ScalingState
+        {
+            Policy = new ScalingPolicy
+            {
+                Mode = (ScalingMode)from.ReadByte(),
+                IsPaused = from.ReadByte() != 0,
+                NodesMin = from.ReadUInt16(),
+                NodesMax = from.ReadUInt16(),
+                P99GoalMs = (int)from.ReadUInt32(),
+                CoolDownSeconds = (int)from.ReadUInt32(),
+                ProcessorPercent = from.ReadByte(),
+            },
+            Controller = from.ReadUInt16(),
+            Task = (ScalingTask)from.ReadByte(),
+            Orders = from.ReadUInt32(),
+            Calls = from.ReadUInt32(),
+            Attempts = from.ReadByte(),
+            Wanted = from.ReadUInt16(),
+            StrainedPercent = from.ReadUInt16(),
+            StrainedNodes = from.ReadUInt16(),
+            Addresses = ReadList(ref from, static (ref ByteReader item) => Encoding.UTF8.GetString(item.ReadBlob())),
+            Added = ReadList(ref from, static (ref ByteReader item) => item.ReadUInt16()),
+            Weights = ReadList(ref from, static (ref ByteReader item) => new FirstWeight(item.ReadUInt16(), (int)item.ReadUInt32())),
+            Notes = ReadList(ref from, static (ref ByteReader item) => new ScalingNote(item.ReadInt64(), Encoding.UTF8.GetString(item.ReadBlob()))),
+        };
+        return from.Complete && state.Policy.IsSound && Enum.IsDefined(state.Task) ? state : null;
+    }
+
+    private static void WriteList<T>(ByteWriter to, ImmutableArray<T> items, Action<T> write)
+    {
+        to.WriteUInt16((ushort)items.Length);
+        foreach (T item in items)
+            write(item);
+    }
+
+    private static ImmutableArray<T> ReadList<T>(ref ByteReader from, ItemReader<T> read)
+    {
+        ImmutableArray<T>.Builder items = ImmutableArray.CreateBuilder<T>();
+        for (int left = from.ReadUInt16(); left > 0 && !from.Failed; left--)
+            items.Add(read(ref from));
+        return items.ToImmutable();
+    }
+}

@@ -1,0 +1,54 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+
+namespace Torc.Core.Scaling;
+
+/// <summary>Makes the maps that have another <see cref="ScalingState"/>. What an operator does is told to the controller in the map that does it.</summary>
+public static class ScalingSteps
+{
+    /// <summary>The next map, in which nothing else differs. It may come in the middle of a change.</summary>
+    public static ClusterMap Set(ClusterMap map, ScalingState state) => Make(map, map.Epoch + 1, state);
+
+    /// <summary>A map that is yet to be proposed, with this state in it.</summary>
+    public static ClusterMap Into(ClusterMap next, ScalingState state) => Make(next, next.Epoch, state);
+
+    /// <summary>Switching off frees the weights that the operator has set, and any change forgets when the goal was missed.</summary>
+    public static ClusterMap SetPolicy(ClusterMap map, ScalingPolicy policy, ScalingNote note)
+    {
+        ScalingState state = ScalingState.Of(map).Noting(note.WallMs, note.Text) with { Policy = policy, StrainedPercent = 0, StrainedNodes = 0 };
+        return Set(map, policy.Mode == ScalingMode.Off ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == FirstWeight.Kept) } : state);
+    }
+
+    /// <summary>The first map of an operator's change. A weight that is set while the controller is not off stays as it is.</summary>
+    public static ClusterMap OfOperator(ClusterMap first, ChangeRequest request)
+    {
+        if (first.Scaling.IsEmpty || request is not ChangeRequest.Weight weight)
+            return first;
+        ScalingState state = ScalingState.Of(first);
+        state = state with { Weights = state.Weights.RemoveAll(known => known.Node == weight.Node) };
+        return Into(first, state.Policy.Mode == ScalingMode.Off ? state : state with { Weights = state.Weights.Add(new FirstWeight(weight.Node, FirstWeight.Kept)) });
+    }
+
+    /// <summary>Ends the change under way early. If that is the controller's, it is paused, or it would begin the same again.</summary>
+    public static ClusterMap Cancel(ClusterMap map, long wallMs)
+    {
+        ClusterMap next = ChangeSteps.Cancel(map);
+        ScalingState state = ScalingState.Of(map);
+        if (state.Task is not (ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining))
+            return next;
+        ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.GivingBack } : state.Idle();
+        return Into(next, stopped.Noting(wallMs, "Paused, because the operator cancelled the change.") with { Policy = state.Policy with { IsPaused = true } });
+    }
+
+    private static ClusterMap Make(ClusterMap map, ulong epoch, ScalingState state)
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        draft.Epoch = epoch;
+        draft.Scaling = ScalingStateCodec.Write(state with
+        {
+            Added = state.Added.RemoveAll(node => map.NodeOf(node) is null),
+            Weights = state.Weights.RemoveAll(first => map.NodeOf(first.Node) is null),
+        });
+        return draft.ToMap();
+    }
+}

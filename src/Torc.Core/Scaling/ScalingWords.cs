@@ -1,0 +1,13 @@
+namespace Torc.Core.Scaling;
+
+/// <summary>Figures as the controller's reasons have them.</summary>
+internal static class ScalingWords
+{
+    public static string Count(int nodes) => nodes == 1 ? "1 node" : $"{nodes} nodes";
+
+    public static string Named(IReadOnlyList<ushort> nodes) => $"{(nodes.Count == 1 ? "node" : "nodes")} {string.Join(", ", nodes)}";
+
+    public static string Percent(double share) => $"{(int)Math.Round(share * 100)} %";
+
+    public static string Ms(long micros) => $"{(micros + Instant.MicrosPerMs - 1) / Instant.MicrosPerMs} ms";
+}
