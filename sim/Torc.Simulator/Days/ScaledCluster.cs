@@ -10,11 +10,15 @@ namespace Torc.Simulator.Days;
 /// <summary>A <see cref="LoadedCluster"/> whose nodes measure their load, and whose controller can have machines started and retired.</summary>
 internal sealed class ScaledCluster : IProvisioner, IDisposable
 {
-    private const long MeasureMicros = 1_000_000;
     private const long AnswerMicrosMax = 120_000_000;
     private readonly Dictionary<string, List<string>> _orders = new(StringComparer.Ordinal);
+    private readonly long _measureMicros;
 
-    public ScaledCluster(RunSettings settings, ProcessorCosts costs, ulong seed) => Cluster = new LoadedCluster(settings, costs, seed, Prepare);
+    public ScaledCluster(RunSettings settings, ProcessorCosts costs, ulong seed)
+    {
+        _measureMicros = 2 * settings.Node.HeartbeatIntervalMs * Instant.MicrosPerMs;
+        Cluster = new LoadedCluster(settings, costs, seed, Prepare);
+    }
 
     public LoadedCluster Cluster { get; }
 
@@ -61,9 +65,9 @@ internal sealed class ScaledCluster : IProvisioner, IDisposable
         Measure(host);
     }
 
-    private static void Measure(NodeHost host)
+    private void Measure(NodeHost host)
     {
         host.Node.Loads.Measure(new NodeLoad(), host.Processor!.BusyMicros, processors: 1, host.Now);
-        host.After(MeasureMicros, () => Measure(host));
+        host.After(_measureMicros, () => Measure(host));
     }
 }

@@ -15,6 +15,9 @@ internal sealed class LoadTally
 
     /// <summary>Errors, lost connections, and requests that found no connection.</summary>
     public long Failed { get; set; }
+
+    /// <summary>Of all requests: those that failed took for ever.</summary>
+    public long P99Micros => 0.99 * (LatencyMicros.Count + Failed) / LatencyMicros.Count is <= 1 and double share ? LatencyMicros.Percentile(share) : long.MaxValue;
 }
 
 /// <summary>

@@ -36,7 +36,6 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc dev --nodes 5 --data /tmp/five",
             "torc dev --port 7000 --peer-port 7100 --http-port 7200 --durability os",
             "torc dev --join                   one node more for the cluster that runs here",
-            "torc dev --auto                   a cluster that grows under load, and shrinks without",
             "torc dev --tls                    with TLS on every port, and certificates made for it",
         ],
         ["cli"] =

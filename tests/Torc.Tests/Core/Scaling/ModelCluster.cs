@@ -1,0 +1,147 @@
+using Torc.Base;
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Placement;
+using Torc.Core.Scaling;
+using Torc.Tests.Core.Placement;
+
+namespace Torc.Tests.Core.Scaling;
+
+/// <summary>
+/// Real controllers and maps without nodes: load goes by the replicas that a member holds, the first proposal of a step is decided, and a change takes one step.
+/// It is its own provisioner.
+/// </summary>
+internal sealed class ModelCluster : IProvisioner
+{
+    public const int CoolDown = 30;
+
+    private readonly Dictionary<ushort, ScalingController> _controllers = [];
+    private readonly Dictionary<string, NodeInfo[]> _orders = [];
+    private long _micros;
+    private int _started = 100;
+
+    public ModelCluster(int nodes, ScalingMode mode = ScalingMode.On, int dataCentres = 1)
+    {
+        Map = Planner.Create([.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, weight: 100, $"dc{id % dataCentres}"))], 64, 3, SampleCluster.Keyspaces, out _);
+        if (mode != ScalingMode.Off)
+            Say(policy => policy with { Mode = mode, CoolDownSeconds = CoolDown });
+    }
+
+    public string Name => "model";
+
+    public ClusterMap Map { get; set; }
+
+    public ScalingState State => ScalingState.Of(Map);
+
+    public int Nodes => Map.Nodes.Count;
+
+    /// <summary>Processors that all nodes together keep busy.</summary>
+    public double Demand { get; set; } = 1;
+
+    /// <summary>Changes the load that a node would have by its replicas.</summary>
+    public Func<ushort, NodeLoad, NodeLoad> Shape { get; set; } = static (_, load) => load;
+
+    public Predicate<ushort> HasProvisioner { get; set; } = static _ => true;
+
+    public HashSet<ushort> Down { get; } = [];
+
+    public List<NodeInfo> Candidates { get; } = [];
+
+    public List<ProvisionerCall> Calls { get; } = [];
+
+    /// <summary>Takes calls in the place of <see cref="Carry"/>.</summary>
+    public Action<ProvisionerCall>? Answer { get; set; }
+
+    public Func<string, bool> MayGo { get; set; } = static _ => true;
+
+    /// <summary>Changes do not end.</summary>
+    public bool IsStalled { get; set; }
+
+    /// <summary>No proposal is decided.</summary>
+    public bool HasNoVoters { get; set; }
+
+    public string Reason => _controllers[State.Controller].Reason;
+
+    /// <summary>Each number of members that there was.</summary>
+    public List<int> Sizes { get; } = [];
+
+    public void Say(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
+
+    public void Operate(ChangeRequest request) => Map = ScalingSteps.OfOperator(ChangePlanner.Plan(Map, request).First!, request);
+
+    /// <summary>All processes forget what they knew; the map comes from its bytes.</summary>
+    public void RestartAll()
+    {
+        _controllers.Clear();
+        ClusterMap.TryDecode(Map.Bytes(), out ClusterMap? read).ShouldBeTrue();
+        Map = read!;
+    }
+
+    public void Run(int seconds)
+    {
+        for (int second = 0; second < seconds; second++)
+            Step();
+    }
+
+    public void RunUntil(Func<bool> condition)
+    {
+        for (int second = 0; !condition(); second++)
+        {
+            second.ShouldBeLessThan(1_000, string.Join('\n', State.Notes));
+            Step();
+        }
+    }
+
+    /// <summary>Grows under a demand, and is at rest afterwards.</summary>
+    public ModelCluster GrownBy(double demand)
+    {
+        Demand = demand;
+        Run(2 * CoolDown);
+        State.Added.ShouldNotBeEmpty();
+        return this;
+    }
+
+    public bool CanGiveBack(string address, IReadOnlyList<NodeInfo> staying) => MayGo(address);
+
+    public void Begin(ProvisionerCall call)
+    {
+        Calls.Add(call);
+        (Answer ?? Carry)(call);
+    }
+
+    public void Carry(ProvisionerCall call)
+    {
+        call.GivenBack.Intersect(Map.Nodes.Select(static node => node.PeerAddress)).ShouldBeEmpty();
+        if (call.Wanted > 0 && _orders.TryAdd(call.Order, []))
+            Candidates.AddRange(_orders[call.Order] = [.. Enumerable.Range(0, call.Wanted).Select(_ => SampleCluster.Node(_started++, weight: 100, "dc0"))]);
+        call.Succeed(call.Wanted > 0 ? [.. _orders[call.Order].Select(static node => node.PeerAddress)] : []);
+    }
+
+    private void Step()
+    {
+        _micros += 1_000_000;
+        NodeInfo[] up = [.. Map.Nodes.Where(node => !Down.Contains(node.Id))];
+        double replicas = up.Sum(node => Map.CountReplicasOn(node.Id));
+        MemberSight[] members = [.. Map.Nodes.Select(node => Down.Contains(node.Id)
+            ? new MemberSight(node.Id, null, IsAlive: false, IsWhole: true, HasProvisioner: false)
+            : new MemberSight(node.Id, LoadOf(node.Id, Map.CountReplicasOn(node.Id) / replicas), IsAlive: true, IsWhole: true, HasProvisioner(node.Id)))];
+        var sight = new ClusterSight(Map, members, Candidates, new Instant(_micros, _micros / 1_000));
+        ClusterMap?[] proposed = [.. up.Select(node => ControllerOf(node.Id).Step(sight))];
+        if (!HasNoVoters)
+            Map = proposed.FirstOrDefault(static map => map is not null) ?? (Map.IsChanging && !IsStalled ? Finished(Map) : Map);
+        Candidates.RemoveAll(candidate => Map.Nodes.Any(node => node.Birth == candidate.Birth));
+        if (Sizes.LastOrDefault() != Nodes)
+            Sizes.Add(Nodes);
+    }
+
+    private NodeLoad LoadOf(ushort node, double part) => Shape(node, new NodeLoad { Processor = Demand * part, RequestsPerSecond = 1_000 * Demand * part, P99Micros = 1_000 });
+
+    private ScalingController ControllerOf(ushort node) => _controllers.GetValueOrDefault(node) ?? (_controllers[node] = new ScalingController(node, HasProvisioner(node) ? this : null));
+
+    private static ClusterMap Finished(ClusterMap map)
+    {
+        int[] moving = [.. Enumerable.Range(0, map.PartitionCount).Where(partition => map.MoveOf(partition) is not null)];
+        map = ChangeSteps.Complete(ChangeSteps.Begin(map, moving), moving);
+        return map.IsChanging ? ChangeSteps.Finish(map) : map;
+    }
+}

@@ -1,0 +1,201 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Scaling;
+using Torc.Tests.Core.Placement;
+using static Torc.Tests.Core.Scaling.ModelCluster;
+
+namespace Torc.Tests.Core.Scaling;
+
+/// <summary>Decisions are carried out once, whoever dies, fails or interferes.</summary>
+public sealed class ScalingControllerTests
+{
+    [Theory]
+    [InlineData(ScalingTask.Ordering)]
+    [InlineData(ScalingTask.Awaiting)]
+    [InlineData(ScalingTask.Joining)]
+    [InlineData(ScalingTask.Draining)]
+    [InlineData(ScalingTask.GivingBack)]
+    public void The_next_controller_ends_what_the_last_began_and_repeats_nothing(ScalingTask task)
+    {
+        ModelCluster cluster = Busy(task);
+        cluster.Down.Add(0);
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
+        cluster.State.Controller.ShouldBe((ushort)1);
+        cluster.Down.Clear();
+        cluster.Run(3 * CoolDown);
+
+        ShouldHaveDoneOnce(cluster, task);
+        cluster.State.Controller.ShouldBe((ushort)1);
+    }
+
+    [Theory]
+    [InlineData(ScalingTask.Ordering)]
+    [InlineData(ScalingTask.Joining)]
+    [InlineData(ScalingTask.GivingBack)]
+    public void So_does_a_cluster_that_restarts_or_is_switched_off(ScalingTask task)
+    {
+        ModelCluster cluster = Busy(task);
+        cluster.Say(static policy => policy with { Mode = ScalingMode.Off });
+        cluster.RestartAll();
+        cluster.Run(3 * CoolDown);
+        ShouldHaveDoneOnce(cluster, task);
+    }
+
+    [Fact]
+    public void An_order_whose_answer_died_with_its_controller_is_repeated_under_its_number()
+    {
+        var cluster = new ModelCluster(3) { Demand = 2.7 };
+        cluster.Answer = call => cluster.Carry(call with { });
+        cluster.RunUntil(() => cluster.Calls.Count == 1);
+        cluster.Answer = null;
+        cluster.RestartAll();
+        cluster.Run(2 * CoolDown);
+
+        cluster.Calls.Count.ShouldBe(2);
+        ShouldHaveDoneOnce(cluster, ScalingTask.Ordering);
+    }
+
+    [Fact]
+    public void A_controller_without_the_voters_calls_no_provisioner()
+    {
+        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        cluster.HasNoVoters = true;
+        cluster.Run(3 * CoolDown);
+        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+    }
+
+    [Fact]
+    public void The_controller_is_a_member_with_a_provisioner()
+    {
+        var cluster = new ModelCluster(3) { Demand = 2.7, HasProvisioner = static node => node == 2 };
+        cluster.Down.Add(2);
+        cluster.Run(2);
+        cluster.State.Controller.ShouldBe((ushort)0);
+        cluster.Down.Clear();
+        cluster.Run(CoolDown);
+        (cluster.State.Controller, cluster.Nodes).ShouldBe(((ushort)2, 4));
+    }
+
+    [Fact]
+    public void It_lets_in_only_nodes_that_it_asked_for()
+    {
+        var cluster = new ModelCluster(3);
+        NodeInfo stranger = SampleCluster.Node(50);
+        cluster.Candidates.Add(stranger);
+        cluster.GrownBy(2.7).Nodes.ShouldBe(4);
+        cluster.Candidates.ShouldBe([stranger]);
+    }
+
+    [Fact]
+    public void Nodes_that_come_join_and_those_that_never_do_are_given_back()
+    {
+        var cluster = new ModelCluster(3) { Demand = 3 };
+        cluster.RunUntil(() => cluster.Candidates.Count == 2);
+        cluster.Candidates.RemoveAt(1);
+        cluster.Demand = 2.5;
+        cluster.Run(2 * CoolDown);
+        (cluster.Nodes, cluster.Reason).ShouldBe((4, "Waits for 10.0.0.101:7379 to ask to be let in."));
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
+
+        cluster.Calls[^1].GivenBack.ShouldBe(["10.0.0.101:7379"]);
+        cluster.State.Notes[^2].Text.ShouldStartWith("10.0.0.101:7379 did not ask to be let in within 10 minutes");
+    }
+
+    [Theory]
+    [InlineData(null, "no quota")]
+    [InlineData("", "it named 0 nodes, and was asked for 1.")]
+    [InlineData("a:1,b:1", "it named 2 nodes, and was asked for 1.")]
+    [InlineData("10.0.0.1:7379", "it named 10.0.0.1:7379, which is a member.")]
+    public void A_provisioner_that_fails_is_tried_five_times_and_again_after_a_cool_down(string? started, string why)
+    {
+        var cluster = new ModelCluster(3) { Demand = 2.7 };
+        cluster.Answer = started is null ? call => call.Fail(why) : call => call.Succeed(started.Split(',', StringSplitOptions.RemoveEmptyEntries));
+        cluster.RunUntil(() => cluster.Calls.Count == 5);
+        cluster.Answer = null;
+        cluster.Run(CoolDown - 5);
+        cluster.State.Notes[^1].Text.ShouldBe($"Gave up asking for 1 node. The provisioner failed: {why}");
+        cluster.Reason.ShouldEndWith("but cools down after the provisioner has failed.");
+        cluster.Run(CoolDown);
+
+        cluster.Calls.Count.ShouldBe(6);
+        ShouldHaveDoneOnce(cluster, ScalingTask.Ordering);
+    }
+
+    [Fact]
+    public void It_waits_for_an_operators_change_and_a_cool_down_after_it()
+    {
+        var cluster = new ModelCluster(4) { Demand = 2.7, IsStalled = true };
+        cluster.Operate(new ChangeRequest.Leave([3]));
+        cluster.Run(2 * CoolDown);
+        cluster.Reason.ShouldBe("Waits for the operator's change to end.");
+        cluster.IsStalled = false;
+        cluster.Run(CoolDown - 2);
+        cluster.Reason.ShouldEndWith("Would add 1 node, but cools down after the operator's change.");
+        cluster.Calls.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_drain_that_is_cancelled_pauses_it_and_ends_no_node()
+    {
+        ModelCluster cluster = Busy(ScalingTask.Draining);
+        cluster.Map = ScalingSteps.Cancel(cluster.Map, wallMs: 0);
+        cluster.Run(4 * CoolDown);
+
+        (cluster.Nodes, cluster.State.Policy.Word).ShouldBe((4, "paused"));
+        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+    }
+
+    [Fact]
+    public void A_node_that_the_operator_lets_in_first_is_still_its_own()
+    {
+        ModelCluster cluster = Busy(ScalingTask.Awaiting);
+        cluster.Operate(new ChangeRequest.Join([.. cluster.Candidates]));
+        cluster.Run(CoolDown);
+        cluster.State.Added.ShouldBe([(ushort)3]);
+        ShouldHaveDoneOnce(cluster, ScalingTask.Awaiting);
+    }
+
+    [Fact]
+    public void The_state_keeps_its_bytes()
+    {
+        var state = new ScalingState
+        {
+            Policy = new ScalingPolicy { Mode = ScalingMode.On, IsPaused = true, NodesMin = 3, NodesMax = 9, P99GoalMs = 20, CoolDownSeconds = 60, ProcessorPercent = 70 },
+            Controller = 1,
+            Task = ScalingTask.GivingBack,
+            Orders = 4,
+            Calls = 7,
+            Attempts = 2,
+            Wanted = 5,
+            StrainedPercent = 55,
+            StrainedNodes = 6,
+            Addresses = ["a:1"],
+            Added = [2],
+            Weights = [new FirstWeight(1, 100)],
+            Notes = [new ScalingNote(258, "x")],
+        };
+        ClusterMap.TryDecode(ScalingSteps.Set(new ModelCluster(3).Map, state).Bytes(), out ClusterMap? map).ShouldBeTrue();
+
+        Convert.ToHexString(map!.Scaling.Span).ShouldBe("020103000900140000003C00000046" + "010006040000000700000002050037000600" + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
+        ScalingSteps.Set(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
+        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining", "6 GivingBack"]);
+    }
+
+    /// <summary>Three nodes that have just begun a task on their way to four, or back.</summary>
+    private static ModelCluster Busy(ScalingTask task)
+    {
+        var cluster = new ModelCluster(3) { Demand = 2.7 };
+        if (task >= ScalingTask.Draining)
+            cluster.GrownBy(2.7).Demand = 0.3;
+        cluster.RunUntil(() => cluster.State.Task == task);
+        return cluster;
+    }
+
+    private static void ShouldHaveDoneOnce(ModelCluster cluster, ScalingTask task)
+    {
+        cluster.Sizes.ShouldBe(task >= ScalingTask.Draining ? [3, 4, 3] : [3, 4]);
+        cluster.Calls.Where(static call => call.Wanted > 0).Select(static call => call.Order).Distinct().ShouldHaveSingleItem();
+        cluster.Calls.Count(static call => call.Wanted == 0).ShouldBe(task >= ScalingTask.Draining ? 1 : 0);
+        cluster.Candidates.ShouldBeEmpty();
+    }
+}

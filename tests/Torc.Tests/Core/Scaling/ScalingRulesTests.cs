@@ -1,0 +1,207 @@
+using Torc.Base;
+using Torc.Core.Changes;
+using Torc.Core.Scaling;
+using static Torc.Tests.Core.Scaling.ModelCluster;
+
+namespace Torc.Tests.Core.Scaling;
+
+/// <summary>What the controller decides under which load, and in which words.</summary>
+public sealed class ScalingRulesTests
+{
+    [Fact]
+    public void It_is_off_until_asked_for()
+    {
+        var cluster = new ModelCluster(3, ScalingMode.Off) { Demand = 3 };
+        cluster.Run(3 * CoolDown);
+        (cluster.Map.Epoch, cluster.Calls.Count).ShouldBe((1UL, 0));
+    }
+
+    [Fact]
+    public void Nodes_come_with_load_and_go_a_cool_down_after_it_down_to_the_number_of_copies()
+    {
+        ModelCluster cluster = new ModelCluster(3).GrownBy(2.7);
+        cluster.State.Notes[^1].Text.ShouldBe("Nodes are 90 % busy on average, and the limit is 75 %. Decided to add 1 node.");
+        cluster.Demand = 0.4;
+        cluster.Run(CoolDown - 10);
+        cluster.Reason.ShouldBe("Nodes are 10 % busy on average. All 4 are needed.");
+        cluster.Run(4 * CoolDown);
+
+        cluster.Sizes.ShouldBe([3, 4, 3]);
+        cluster.Calls[^1].GivenBack.ShouldBe(["10.0.0.100:7379"]);
+        cluster.Reason.ShouldBe("Nodes are 13 % busy on average. 3 copies take 3 nodes.");
+    }
+
+    [Fact]
+    public void A_burst_brings_no_node_nor_does_work_without_requests()
+    {
+        var cluster = new ModelCluster(3);
+        cluster.Run(CoolDown);
+        cluster.Demand = 3;
+        cluster.Run(3);
+        cluster.Shape = static (_, load) => load with { RequestsPerSecond = 0 };
+        cluster.Run(2 * CoolDown);
+
+        cluster.Calls.ShouldBeEmpty();
+        cluster.Reason.ShouldStartWith("No requests come.");
+    }
+
+    [Theory]
+    [InlineData(2.25)]
+    [InlineData(3.0)]
+    [InlineData(3.3)]
+    [InlineData(5.2)]
+    public void A_load_that_trembles_about_any_level_makes_no_node_come_and_go(double demand)
+    {
+        var random = new SeededRandom(1);
+        var cluster = new ModelCluster(3);
+        for (int second = 0; second < 10 * CoolDown; second += 5)
+        {
+            cluster.Demand = demand * (0.94 + 0.12 * random.Unit());
+            cluster.Run(5);
+        }
+        cluster.Sizes.ShouldBeInOrder();
+        (demand / cluster.Nodes).ShouldBeInRange(0.5, 0.76);
+    }
+
+    [Fact]
+    public void Weight_moves_from_a_slow_node_before_any_node_is_added()
+    {
+        var cluster = new ModelCluster(6) { Demand = 3.3, Shape = static (node, load) => load with { Processor = load.Processor * (node == 2 ? 1.6 : 1) } };
+        cluster.Run(10 * CoolDown);
+
+        cluster.Calls.ShouldBeEmpty();
+        cluster.State.Notes[1].Text.ShouldMatch(@"^Node 2 is 88 % busy, node \d 55 %\. Decided to move \d+ of weight from node 2 to node \d\.$");
+        cluster.Map.Nodes.Sum(static node => node.Weight).ShouldBe(600);
+        (3.3 * 1.6 * cluster.Map.CountReplicasOn(2) / 192).ShouldBeLessThan(0.7);
+        cluster.State.Notes.Length.ShouldBeLessThan(6, "it comes to rest");
+    }
+
+    [Fact]
+    public void A_node_that_is_busy_whatever_it_holds_keeps_half_its_weight_and_is_named()
+    {
+        var cluster = new ModelCluster(6) { Shape = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
+        cluster.Run(10 * CoolDown);
+
+        cluster.Map.NodeOf(1)!.Weight.ShouldBe(50);
+        cluster.Reason.ShouldContain("but node 1 is 90 % busy: see whether it has most clients or a hot key.");
+        cluster.Calls.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(true, "full in memory")]
+    [InlineData(false, "full on disk")]
+    public void Data_brings_nodes_and_keeps_them(bool isMemory, string words)
+    {
+        var cluster = new ModelCluster(3) { Demand = 0.1 };
+        cluster.Shape = (_, load) => isMemory ? load with { MemoryFill = load.Processor * 26 } : load with { DiskFill = load.Processor * 26 };
+        cluster.Run(4 * CoolDown);
+        cluster.State.Notes[1].Text.ShouldStartWith($"Nodes are 87 % {words} on average, and the limit is 80 %.");
+        cluster.Say(static policy => policy with { NodesMax = 3 });
+        cluster.Run(2 * CoolDown);
+
+        cluster.Sizes.ShouldBe([3, 4]);
+        cluster.Reason.ShouldEndWith("Fewer would have no room for the data.");
+    }
+
+    [Fact]
+    public void One_small_disk_among_as_many_nodes_as_copies_brings_a_node()
+    {
+        var cluster = new ModelCluster(3) { Shape = static (node, load) => load with { DiskFill = load.Processor * (node == 0 ? 2.7 : 0.3) } };
+        cluster.Run(CoolDown);
+        cluster.State.Notes[1].Text.ShouldBe("Node 0 is 90 % full on disk, the limit is 80 %, and no weight can be moved. Decided to add 1 node.");
+    }
+
+    [Fact]
+    public void A_node_that_came_for_the_goal_of_latency_stays_while_that_load_does()
+    {
+        var cluster = new ModelCluster(3) { Demand = 1.7, Shape = static (_, load) => load with { P99Micros = load.Processor > 0.5 ? 80_000 : 9_000 } };
+        cluster.Run(10 * CoolDown);
+        cluster.State.Notes[1].Text.ShouldBe("p99 is 80 ms, and the goal 50 ms; nodes are 57 % busy on average. Decided to add 1 node.");
+        cluster.Sizes.ShouldBe([3, 4]);
+        cluster.Demand = 1.2;
+        cluster.Run(2 * CoolDown);
+        cluster.Sizes.ShouldBe([3, 4, 3]);
+    }
+
+    [Fact]
+    public void Slow_answers_of_idle_nodes_bring_none()
+    {
+        var cluster = new ModelCluster(3) { Demand = 0.6, Shape = static (_, load) => load with { P99Micros = 80_000 } };
+        cluster.Run(2 * CoolDown);
+        cluster.Calls.ShouldBeEmpty();
+        cluster.Reason.ShouldContain("p99 is 80 ms, and the goal 50 ms; more nodes would not help.");
+    }
+
+    [Fact]
+    public void Bounds_hold_both_ways()
+    {
+        var cluster = new ModelCluster(3) { Demand = 0.1 };
+        cluster.Say(static policy => policy with { NodesMin = 5, NodesMax = 6 });
+        cluster.Run(3 * CoolDown);
+        cluster.Demand = 9;
+        cluster.Run(3 * CoolDown);
+        cluster.Reason.ShouldEndWith("More nodes are needed, but the upper bound is 6.");
+        cluster.Say(static policy => policy with { NodesMin = 1, NodesMax = 4 });
+        cluster.Run(CoolDown);
+        cluster.Sizes.ShouldBe([3, 5, 6, 4]);
+    }
+
+    [Fact]
+    public void No_node_goes_while_one_is_down_nor_for_a_cool_down_after()
+    {
+        ModelCluster cluster = new ModelCluster(4).GrownBy(3.5);
+        cluster.Demand = 0.1;
+        cluster.Down.Add(2);
+        cluster.Run(3 * CoolDown);
+        cluster.Reason.ShouldEndWith("No node is drained while one is down or catches up: node 2.");
+        cluster.Down.Clear();
+        cluster.Run(CoolDown - 2);
+        cluster.Nodes.ShouldBe(5);
+        cluster.Run(CoolDown);
+        cluster.Nodes.ShouldBe(4);
+    }
+
+    [Fact]
+    public void Only_its_own_nodes_go_and_only_those_that_the_provisioner_can_end()
+    {
+        ModelCluster cluster = new ModelCluster(5).GrownBy(4.2);
+        cluster.Demand = 0.1;
+        cluster.MayGo = static _ => false;
+        cluster.Run(3 * CoolDown);
+        cluster.Nodes.ShouldBe(6);
+        cluster.MayGo = static _ => true;
+        cluster.Run(4 * CoolDown);
+
+        cluster.Map.Nodes.Select(static node => (int)node.Id).ShouldBe([0, 1, 2, 3, 4]);
+        cluster.Reason.ShouldEndWith("'torc leave' takes it out.");
+    }
+
+    [Fact]
+    public void A_weight_that_the_operator_sets_stays()
+    {
+        var cluster = new ModelCluster(6) { Demand = 3.3 };
+        cluster.Operate(new ChangeRequest.Weight(2, 170));
+        cluster.Run(6 * CoolDown);
+        cluster.Map.NodeOf(2)!.Weight.ShouldBe(170);
+
+        cluster.Say(static policy => policy with { Mode = ScalingMode.Off });
+        cluster.Say(static policy => policy with { Mode = ScalingMode.On });
+        cluster.Run(2 * CoolDown);
+        cluster.Map.NodeOf(2)!.Weight.ShouldBeLessThan(170);
+    }
+
+    [Theory]
+    [InlineData(ScalingMode.Suggest, false, true, 1, ".")]
+    [InlineData(ScalingMode.On, true, true, 1, ", but is paused.")]
+    [InlineData(ScalingMode.On, false, false, 1, ", but no node has a provisioner.")]
+    [InlineData(ScalingMode.On, false, true, 3, ", but only suggests in a cluster of several data centres.")]
+    public void What_it_may_not_do_it_tells(ScalingMode mode, bool isPaused, bool hasProvisioner, int dataCentres, string end)
+    {
+        var cluster = new ModelCluster(3, mode, dataCentres) { Demand = 3, HasProvisioner = _ => hasProvisioner };
+        cluster.Say(policy => policy with { IsPaused = isPaused });
+        cluster.Run(2 * CoolDown);
+
+        cluster.Reason.ShouldBe("Nodes are 100 % busy on average, and the limit is 75 %. Would add 2 nodes" + end);
+        (cluster.Nodes, cluster.Calls.Count).ShouldBe((3, 0));
+    }
+}
