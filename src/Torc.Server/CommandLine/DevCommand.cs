@@ -9,6 +9,16 @@ namespace Torc.Server.CommandLine;
 /// <summary><c>torc dev</c>: a whole cluster on this machine, each node a process of its own.</summary>
 internal static class DevCommand
 {
+    internal static readonly string[] Examples =
+    [
+        "torc dev                          nodes on ports 6379, 6380 and 6381; data in ./torc-data",
+        "torc dev --nodes 5 --data /tmp/five",
+        "torc dev --port 7000 --peer-port 7100 --http-port 7200 --durability os",
+        "torc dev --join                   one node more for the cluster that runs here",
+        "torc dev --auto                   a cluster that grows under load, and shrinks without",
+        "torc dev --tls                    with TLS on every port, and certificates made for it",
+    ];
+
     internal static Command Make()
     {
         var nodes = new Option<int?>("--nodes")

@@ -30,14 +30,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "TORC_REQUIREPASS=secret torc serve --bind 0.0.0.0 --advertise db1.example.org",
             "torc serve --config /etc/torc.conf --first-nodes db1:7379,db2:7379,db3:7379 --advertise db1 --bind 0.0.0.0",
         ],
-        ["dev"] =
-        [
-            "torc dev                          nodes on ports 6379, 6380 and 6381; data in ./torc-data",
-            "torc dev --nodes 5 --data /tmp/five",
-            "torc dev --port 7000 --peer-port 7100 --http-port 7200 --durability os",
-            "torc dev --join                   one node more for the cluster that runs here",
-            "torc dev --tls                    with TLS on every port, and certificates made for it",
-        ],
+        ["dev"] = DevCommand.Examples,
         ["cli"] =
         [
             "torc cli                          a shell; 'help' there tells more",
