@@ -15,6 +15,9 @@ internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Pa
     /// <summary>In the place of a change's name: who asks for promises in order to finish the set, and need not wait for that.</summary>
     public static ChangeName FinisherOf(ChangeName name) => name with { Number = name.Number | 1UL << 63 };
 
+    /// <summary>The greatest version that it writes.</summary>
+    public Version Newest => Parts.Max(static part => part.Stamp);
+
     public bool HasPatches => Array.Exists(Parts, static part => part.IsPatch);
 
     /// <summary>The same with whole rows for its patches, as far as a shard has what they are for or what they made.</summary>

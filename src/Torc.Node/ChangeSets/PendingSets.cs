@@ -49,22 +49,28 @@ internal sealed class PendingSets(Shard shard)
     /// <summary>What an earlier run left. The disk is read while nothing else runs yet.</summary>
     public void Load(IDisk disk)
     {
-        if (shard.Store.Counts(KeyspaceSettings.LocalId, 0).Records == 0)
-            return;
+        foreach (KeptSet kept in Read(shard.Store, disk).OrderBy(static kept => kept.Set.Newest))
+            Keep(kept);
+        RenewFree();
+    }
+
+    /// <summary>The sets of a log that are not over. Reads the disk synchronously.</summary>
+    public static List<KeptSet> Read(ShardStore store, IDisk disk)
+    {
         var found = new List<KeptSet>();
+        if (store.Counts(KeyspaceSettings.LocalId, 0).Records == 0)
+            return found;
         for (int slot = 0; slot < SlotsMax; slot++)
         {
-            if (ShardRecovery.Find(shard.Store, disk, KeyOf(slot), out RecordView record, out _) != FindOutcome.Found)
+            if (ShardRecovery.Find(store, disk, KeyOf(slot), out RecordView record, out _) != FindOutcome.Found)
                 continue;
             var reader = new ByteReader(record.Row);
             if (reader.ReadByte() != FormatVersion || ChangeSet.Read(ref reader, reader.ReadUInt16()) is not { } set)
                 continue;
             found.Add(new KeptSet(set, slot));
         }
-        found.AddRange(Turns.Load(disk).Select(static set => new KeptSet(set, slot: -1)));
-        foreach (KeptSet kept in found.OrderBy(static kept => kept.Set.Parts.Max(static part => part.Stamp)))
-            Keep(kept);
-        RenewFree();
+        found.AddRange(TurnLog.Load(store, disk).Select(static set => new KeptSet(set, slot: -1)));
+        return found;
     }
 
     /// <summary>Whether what this copy has of a key is not to be told to somebody who asks for a promise.</summary>

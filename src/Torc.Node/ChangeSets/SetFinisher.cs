@@ -23,7 +23,8 @@ namespace Torc.Node.ChangeSets;
 
 internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) : IRequestOwner, IResumable
 {
-    private enum Found
+    /// <summary>What the row of a key tells of a set.</summary>
+    public enum Found
     {
         Before,
         Made,
@@ -92,8 +93,7 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
         HoldOperation?[] held = [.. set.Parts.Select(part => HoldOperation.Find(shard, part.GateKey, _hold))];
         SetPart[] parts = [.. set.Parts.Select((part, index) => held[index] is { } key && part.LacksBaseIn(key.Row) ? part.WholeIn(shard, set.Partition) : part)];
         Found[] found = [.. parts.Select((part, index) => held[index] is { } key ? Look(part, key.Row) : Found.Passed)];
-        bool isMade = Array.IndexOf(found, Found.Made) >= 0;
-        bool isOver = !isMade && Array.IndexOf(found, Found.Passed) >= 0;
+        bool isOver = IsOver(found);
         bool isLacking = Array.IndexOf(held, null) >= 0 || (!isOver && Array.IndexOf(found, Found.WithoutBase) >= 0);
         Request keep = NewRequest(KeepSetCommand.Name);
         for (int index = 0; index < held.Length; index++)
@@ -124,15 +124,22 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
         }
     }
 
-    private Found Look(SetPart part, in RowView row)
+    /// <summary>It was over before, or never counted: nothing of it is to be written.</summary>
+    public static bool IsOver(Found[] found) => Array.IndexOf(found, Found.Made) < 0 && Array.IndexOf(found, Found.Passed) >= 0;
+
+    /// <summary>A copy with the set loses the row that a patch is for only to a flush, or when it expires.</summary>
+    private Found Look(SetPart part, in RowView row) =>
+        Look(set.Name, part, row, shard.Garbage.InForce(set.Partition)) is var found && found == Found.WithoutBase && client is null ? Found.Replaced : found;
+
+    public static Found Look(ChangeName name, SetPart part, in RowView row, ulong garbageFloor)
     {
-        if (row.MaxVersion == part.Stamp || RowChanges.TryFind(row.Changes, set.Name, out _))
+        if (row.MaxVersion == part.Stamp || RowChanges.TryFind(row.Changes, name, out _))
             return Found.Made;
         // A delete that came later may be forgotten by now.
-        if (row.IsAbsent && part.Stamp.Stamp <= shard.Garbage.InForce(set.Partition))
+        if (row.IsAbsent && part.Stamp.Stamp <= garbageFloor)
             return Found.Passed;
         if (part.LacksBaseIn(row))
-            return client is null ? Found.Replaced : Found.WithoutBase; // a copy with the set loses that row only to a flush, or when it expires
+            return Found.WithoutBase;
         if (row.MaxVersion < part.Stamp)
             return Found.Before;
         return row.NamesChanges ? Found.Passed : Found.Replaced;

@@ -45,25 +45,25 @@ internal sealed class TurnLog(Shard shard, PendingSets pending)
     }
 
     /// <summary>What the last unit of an earlier run was to change, and is not there.</summary>
-    public IEnumerable<ChangeSet> Load(IDisk disk)
+    public static IEnumerable<ChangeSet> Load(ShardStore store, IDisk disk)
     {
         List<ChangeSet> lacking = [];
-        if (ShardRecovery.Find(shard.Store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
+        if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
             return lacking;
         var reader = new ByteReader(record.Row.ToArray()); // the look for its keys may move it
         if (reader.ReadByte() != FormatVersion)
             return lacking;
         for (uint count = reader.ReadUInt32(); count > 0; count--)
         {
-            if (ChangeSet.Read(ref reader, reader.ReadUInt16()) is { } set && set.Parts.Any(part => IsLacking(disk, part.KeyIn(set.Partition), part.Stamp)))
+            if (ChangeSet.Read(ref reader, reader.ReadUInt16()) is { } set && set.Parts.Any(part => IsLacking(store, disk, part.KeyIn(set.Partition), part.Stamp)))
                 lacking.Add(set);
         }
         return lacking;
     }
 
     /// <summary>A key that was deleted and forgotten since seems to be lacking, too: <see cref="SetFinisher"/> knows.</summary>
-    private bool IsLacking(IDisk disk, in RecordKey key, Version stamp) =>
-        ShardRecovery.Find(shard.Store, disk, key, out RecordView record, out _) != FindOutcome.Found || Version.FromUInt128(record.Version) < stamp;
+    private static bool IsLacking(ShardStore store, IDisk disk, in RecordKey key, Version stamp) =>
+        ShardRecovery.Find(store, disk, key, out RecordView record, out _) != FindOutcome.Found || Version.FromUInt128(record.Version) < stamp;
 
     private bool TryWrite(ITurnRow row, bool isFirst)
     {

@@ -11,6 +11,7 @@ using Torc.Node.Commands.Keys;
 using Torc.Node.Commands.Lists;
 using Torc.Node.Commands.MapReduce;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Commands.Restoring;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Search;
 using Torc.Node.Commands.Server;
@@ -120,6 +121,7 @@ public static class CommandFamilies
         .. ServerCommands.Specs,
         .. AdministrationCommands.Specs,
         .. RepairCommand.Specs,
+        .. RestoreCommands.Specs,
         .. MapReduceCommands.Specs,
         .. SqlCommands.Specs,
         .. ClusterCommands.Specs,

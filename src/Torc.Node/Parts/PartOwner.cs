@@ -135,5 +135,8 @@ internal sealed class PartOwner(Shard shard, byte keyspace, ushort partition, by
         return isGone;
     }
 
-    private RecordKey KeyOf(PartId part) => new(KeyspaceSettings.PartsId, partition, (byte[])[.. part.ToArray(), keyspace, .. name]);
+    /// <summary>Of the record that has a part of a key's value.</summary>
+    public static RecordKey KeyOf(PartId part, scoped in RecordKey key) => new(KeyspaceSettings.PartsId, key.Partition, (byte[])[.. part.ToArray(), key.Keyspace, .. key.Key]);
+
+    private RecordKey KeyOf(PartId part) => KeyOf(part, Key);
 }

@@ -126,6 +126,10 @@ public sealed class IndexDefinition
         return to.Written.ToArray();
     }
 
+    /// <summary>The commands that make it: FT.CREATE, and an FT.SYNUPDATE for each group.</summary>
+    public IEnumerable<byte[][]> Commands() =>
+        Synonyms.Groups.Select(byte[][] (group) => ["FT.SYNUPDATE"u8.ToArray(), _arguments[0], group.Key, "SKIPINITIALSCAN"u8.ToArray(), .. group]).Prepend(["FT.CREATE"u8.ToArray(), .. _arguments]);
+
     /// <summary>Reads a whole FT.ALTER.</summary>
     public bool TryAlter(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? next, [NotNullWhen(false)] out string? error) =>
         SearchException.Try(() => Altered(command), out next, out error);

@@ -22,6 +22,9 @@ internal sealed class Synonyms
 
     public long Bytes => _members.Sum(member => 8L + member.Term.Length + member.Group.Length);
 
+    /// <summary>The terms, by the name of their group.</summary>
+    public ILookup<byte[], byte[]> Groups => _termsOfGroup;
+
     public static Synonyms Decode(ref ByteReader reader)
     {
         var members = new List<(byte[], byte[])>();

@@ -30,6 +30,9 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
         await Watch(takesNodesOut: change[0] is "LEAVE" or "REMOVE" or "REPLACE");
     }
 
+    /// <summary>Asks for a change that moves nothing, and says nothing of it.</summary>
+    internal Task Set(string[] change) => Decide(change, static plan => plan["request"]!.Integer);
+
     internal async Task Cancel()
     {
         await Decide(["CANCEL"], static request => request.Integer);

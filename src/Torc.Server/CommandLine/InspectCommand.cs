@@ -13,6 +13,12 @@ namespace Torc.Server.CommandLine;
 /// <summary><c>torc inspect FILE</c>: shows and verifies one file of a shard's log. It changes nothing; the node may run.</summary>
 internal static class InspectCommand
 {
+    internal static readonly string[] Examples =
+    [
+        "torc inspect torc-data/node-0/shard-00/segment-0000000000000001.torc",
+        "torc inspect --encryption-key-file /etc/torc/keys torc-data/shard-00/segment-0000000000000001.*",
+    ];
+
     private const int RecordsDefault = 20;
 
     internal static Command Make()

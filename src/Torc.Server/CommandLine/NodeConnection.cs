@@ -18,6 +18,9 @@ internal sealed class NodeConnection : IDisposable
 
     private NodeConnection(RespSocket socket) => _socket = socket;
 
+    /// <summary>For pipelines, and for replies that take long.</summary>
+    internal RespSocket Socket => _socket;
+
     /// <summary>Takes either address of a node. Throws <see cref="IOException"/> with one line that says what is wrong.</summary>
     internal static NodeConnection Open(string address, NodeAccess access)
     {

@@ -64,11 +64,8 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc ring                         each node's share of the ring",
             "torc ring --json | jq '.partitions[] | select(.firstSlot <= 866 and .lastSlot >= 866)'",
         ],
-        ["inspect"] =
-        [
-            "torc inspect torc-data/node-0/shard-00/segment-0000000000000001.torc",
-            "torc inspect --encryption-key-file /etc/torc/keys torc-data/shard-00/segment-0000000000000001.*",
-        ],
+        ["restore"] = Restores.RestoreCommand.Examples,
+        ["inspect"] = InspectCommand.Examples,
         ["bench"] =
         [
             "torc bench --load                 writes a million keys, then YCSB A for ten seconds",

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.Reflection;
 using Torc.Server.Data;
+using Torc.Server.Restores;
 using Torc.Server.Scaling;
 using Torc.Server.Settings;
 using Torc.Server.Shell;
@@ -74,6 +75,7 @@ public static class TorcCommands
             RingCommand.Make(),
             RepairCommand.Make(),
             AutoscaleCommand.Make(),
+            RestoreCommand.Make(),
             InspectCommand.Make(),
             BenchCommand.Make(),
         };

@@ -97,6 +97,7 @@ public sealed class LayerTests
         ["Indexes"] = ["Jobs", "Parts", "Requests", "Shards", "Subscriptions"],
         ["Jobs"] = ["Commands", "Control", "Parts", "Peers", "Sessions", "Shards"],
         ["Repair"] = ["Control", "Copies", "Peers", "Shards"],
+        ["Restoring"] = ["Access", "ChangeSets", "Commands", "Copies", "Hints", "Indexes", "Parts", "Repair"],
         ["Requests"] = ["ChangeSets", "Commands", "Copies", "Jobs", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
         ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Indexes", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
     };

@@ -1,0 +1,104 @@
+using Torc.Core.Cells.Streams;
+
+namespace Torc.Core.Cells;
+
+/// <summary>
+/// Tells whether bytes from outside are a collection or a stream as commands pack them. Everybody else trusts a stored value, and takes a malformed one for a bug.
+/// </summary>
+public static class PackedCheck
+{
+    /// <param name="kind">Of a collection, or <see cref="RowKind.Stream"/>.</param>
+    /// <param name="packed">May be anything.</param>
+    public static bool IsRight(RowKind kind, ReadOnlyMemory<byte> packed)
+    {
+        try
+        {
+            return !packed.IsEmpty && (kind == RowKind.Stream ? IsStream(new StreamView(packed.Span)) : AreElements(kind, packed));
+        }
+        catch (InvariantException)
+        {
+            return false; // The readers never look behind their bytes: this is how they say so.
+        }
+    }
+
+    private static bool AreElements(RowKind kind, ReadOnlyMemory<byte> packed)
+    {
+        var header = new ByteReader(packed.Span);
+        ulong told = RowCodec.ReadVarint(ref header) >> 1;
+        var elements = new ElementReader(kind, packed.Span, 0);
+        List<(ulong Hash, int Start, int Length)> names = [];
+        ElementReader before = default;
+        ulong count = 0;
+        for (; elements.MoveNext(); count++, before = elements)
+        {
+            bool isInOrder = kind != RowKind.SortedSet || count == 0 || before.Score < elements.Score || (before.Score == elements.Score && before.Name.SequenceCompareTo(elements.Name) < 0);
+            if (!isInOrder || double.IsNaN(elements.Score))
+                return false;
+            if (kind is not (RowKind.List or RowKind.Suggestions))
+                names.Add((StableHash.Hash64(elements.Name), elements.Places.NameStart, elements.Places.NameLength));
+        }
+        return count > 0 && count == told && elements.End == packed.Length && (kind == RowKind.Hash || !ElementReader.HasDeadlines(packed.Span)) && AreDistinct(names, packed);
+    }
+
+    private static bool AreDistinct(List<(ulong Hash, int Start, int Length)> names, ReadOnlyMemory<byte> packed)
+    {
+        names.Sort(Compare);
+        for (int next = 1; next < names.Count; next++)
+        {
+            if (Compare(names[next - 1], names[next]) == 0)
+                return false;
+        }
+        return true;
+
+        int Compare((ulong Hash, int Start, int Length) left, (ulong Hash, int Start, int Length) right) =>
+            left.Hash != right.Hash ? left.Hash.CompareTo(right.Hash) : packed.Span.Slice(left.Start, left.Length).SequenceCompareTo(packed.Span.Slice(right.Start, right.Length));
+    }
+
+    private static bool IsStream(in StreamView stream)
+    {
+        StreamId last = StreamId.Zero;
+        int count = 0, lastBlock = 0;
+        for (int start = 0; start < stream.Blocks.Length;)
+        {
+            StreamBlock block = stream.Blocks.At(start);
+            if (!IsBlock(block, ref last))
+                return false;
+            (count, lastBlock, start) = (count + block.Count, start, block.End);
+        }
+        return count == stream.Count && lastBlock == stream.LastBlock && last <= stream.LastId && AreGroups(stream.GroupList);
+    }
+
+    /// <param name="block">Of a stream.</param>
+    /// <param name="last">The id of the entry in front of it; then that of its own last one.</param>
+    private static bool IsBlock(in StreamBlock block, ref StreamId last)
+    {
+        if (block.FirstId <= last)
+            return false;
+        var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+        int count = 0;
+        for (; entries.MoveNext(); count++, last = entries.Id)
+        {
+            if (entries.Id <= last || entries.Id < block.FirstId)
+                return false;
+            for (StreamFields fields = entries.Fields; fields.Left > 0;)
+                fields.MoveNext();
+        }
+        return count > 0 && count == block.Count;
+    }
+
+    private static bool AreGroups(StreamGroups groups)
+    {
+        for (ReadOnlySpan<byte> before = default; groups.MoveNext(); before = groups.Name)
+        {
+            if (groups.Left < groups.Count - 1 && before.SequenceCompareTo(groups.Name) >= 0)
+                return false;
+            using StreamGroup group = groups.Open();
+            for (int next = 1; next < group.Pending.Length; next++)
+            {
+                if (group.Pending[next].Id <= group.Pending[next - 1].Id)
+                    return false;
+            }
+        }
+        return groups.End == groups.Packed.Length;
+    }
+}

@@ -1,0 +1,77 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Commands.Restoring;
+using Torc.Node.Restoring;
+using Torc.Server.CommandLine;
+
+namespace Torc.Server.Restores;
+
+/// <summary>What is wanted of a backup that is open: all of a restore that does not depend on the target.</summary>
+internal sealed class RestorePlan(RestoreWish wish, ChosenBackup chosen, BackupContent content)
+{
+    private readonly SavedDefinitions _definitions = new(content.Cluster);
+    private readonly HashSet<string> _told = [];
+
+    internal RestoreWish Wish => wish;
+
+    internal BackupContent Content => content;
+
+    internal ClusterMap Map => content.Cluster.Map;
+
+    /// <summary>The options that ask for the same keys in the same places.</summary>
+    internal string Options => chosen.Options + (wish.Keyspace is { } only ? $" --keyspace {only.From} --into {only.Into}" : "");
+
+    internal string Source => $"{chosen.Kind} {chosen.Name} of cluster {chosen.Folder.Cluster} ({Wording.Shape(Map.Nodes.Count, Map.PartitionCount, Map.ReplicasPerPartition)})";
+
+    internal IReadOnlyList<Definition> Indexes => wish.IsWhole ? _definitions.Indexes : [];
+
+    internal IReadOnlyList<Definition> Libraries => wish.IsWhole ? _definitions.Libraries : [];
+
+    internal IReadOnlyList<Definition> Scripts => wish.IsWhole ? _definitions.Scripts : [];
+
+    internal IReadOnlyList<Definition> Users => wish.WithUsers ? _definitions.Users : [];
+
+    internal bool LeavesOutUsers => wish is { IsWhole: true, WithUsers: false } && !Map.Users.IsEmpty;
+
+    internal string LevelsOf(int keyspace) => $"READ {Levels.NameOf(Map.Keyspaces[keyspace].Read)} WRITE {Levels.NameOf(Map.Keyspaces[keyspace].Write)}";
+
+    /// <summary>The keys of one partition of the backup, each with the keyspace that is to have it.</summary>
+    internal IEnumerable<(byte Into, SavedValue Value)> ValuesOf(int partition) =>
+        wish.Keyspaces.SelectMany(keyspace => content.Cluster.Values(keyspace.From, partition).Select(value => (keyspace.Into, value)));
+
+    /// <summary>Tells what is wrong with the backup and was not told yet. True: it has every acknowledged write all the same.</summary>
+    internal bool TellProblems()
+    {
+        string[] news = [.. content.Problems.Where(_told.Add)];
+        foreach (string problem in news)
+            Console.Out.WriteLine($"Lacking: {problem}.");
+        if (content.Uncovered is { Count: > 0 } uncovered && $"{Screen.Count(uncovered.Count)} of {Wording.Of(Map.PartitionCount, "partition")} may lack acknowledged writes, or have keys that were deleted." is var loss && _told.Add(loss))
+            Console.Out.WriteLine(loss);
+        else if (news.Length > 0 && content.Suffices)
+            Console.Out.WriteLine("The other replicas make up for that.");
+        return content.Suffices;
+    }
+
+    /// <summary>Reads every value, and checks it as a node would. True: nothing is lacking, not even what other replicas make up for.</summary>
+    internal bool Verify(CancellationToken cancelled)
+    {
+        Console.Out.WriteLine($"Reading {Source}.");
+        (ContentRoot root, long bytes, long malformed) = (default, 0, 0);
+        using (var progress = new ProgressLine("reading", Map.PartitionCount))
+        {
+            for (int partition = 0; partition < Map.PartitionCount; partition++, progress.Add(1))
+            {
+                foreach ((byte keyspace, SavedValue value) in ValuesOf(partition))
+                {
+                    cancelled.ThrowIfCancellationRequested();
+                    (root, bytes) = (root + ContentRoot.Of(value.Key, value.Head, value.Bytes), bytes + value.Key.Length + value.Bytes.Length);
+                    if (!value.Head.Takes(value.Bytes) && malformed++ == 0)
+                        Console.Out.WriteLine($"The value of {Wording.Key(value.Key)} in keyspace {keyspace} is malformed.");
+                }
+            }
+        }
+        bool isSound = TellProblems() && _told.Count == 0 && malformed == 0;
+        Console.Out.WriteLine($"{(isSound ? "Sound" : "Not sound")}: {Wording.Of(root.Keys, "key")}, {Screen.Bytes(bytes)}, root {root.HashText}.");
+        return isSound;
+    }
+}
