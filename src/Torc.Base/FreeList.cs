@@ -25,7 +25,7 @@ public static class FreeList<T>
     public static T Rent()
     {
         Magazine? loaded = _loaded;
-        return loaded is { Count: > 0 } ? loaded.Items[--loaded.Count].Value : RentFromElsewhere();
+        return loaded is { Count: > 0 } ? loaded.Pop() : RentFromElsewhere();
     }
 
     public static void Return(T item)
@@ -51,7 +51,7 @@ public static class FreeList<T>
             _previous = _loaded;
             _loaded = full;
         }
-        return _loaded!.Items[--_loaded.Count].Value;
+        return _loaded!.Pop();
     }
 
     private static Magazine LoadEmpty()
@@ -91,6 +91,15 @@ public static class FreeList<T>
     {
         public readonly Item[] Items = new Item[MagazineItems];
         public int Count;
+
+        /// <summary>The place forgets it: one that is never returned would keep all that it refers to from the collector.</summary>
+        public T Pop()
+        {
+            ref Item place = ref Items[--Count];
+            T item = place.Value;
+            place = default;
+            return item;
+        }
     }
 
     /// <summary>An array of these needs no check of its elements' type on each store.</summary>

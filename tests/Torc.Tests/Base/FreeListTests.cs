@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Torc.Base;
 
 namespace Torc.Tests.Base;
@@ -5,6 +6,23 @@ namespace Torc.Tests.Base;
 public class FreeListTests
 {
     private const int Items = 5_000;
+
+    [Fact]
+    public void What_is_rented_and_never_returned_is_left_to_the_collector()
+    {
+        WeakReference lost = RentAndLose();
+
+        GC.Collect();
+
+        lost.IsAlive.ShouldBeFalse();
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        static WeakReference RentAndLose()
+        {
+            FreeList<Lost>.Return(new Lost());
+            return new WeakReference(FreeList<Lost>.Rent());
+        }
+    }
 
     [Fact]
     public void What_was_returned_last_is_rented_first_and_nothing_is_rented_twice()
@@ -72,6 +90,8 @@ public class FreeListTests
     }
 
     private sealed class Kept;
+
+    private sealed class Lost;
 
     private sealed class Passed;
 }
