@@ -342,8 +342,7 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     public ScanOutcome Scan(byte keyspace, ushort partition, ulong fromHash, int budget, ColdRead? finished, IScanVisitor visitor, out ulong end, out ColdRead? cold)
     {
-        end = 0;
-        cold = null;
+        (end, cold) = (0, null);
         PartitionState? state = _partitions.Get(keyspace, partition);
         if (state == null)
             return ScanOutcome.Done;
@@ -354,6 +353,8 @@ public sealed unsafe class ShardStore : IDisposable
             LastDamage = finished?.FirstDamage() ?? LastDamage;
         return outcome;
     }
+
+    public LogExtent[] ListSegments() => [.. _segments.Ordered.Select(static segment => new LogExtent(segment.Sequence, segment.End, segment.IsReplaced))];
 
     public PartitionCounts Counts(byte keyspace, ushort partition) => _partitions.Get(keyspace, partition)?.Counts ?? default;
 

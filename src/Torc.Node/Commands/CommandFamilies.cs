@@ -1,3 +1,4 @@
+using Torc.Node.Commands.Backups;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Collections;
 using Torc.Node.Commands.Connection;
@@ -120,6 +121,7 @@ public static class CommandFamilies
         .. ConfigCommand.Specs,
         .. ServerCommands.Specs,
         .. AdministrationCommands.Specs,
+        .. BackupCommands.Specs,
         .. RepairCommand.Specs,
         .. RestoreCommands.Specs,
         .. MapReduceCommands.Specs,

@@ -140,6 +140,9 @@ public interface INodeSurroundings
     /// <summary>Null where nobody runs SQL.</summary>
     ISqlRunner? Sql => null;
 
+    /// <summary>Null where there is no place for backups.</summary>
+    Backups.IBackupDesk? Backups => null;
+
     /// <summary>One of <see cref="Clients"/>; null when there is none with this id.</summary>
     ClientDescription? Describe(long clientId) => Clients.FirstOrDefault(client => client.Id == clientId);
 

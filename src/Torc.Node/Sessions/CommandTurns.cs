@@ -184,7 +184,7 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
     {
         if (!plan.Finished)
         {
-            Check.That(plan.Outstanding > 0 || plan.Plan is SqlPlan);
+            Check.That(plan.Outstanding > 0 || plan.Plan is SqlPlan or Commands.Backups.BackupCommands.BackupPlan);
             return;
         }
         if (plan.StandsAlone)

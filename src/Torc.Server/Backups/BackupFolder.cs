@@ -51,7 +51,7 @@ internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationTo
     }
 
     internal async Task<T> Read<T>(string name)
-        where T : class => await Find<T>(name) ?? throw new BackupException($"{PathOf(name)} is missing");
+        where T : class => await Find<T>(name) ?? throw new SpoiltFileException($"{PathOf(name)} is missing");
 
     internal Task Write<T>(string name, T value) => Place.Write(PathOf(name), SealedJson.Encode(value), Cancelled);
 
@@ -100,27 +100,35 @@ internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationTo
         string name = PathOf($"{PiecesOf(node)}/{piece.Name}");
         buffer.SetLength(0);
         if (!await Place.Read(name, buffer, Cancelled))
-            throw new BackupException($"{name} is missing");
-        return buffer.Length == piece.Bytes && piece.Name.EndsWith(SealedJson.Checksum(Content(buffer)), StringComparison.Ordinal) ? Content(buffer) : throw new BackupException($"{name} is damaged");
+            throw new SpoiltFileException($"{name} is missing");
+        return buffer.Length == piece.Bytes && piece.Name.EndsWith(SealedJson.Checksum(Content(buffer)), StringComparison.Ordinal) ? Content(buffer) : throw new SpoiltFileException($"{name} is damaged");
     }
 
     /// <summary>Writes the file of a segment, as far as it counts. Its name is known to be a plain one of a log when this returns.</summary>
     internal async Task CopySegment(string node, StoredSegment segment, Stream into)
     {
-        if (LogFiles.HintOf(StoredName.Parse(segment.Name).Name) is null)
-            throw new BackupException($"{node} names '{segment.Name}', which is no segment");
         using var buffer = new MemoryStream();
+        await CopySegment(node, segment, into, buffer, static _ => Task.CompletedTask);
+    }
+
+    /// <param name="buffer">For one piece.</param>
+    /// <param name="pace">Awaited before so many bytes are read.</param>
+    internal async Task CopySegment(string node, StoredSegment segment, Stream into, MemoryStream buffer, Func<int, Task> pace)
+    {
+        if (LogFiles.SequenceOf(StoredName.Parse(segment.Name).Name) == 0)
+            throw new SpoiltFileException($"{node} names '{segment.Name}', which is no segment");
         int done = 0;
         foreach (Piece piece in segment.Pieces)
         {
             int end = Math.Min(piece.End, segment.Bytes);
             if (piece.Offset > done || end <= done)
                 continue;
+            await pace(piece.Bytes);
             await into.WriteAsync((await ReadPiece(node, piece, buffer)).AsMemory()[(done - piece.Offset)..(end - piece.Offset)], Cancelled);
             done = end;
         }
         if (done < segment.Bytes)
-            throw new BackupException($"{node} has only {done} of the {segment.Bytes} bytes of {segment.Name}");
+            throw new SpoiltFileException($"{node} has only {done} of the {segment.Bytes} bytes of {segment.Name}");
     }
 
     private static ArraySegment<byte> Content(MemoryStream bytes) => new(bytes.GetBuffer(), 0, (int)bytes.Length);

@@ -43,8 +43,12 @@ public static class BackupSettings
         address ??= settings.Get(Place);
         if (address.Length == 0 || !IsPlace(address))
             throw new SettingException($"{Place.Name}: give {Place.Range}.");
-        return new DirectoryPlace(address);
+        return address.StartsWith(S3Scheme, StringComparison.Ordinal) ? OpenS3(address, settings) : new DirectoryPlace(address);
     }
+
+    /// <summary>By itself, so that the library is loaded only where it is used.</summary>
+    [System.Runtime.CompilerServices.MethodImpl(System.Runtime.CompilerServices.MethodImplOptions.NoInlining)]
+    private static S3Place OpenS3(string address, SettingValues settings) => new(address, settings);
 
     private static Setting<string> Secret(string name, string meaning) =>
         Words(Group, name, "", "text", meaning, static text => !text.Any(char.IsControl)) with { IsSecret = true, Printer = static value => value.Length == 0 ? "" : "(set)" };

@@ -46,7 +46,22 @@ internal sealed record Order(string Id, long AskedMs, bool IsScheduled);
 /// <param name="Bytes">Of its segments.</param>
 /// <param name="SentBytes">Those that no earlier backup had.</param>
 /// <param name="Problem">Why the backup has nothing of the node; empty when it has its part, read back and verified.</param>
-internal sealed record NodeOutcome(string Folder, ushort Id, string Address, long Bytes, long SentBytes, string Problem);
+internal sealed record NodeOutcome(string Folder, ushort Id, string Address, long Bytes, long SentBytes, string Problem)
+{
+    /// <summary>A segment was damaged on the node itself; no copy of its shard is whole then. Empty when none was.</summary>
+    public string Damage { get; init => field = value ?? ""; } = "";
+
+    /// <summary>This is not the node's last word. It never stands in a manifest.</summary>
+    public bool IsUnderWay { get; init; }
+
+    /// <summary>While it is under way: how far it is, and when it said so.</summary>
+    public long DoneBytes { get; init; }
+
+    public long ToldMs { get; init; }
+
+    internal static NodeOutcome Of(Core.Maps.NodeInfo node, string problem) =>
+        new(BackupFolder.NameOf(node), node.Id, new Settings.HostAndPort(node.Host, node.RespPort).ToString(), 0, 0, problem);
+}
 
 /// <summary>A backup that has ended, well or not.</summary>
 /// <param name="Nodes">Every member, also those of which it has nothing.</param>
@@ -54,6 +69,10 @@ internal sealed record NodeOutcome(string Folder, ushort Id, string Address, lon
 internal sealed record Manifest(string Id, long AskedMs, long EndedMs, bool IsScheduled, IReadOnlyList<NodeOutcome> Nodes, IReadOnlyList<int> Uncovered)
 {
     internal bool IsComplete => Uncovered.Count == 0;
+
+    /// <summary>Of one that is not complete.</summary>
+    internal string Why => string.Join("; ", Nodes.Where(static node => (node.Problem + node.Damage).Length > 0)
+        .Select(static node => $"node {node.Id}: {node.Problem}{node.Damage}").DefaultIfEmpty("their copies were catching up or moving"));
 }
 
 /// <summary>What reading all of a backup again has found.</summary>

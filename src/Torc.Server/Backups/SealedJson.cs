@@ -36,16 +36,17 @@ internal static class SealedJson
     {
         int start = Head.Length + Digits + Neck.Length;
         if (file.StartsWith(AnyHead) && file.Length > Head.Length && !file.StartsWith(Head[..(AnyHead.Length + 2)]))
-            throw new BackupException($"{name} has a format that this torc does not know");
-        if (!file.StartsWith(Head) || file.Length < start + Tail.Length || Encoding.ASCII.GetString(file.Slice(Head.Length, Digits)) != Checksum(file[start..^Tail.Length]))
-            throw new BackupException($"{name} is damaged");
+            throw new SpoiltFileException($"{name} has a format that this torc does not know");
+        if (!file.StartsWith(Head) || file.Length < start + Tail.Length || !file[..start].EndsWith(Neck) || !file.EndsWith(Tail)
+            || Encoding.ASCII.GetString(file.Slice(Head.Length, Digits)) != Checksum(file[start..^Tail.Length]))
+            throw new SpoiltFileException($"{name} is damaged");
         try
         {
             return JsonSerializer.Deserialize(file[start..^Tail.Length], InfoOf<T>()) ?? throw new JsonException();
         }
         catch (JsonException error)
         {
-            throw new BackupException($"{name} is not what its name says", error);
+            throw new SpoiltFileException($"{name} is not what its name says", error);
         }
     }
 
@@ -60,5 +61,5 @@ internal static class SealedJson
 [JsonSerializable(typeof(Manifest))]
 [JsonSerializable(typeof(Verification))]
 [JsonSerializable(typeof(Policy))]
-[JsonSerializable(typeof(StoredSegment[][]))]
+[JsonSerializable(typeof(Taking.LedgerEntry[]))]
 internal sealed partial class BackupJson : JsonSerializerContext;

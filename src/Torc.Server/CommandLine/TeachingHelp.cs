@@ -64,6 +64,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc ring                         each node's share of the ring",
             "torc ring --json | jq '.partitions[] | select(.firstSlot <= 866 and .lastSlot >= 866)'",
         ],
+        ["backup"] = Backups.Asking.BackupCommand.Examples,
         ["restore"] = Restores.RestoreCommand.Examples,
         ["inspect"] = InspectCommand.Examples,
         ["bench"] =
@@ -81,7 +82,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
     {
         TextWriter output = parseResult.InvocationConfiguration.Output;
         Command command = parseResult.CommandResult.Command;
-        string name = command is RootCommand ? "" : command.Name;
+        string name = FullName(command);
         output.WriteLine(command.Description);
         output.WriteLine();
         output.WriteLine($"Usage: torc{(name.Length == 0 ? " COMMAND" : " " + name)}{Arguments(command)} [options]");
@@ -100,6 +101,9 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
         WriteSettings(output, options);
         return ExitCode.Done;
     }
+
+    /// <summary>The words between <c>torc</c> and the command's arguments.</summary>
+    internal static string FullName(Command command) => command is RootCommand ? "" : $"{(command.Parents.FirstOrDefault() is Command parent ? FullName(parent) : "")} {command.Name}".TrimStart();
 
     private static void WriteSettings(TextWriter output, Option[] options)
     {

@@ -73,6 +73,7 @@ public static class TorcCommands
             SqlCommand.Make(),
             StatusCommand.Make(),
             RingCommand.Make(),
+            Backups.Asking.BackupCommand.Make(),
             RepairCommand.Make(),
             AutoscaleCommand.Make(),
             RestoreCommand.Make(),
@@ -119,6 +120,6 @@ public static class TorcCommands
     private static string Where(ParseResult parsed)
     {
         Command command = parsed.CommandResult.Command;
-        return command is RootCommand ? "See 'torc --help'." : $"See 'torc {command.Name} --help'.";
+        return command is RootCommand ? "See 'torc --help'." : $"See 'torc {TeachingHelp.FullName(command)} --help'.";
     }
 }

@@ -43,6 +43,11 @@ public sealed class DataDirectory : IDisposable
 
     internal NodeEncryption Encryption { get; private set; } = new(KeyRing.Empty);
 
+    /// <summary>Answers <see cref="IDisk.Retire"/> for the disks of shards that are made from now on: it gets the shard, and the name that the file has on the disk.</summary>
+    internal Func<int, string, int, bool>? Retiring { get; set; }
+
+    internal long FreeBytes => _disk.FreeBytes;
+
     /// <summary>True when the directory was empty: nothing was ever acknowledged out of it.</summary>
     public bool IsNew { get; }
 
@@ -123,6 +128,8 @@ public sealed class DataDirectory : IDisposable
     {
         Check.That(shard >= 0 && shard < Identity.ShardCount);
         LibcDisk disk = LibcDisk.OpenDirectory(ShardPath(shard));
+        if (Retiring is { } retiring)
+            disk.Retiring = (name, usedBytes) => retiring(shard, name, usedBytes);
         _shardDisks.Add(disk);
         return Encryption.Around(disk, ShardPath(shard));
     }
@@ -137,7 +144,7 @@ public sealed class DataDirectory : IDisposable
         _lock.Dispose();
     }
 
-    private string ShardPath(int shard) => System.IO.Path.Combine(Path, string.Create(CultureInfo.InvariantCulture, $"shard-{shard:00}"));
+    internal string ShardPath(int shard) => System.IO.Path.Combine(Path, string.Create(CultureInfo.InvariantCulture, $"shard-{shard:00}"));
 
     internal static Identity Fresh(DataDirectoryWish wish, SeededRandom random)
     {

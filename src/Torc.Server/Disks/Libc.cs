@@ -35,6 +35,9 @@ internal static partial class Libc
     /// <summary>Flag of <see cref="ReadAtWith"/>: what is not in the page cache is an error.</summary>
     internal const int WithoutWaiting = 8;
 
+    /// <summary>In the place of a directory's descriptor.</summary>
+    internal const int WorkingDirectory = -100;
+
     internal const int SeekEnd = 2;
     internal const int LockExclusive = 2;
     internal const int LockWithoutWaiting = 4;
@@ -80,6 +83,9 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "unlinkat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int DeleteAt(int directory, string name, int flags);
+
+    [LibraryImport("libc", EntryPoint = "link", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    internal static partial int Link(string from, string to);
 
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     internal static partial int Lock(int file, int operation);

@@ -20,6 +20,9 @@ public sealed class LibcDisk : IDisk, IDisposable
         _directory = directory;
     }
 
+    /// <summary>Answers <see cref="Retire"/>.</summary>
+    internal Func<string, int, bool>? Retiring { get; set; }
+
     public long FreeBytes
     {
         get
@@ -104,6 +107,8 @@ public sealed class LibcDisk : IDisk, IDisposable
         if (Retry(() => Libc.DeleteAt(_directory, Plain(name), 0)) != 0)
             throw Failure("delete", name);
     }
+
+    public bool Retire(string name, int usedBytes) => Retiring?.Invoke(name, usedBytes) ?? true;
 
     /// <summary>A failed sync is never tried again: the kernel may have dropped what it could not write.</summary>
     public void SyncDirectory()

@@ -117,6 +117,8 @@ internal sealed class EncryptedDisk : IDisk
             _entries.Remove(name);
     }
 
+    public bool Retire(string name, int usedBytes) => _disk.Retire(Find(name).OnDisk, usedBytes);
+
     public void SyncDirectory() => _disk.SyncDirectory();
 
     private DiskOutcome Make(string name, long length, bool writesZeros, out IDiskFile? file)

@@ -10,6 +10,8 @@ internal sealed class NodeEncryption(KeyRing keys)
     private volatile EncryptedDisk[] _disks = [];
     private bool? _wasFinished;
 
+    internal KeyRing Keys => keys;
+
     /// <summary>There are encrypted files, or there will be.</summary>
     internal bool IsInUse { get; private set; } = keys.Current is not null;
 

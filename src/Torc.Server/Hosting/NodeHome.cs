@@ -46,6 +46,8 @@ internal sealed class NodeHome : IDisposable
     /// <summary>Of the directory; null without one.</summary>
     internal string? DataPath => _directory?.Path;
 
+    internal DataDirectory? Directory => _directory;
+
     internal Identity Identity => _directory?.Identity ?? _identity;
 
     internal NodeEncryption Encryption { get; }

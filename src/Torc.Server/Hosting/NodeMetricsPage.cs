@@ -22,6 +22,7 @@ internal static class NodeMetricsPage
         WriteClients(to, host);
         WriteStorage(to, host);
         host.Surroundings.Encryption?.WriteMetrics(to);
+        host.Surroundings.BackupHost?.State.WriteMetrics(to);
         WriteFlushes(to, host);
         WriteCluster(to, host);
         WriteRepair(to, RepairFigures.Of(host.Parts.Node));

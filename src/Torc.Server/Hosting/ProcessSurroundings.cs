@@ -169,6 +169,11 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
     /// <summary>The same.</summary>
     public ISqlRunner? Sql { get; internal set; }
 
+    /// <summary>The same; null without a place for backups.</summary>
+    internal Backups.BackupHost? BackupHost { get; set; }
+
+    public Node.Commands.Backups.IBackupDesk? Backups => BackupHost?.Desk;
+
     public long AskForChange(ClusterWish wish) => Control!.Ask(wish);
 
     public long LastChangeAskedFor => Control?.LastRequest ?? 0;

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Connections;
 using Torc.Node.Peers.Links;
+using Torc.Server.Backups;
 using Torc.Server.CommandLine;
 using Torc.Server.Dashboard;
 using Torc.Server.Data;
@@ -70,6 +71,7 @@ internal static class ServerProcess
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { StrangersMax = Math.Min(shares.Peers / 2, StrangersMax), Tls = tls };
         using var users = new UsersHost(host.Parts.Node, live, log);
         using IDisposable? telemetry = NodeTelemetry.Start(settings, host.Parts.Node.Metrics, host.Watch.Work, report.WriteMetrics, loggers.CreateLogger("Telemetry"));
+        using BackupHost? backups = host.Surroundings.BackupHost = BackupHost.Open(host, home.Directory, loggers.CreateLogger("Backups"));
         host.Surroundings.StopRequested = stop.Ask;
         EmbeddedSqlite.Offer();
         var sql = new SqlRunner(live, clients, host.OpenClient);
@@ -112,6 +114,7 @@ internal static class ServerProcess
         foreach (string warning in report.Exposure.Warnings())
             log.Unsafe(warning);
         host.Start();
+        host.Surroundings.BackupHost?.Start();
         report.Host = host;
         listener.Start(host.OpenClient);
         log.Ready(settings.Get(SettingTable.Port));
@@ -122,6 +125,8 @@ internal static class ServerProcess
         await clients.FinishAll(FinishPatience);
         if (!await letGo)
             log.LetGoTimedOut();
+        if (host.Surroundings.BackupHost is { } backups)
+            await backups.Stop();
         await host.StopCleanly();
         log.Stopped();
     }

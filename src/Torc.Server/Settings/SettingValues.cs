@@ -150,6 +150,8 @@ public sealed class SettingValues
             throw Refused(SettingTable.PeerDownMs, $"it must be at least two heartbeats ({Get(SettingTable.HeartbeatIntervalMs)} ms each). Raise it, or lower heartbeat-interval-ms");
         if (!long.IsPow2(Get(SettingTable.SegmentBytes)))
             throw Refused(SettingTable.SegmentBytes, "it must be a power of two. Give 64mb, for example");
+        if (Get(Backups.BackupSettings.Place).Length > 0 && Get(SettingTable.Storage) == StorageChoice.Memory)
+            throw Refused(Backups.BackupSettings.Place, "a backup is made of the logs on disk, and with storage = memory there are none. Take one of the two settings away");
         long bulkBytesMax = Math.Min(BulkBytesMax, Get(SettingTable.SegmentBytes) / 2);
         if (CommandBytesMax < bulkBytesMax)
             throw Refused(SettingTable.QueryBufferLimit, $"it must hold the greatest argument, {bulkBytesMax} bytes. Raise it, or lower proto-max-bulk-len");

@@ -59,6 +59,10 @@ public interface IDisk
 
     void Delete(string name);
 
+    /// <summary>A segment is about to be removed. False: somebody keeps its file under another name, so it is to be deleted, and never written again.</summary>
+    /// <param name="usedBytes">Where its last record ends.</param>
+    bool Retire(string name, int usedBytes) => true;
+
     /// <summary>Makes creations, renames and deletions so far durable.</summary>
     void SyncDirectory();
 

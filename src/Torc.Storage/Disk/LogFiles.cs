@@ -14,6 +14,9 @@ public static class LogFiles
 
     public static bool IsSpare(string name) => FileNames.Parse(name, out _) == FileRole.Spare;
 
+    /// <summary>0 for a file that is no segment.</summary>
+    public static long SequenceOf(string name) => FileNames.Parse(name, out long sequence) == FileRole.Segment ? sequence : 0;
+
     /// <summary>The hint file that goes when this segment goes; null for any other file.</summary>
     public static string? HintOf(string name) => FileNames.Parse(name, out long sequence) == FileRole.Segment ? FileNames.Hint(sequence) : null;
 }

@@ -447,6 +447,7 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
     private sealed class RemoveTask(Compactor compactor, Segment segment, long spareNumber) : MaintenanceTask
     {
         private readonly long[] _roster = compactor.RosterWithout(segment);
+        private long _spareNumber = spareNumber;
 
         public override void Run(IDisk disk)
         {
@@ -455,13 +456,15 @@ internal sealed class Compactor(StorageOptions options, SegmentTable segments, S
             string name = FileNames.Segment(segment.Sequence);
             if (segment.HasHint)
                 disk.Delete(FileNames.Hint(segment.Sequence));
-            if (spareNumber > 0)
-                disk.Rename(name, FileNames.Spare(spareNumber));
+            if (!disk.Retire(name, segment.End))
+                _spareNumber = 0;
+            if (_spareNumber > 0)
+                disk.Rename(name, FileNames.Spare(_spareNumber));
             else
                 disk.Delete(name);
             disk.SyncDirectory();
         }
 
-        internal override void End(Instant now) => compactor.Removed(segment, spareNumber);
+        internal override void End(Instant now) => compactor.Removed(segment, _spareNumber);
     }
 }

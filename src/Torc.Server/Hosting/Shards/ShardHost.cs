@@ -73,6 +73,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     internal ShardCommitter Committer { get; }
 
+    /// <summary>Under <see cref="Gate"/>. Null unless the log is archived.</summary>
+    internal Backups.Taking.TurnMarks? Marks { get; set; }
+
     /// <summary>Under <see cref="Gate"/>: something waits for space in the log.</summary>
     internal bool HasStalled => _shard.HasStalled;
 
@@ -229,10 +232,12 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                     return available;
                 }
                 _scannedBefore = Store.ScannedTotal;
-                _shard.BeginTurn(HostClock.Now, outbox);
+                (Instant now, long before) = (HostClock.Now, Store.AppendedOffset);
+                _shard.BeginTurn(now, outbox);
                 taken = RunInputs(work, available, outbox);
                 _shard.EndTurn();
                 appended = Store.AppendedOffset;
+                Marks?.Note(now.WallMs, before, appended, outbox.Map);
                 (isBehind, wantsPages) = (Store.Cache.IsBehind, Store.Cache.WantsPages);
             }
             Perform(outbox, appended);

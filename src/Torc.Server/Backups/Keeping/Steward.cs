@@ -1,0 +1,52 @@
+using Torc.Node.Control;
+
+namespace Torc.Server.Backups.Keeping;
+
+/// <summary>
+/// What one node does for the whole cluster: it orders scheduled backups, ends those that are over, and removes old ones. Every node is a steward, and each
+/// waits the longer the more living members stand before it. So nobody is elected, and when two do the same no harm is done.
+/// </summary>
+internal sealed class Steward(CatalogueReader catalogue, Action<Manifest> ended)
+{
+    /// <summary>For each living member before this one.</summary>
+    private const int PollsBehind = 5;
+
+    private Judge? _judge;
+    private int _duePolls, _pollsSinceLook;
+
+    /// <summary>How many living members have a lower id.</summary>
+    internal static int RankIn(ClusterView view) => view.Map!.Nodes.Count(member => member.Id < view.Self && view.IsAlive(member.Id));
+
+    /// <summary>After each poll that the place has answered.</summary>
+    internal async Task Step(Catalogue known, ClusterView view, int pollMs, long nowMs)
+    {
+        int patience = PollsBehind * RankIn(view);
+        if (known.Orders is [Order order, ..] && ++_pollsSinceLook > patience)
+            await Look(order, view, pollMs, nowMs);
+        _duePolls = view.ClockIsTrusted && (IsBackupDue(known, nowMs) || known.Expired(nowMs).Any()) ? _duePolls + 1 : 0;
+        if (_duePolls <= patience)
+            return;
+        _duePolls = 0;
+        known = await catalogue.Read();
+        if (IsBackupDue(known, nowMs))
+            await catalogue.Order(known, nowMs, isScheduled: true);
+        if (known.Expired(nowMs).Any())
+            await catalogue.Remove(known.Expired(nowMs).Select(static backup => backup.Id));
+    }
+
+    private static bool IsBackupDue(Catalogue known, long nowMs) => known.Orders.Count == 0 && known.NextMs <= nowMs;
+
+    private async Task Look(Order order, ClusterView view, int pollMs, long nowMs)
+    {
+        long passedMs = (long)_pollsSinceLook * pollMs;
+        _pollsSinceLook = 0;
+        if (_judge?.Order != order)
+            (_judge, passedMs) = (new Judge(catalogue.Folder, order), 0);
+        if (await _judge.Look(view, passedMs, nowMs) is not { } manifest || !(await catalogue.Read()).Orders.Contains(order))
+            return;
+        await catalogue.Folder.Write(BackupFolder.FileOf(BackupFolder.Backups, order.Id), manifest);
+        await catalogue.Ring();
+        _judge = null;
+        ended(manifest);
+    }
+}

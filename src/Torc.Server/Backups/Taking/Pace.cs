@@ -1,0 +1,32 @@
+using Torc.Server.Hosting;
+
+namespace Torc.Server.Backups.Taking;
+
+/// <summary>
+/// How fast a node writes to the place and reads from it, all its tasks together. Moving a megabyte and its checksum takes one or two milliseconds of a processor,
+/// so a busy node gives each processor some 1.5 % to do. Thread-safe.
+/// </summary>
+/// <param name="bytesPerSecondMax">The setting.</param>
+/// <param name="isBusy">The node has clients to serve, and no reason to hurry.</param>
+internal sealed class Pace(Func<long> bytesPerSecondMax, Func<bool> isBusy)
+{
+    private const long BusyBytesPerSecondAndProcessor = 8 << 20;
+    private const long MicrosPerSecond = 1_000_000;
+
+    /// <summary>Time that went by unused counts this far: a small wait is none.</summary>
+    private const long CatchUpMicros = 50_000;
+
+    private readonly Lock _gate = new();
+    private long _freeMicros;
+
+    /// <summary>Waits until so many bytes may be moved.</summary>
+    /// <param name="mayYield">False for what has to keep up with the log.</param>
+    internal Task Take(int bytes, bool mayYield, CancellationToken cancelled)
+    {
+        long rate = Math.Min(bytesPerSecondMax(), mayYield && isBusy() ? BusyBytesPerSecondAndProcessor * Environment.ProcessorCount : long.MaxValue);
+        long now = HostClock.MonotonicMicros, due;
+        lock (_gate)
+            due = _freeMicros = Math.Max(_freeMicros, now - CatchUpMicros) + (bytes * MicrosPerSecond / rate);
+        return Task.Delay(TimeSpan.FromMicroseconds(Math.Max(0, due - now)), cancelled);
+    }
+}

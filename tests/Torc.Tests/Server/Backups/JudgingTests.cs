@@ -1,0 +1,114 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Control;
+using Torc.Server.Backups;
+using Torc.Server.Backups.Keeping;
+
+namespace Torc.Tests.Server.Backups;
+
+/// <summary>When a backup is due, when it has ended, what it is worth, and when it goes.</summary>
+public sealed class JudgingTests
+{
+    private const long Hour = 3_600_000;
+    private static readonly Order Asked = new("id", 1, false);
+
+    [Theory]
+    [InlineData(1, 1, ConsistencyLevel.Quorum, "0", true)]
+    [InlineData(2, 1, ConsistencyLevel.Quorum, "1", true)]
+    [InlineData(3, 1, ConsistencyLevel.Quorum, "02", true)]
+    [InlineData(3, 1, ConsistencyLevel.Quorum, "1", false)]
+    [InlineData(3, 1, ConsistencyLevel.All, "1", false)]
+    [InlineData(3, 1, ConsistencyLevel.One, "02", false)]
+    [InlineData(3, 1, ConsistencyLevel.One, "012", true)]
+    [InlineData(6, 2, ConsistencyLevel.Quorum, "024", true)]
+    [InlineData(6, 2, ConsistencyLevel.LocalQuorum, "0245", false)]
+    [InlineData(6, 2, ConsistencyLevel.LocalQuorum, "0123", true)]
+    public void Those_left_out_must_be_too_few_to_acknowledge_a_write(int nodes, int dataCentres, ConsistencyLevel level, string present, bool isCovered)
+    {
+        ClusterMap map = Samples.Map(nodes, level, dataCentres);
+        Coverage.Uncovered([.. present.Select(node => Samples.Copy(map, node - '0'))], Samples.Partitions).ShouldBe(isCovered ? [] : Samples.AllPartitions);
+    }
+
+    [Fact]
+    public void A_copy_that_was_not_whole_counts_for_nothing()
+    {
+        ClusterMap map = Samples.Map(3);
+        Coverage.Uncovered([Samples.Copy(map, 0), Samples.Copy(map, 1, [0, 1, 2, 3]), Samples.Copy(map, 2, [3, 4, 5])], Samples.Partitions).ShouldBe([6, 7]);
+    }
+
+    [Fact]
+    public async Task A_node_that_is_down_is_not_waited_for_when_the_others_suffice()
+    {
+        using var directory = new TemporaryDirectory();
+        (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(3));
+        var judge = new Judge(folder, Asked);
+        await GivePart(folder, map, 0);
+        (await judge.Look(View(map, down: 2), 1_000, 5)).ShouldBeNull();
+
+        await GivePart(folder, map, 1);
+        Manifest manifest = (await judge.Look(View(map, down: 2), 0, 5)).ShouldNotBeNull();
+        manifest.IsComplete.ShouldBeTrue();
+        manifest.Nodes.Select(static node => node.Problem).ShouldBe(["", "", "it is down"]);
+    }
+
+    [Fact]
+    public async Task A_node_that_is_cut_off_is_waited_for_while_it_writes_to_the_place()
+    {
+        using var directory = new TemporaryDirectory();
+        (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(3));
+        var judge = new Judge(folder, Asked);
+        await GivePart(folder, map, 0);
+        for (int poll = 1; poll <= 3; poll++)
+        {
+            await folder.Write(OutcomeOf(map, 1), NodeOutcome.Of(map.Nodes[1], "") with { IsUnderWay = true, ToldMs = poll });
+            (await judge.Look(View(map, 1, 2), Hour, 5)).ShouldBeNull();
+        }
+        (await judge.Look(View(map, 1, 2), Hour, 5)).ShouldNotBeNull().Uncovered.ShouldBe(Samples.AllPartitions);
+    }
+
+    [Fact]
+    public async Task A_node_with_another_place_is_named()
+    {
+        using var directory = new TemporaryDirectory();
+        (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(2));
+        await GivePart(folder, map, 0);
+        (await new Judge(folder, Asked).Look(View(map), Hour, 5)).ShouldNotBeNull().Nodes[1].Problem.ShouldContain("give it the same backup-place");
+    }
+
+    [Fact]
+    public void The_schedule_goes_by_the_clock_and_tries_again_soon()
+    {
+        Catalogue daily = Catalogue.Empty with { Policy = new Policy(24 * Hour, 0, false) };
+        Catalogue.Empty.NextMs.ShouldBeNull();
+        daily.NextMs.ShouldBe(0);
+        (daily with { Backups = [Backup(30)] }).NextMs.ShouldBe(48 * Hour);
+        (daily with { Backups = [Backup(30, isComplete: false)] }).NextMs.ShouldBe((30 * Hour) + (Hour / 4));
+    }
+
+    [Fact]
+    public void The_last_good_backup_never_expires()
+    {
+        Catalogue known = Catalogue.Empty with
+        {
+            Policy = new Policy(0, 10 * Hour, false),
+            Backups = [Backup(1), Backup(2), Backup(3), Backup(4, isComplete: false), Backup(95, isComplete: false)],
+            Verifications = new Dictionary<string, Verification> { ["3"] = new("3", 9, 0, ["damaged"]) },
+        };
+        known.Expired(100 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "3", "4"]);
+        (known with { Policy = Policy.None }).Expired(100 * Hour).ShouldBeEmpty();
+    }
+
+    private static Manifest Backup(int hour, bool isComplete = true) => new($"{hour}", hour * Hour, hour * Hour, true, [], isComplete ? [] : [0]);
+
+    private static string OutcomeOf(ClusterMap map, int node) => BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(map.Nodes[node])), Asked.Id);
+
+    private static async Task GivePart(BackupFolder folder, ClusterMap map, int node)
+    {
+        NodeCopy part = Samples.Copy(map, node);
+        await folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(part.Folder), Asked.Id), part);
+        await folder.Write(OutcomeOf(map, node), NodeOutcome.Of(map.Nodes[node], ""));
+    }
+
+    private static ClusterView View(ClusterMap map, params int[] down) =>
+        new(0, map, [.. map.Nodes.Select(node => new PeerState(node, !down.Contains(node.Id), [], 0, 0) { IsAlive = !down.Contains(node.Id) })], clockIsTrusted: true, Standing.Member);
+}
