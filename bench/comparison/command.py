@@ -7,7 +7,7 @@ import tempfile
 import time
 
 from comparison import (
-    builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes, statements)
+    backups, builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes, statements)
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
@@ -33,6 +33,7 @@ scenarios:
   elements    memory, log and restart of collections of a million elements
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
   join        latencies of a paced load before, while and after a fourth node joins three
+  backup      the rate of a full load while a backup is taken, and while the logs are archived, beside the rate without
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
   search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
@@ -119,6 +120,10 @@ def run(options):
             facts["join"] = joins.measure(settings)
             if not quiet:
                 report.print_join(facts["join"])
+        elif name == scenarios.BACKUP:
+            facts["backup"] = backups.measure(settings)
+            if not quiet:
+                backups.print_figures(facts["backup"])
         elif name == scenarios.COLD:
             facts["cold"] = colds.measure(settings)
             if not quiet:

@@ -148,16 +148,17 @@ SCENARIOS = {
     "memcached": memcached,
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
-            "floor": ["redis-benchmark"], "cold": [], "join": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
+            "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
+BACKUP = "backup"
 COLD = "cold"
 ELEMENTS = "elements"
 GIANTS = "giants"
 CACHE = "cache"
 SEARCH = "search"
 SQL = "sql"
-NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, COLD, CACHE, SEARCH, SQL)
+NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE, SEARCH, SQL)
 
 
 def programs(name):

@@ -1,0 +1,53 @@
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Backups;
+
+/// <summary>TORC.BACKUP as any Redis client sends it.</summary>
+internal static class BackupClient
+{
+    internal static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+
+    /// <summary>Small segments, which compaction removes within a test, and nodes that look at the place often.</summary>
+    internal static string[] Quick { get; } = ["--backup-archive-interval-ms=100", "--segment-bytes=1mb", "--shards=2", "--partitions=16"];
+
+    internal static RespValue Backup(this TorcNode node, params string[] words)
+    {
+        using RespClient client = node.Connect();
+        RespValue reply = client.Call(["TORC.BACKUP", .. words]);
+        reply.IsError.ShouldBeFalse(reply.Text);
+        return reply;
+    }
+
+    internal static RespValue Status(this TorcNode node, string name) => node.Backup("STATUS")[name]!;
+
+    internal static RespValue Listed(this TorcNode node, string id) => node.Backup("LIST", id).Items[0];
+
+    /// <summary>The backup, once it has ended.</summary>
+    internal static RespValue Await(this TorcNode node, string id)
+    {
+        node.Until($"the end of backup {id}", () => node.Listed(id)["ended_ms"]!.Integer > 0);
+        return node.Listed(id);
+    }
+
+    internal static void Until(this TorcNode node, string what, Func<bool> isSo) => Wait.Until(what, isSo, Patience, () => node.Process.Errors);
+
+    internal static void Set(this TorcNode node, string setting, string value)
+    {
+        using RespClient client = node.Connect();
+        client.Text("CONFIG", "SET", setting, value).ShouldBe("OK");
+    }
+
+    /// <summary>Replaces all that the node's cluster holds by <c>torc restore</c>, and reads the keys.</summary>
+    internal static void RestoreAndCheck(this TorcNode node, string[] source, params KnownKeys[] keys)
+    {
+        using RespClient client = node.Connect();
+        client.Text("FLUSHALL").ShouldBe("OK");
+        Tool.Run("dotnet", [TorcProcess.Executable, "restore", .. source, $"--node=127.0.0.1:{node.Port}"]).ShouldSucceed();
+        foreach (KnownKeys known in keys)
+            known.Check(node);
+        client.Call("DBSIZE").Integer.ShouldBe(keys.Sum(static known => known.Count));
+    }
+}

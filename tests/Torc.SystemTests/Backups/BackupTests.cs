@@ -1,0 +1,153 @@
+using System.Text;
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+using Torc.Tests.Server.Backups;
+
+namespace Torc.SystemTests.Backups;
+
+/// <summary>Backups of real nodes that die, and to places that fail. <c>TORC_NIGHTLY=1</c> kills in more backups.</summary>
+public sealed class BackupTests
+{
+    private const string Page = "backup.md", Pace = "backup-bytes-per-second-max", Slow = "64kb", Fast = "1gb";
+    private static readonly int Rounds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 12 : 1;
+
+    [SystemFact]
+    public void A_cluster_is_backed_up_whichever_node_dies()
+    {
+        using var place = new TemporaryDirectory();
+        using TorcCluster cluster = TorcCluster.Start(3, [$"--backup-place={place.Path}", .. BackupClient.Quick]);
+        using var terminal = new PageTerminal(cluster.Nodes);
+        terminal.Alias("/mnt/share/torc", place.Path);
+        List<KnownKeys> keys = [new("user", 2_000, 500)];
+        keys[0].Write(cluster[0]);
+        TakeThePage(terminal, cluster);
+        for (int round = 0; round < Rounds; round++)
+        {
+            keys.Add(new KnownKeys($"round-{round}", 2_000, 500));
+            KillInTheMiddle(cluster, keys[^1], victim: round % 3, comesBack: round < Rounds - 1);
+        }
+        TorcNode[] left = [.. cluster.Nodes.Where(static node => node.IsRunning)];
+
+        // Both go on with the schedule, and remove what is older than is kept.
+        string before = left[0].Status("last_complete").Text;
+        left[0].Backup("SCHEDULE", "1s");
+        left[0].Backup("KEEP", "1s");
+        left[1].Until("the removal of old backups", () => left[1].Backup("LIST").Items.All(backup => string.CompareOrdinal(backup["id"]!.Text, before) > 0));
+        left[0].Backup("SCHEDULE", "OFF");
+        left[0].Backup("KEEP", "FOREVER");
+        left[0].Until("the end of the last one", () => left[0].Status("under_way").Text.Length == 0);
+        left[0].RestoreAndCheck([place.Path], [.. keys]);
+    }
+
+    [SystemFact]
+    public void An_encrypted_node_goes_on_while_S3_is_down_and_tells_of_the_gap()
+    {
+        using var server = new S3StandIn();
+        using var secrets = new TemporaryDirectory();
+        File.WriteAllText(secrets.Sub("keys"), new string('7', 64));
+        File.WriteAllLines(secrets.Sub("torc.conf"), [.. server.Settings.Select(static setting => $"{setting.Key} = {setting.Value}"), $"encryption-key-file = {secrets.Sub("keys")}"]);
+        string config = $"--config={secrets.Sub("torc.conf")}";
+        using TorcCluster cluster = TorcCluster.Start(1, [config, "--backup-held-bytes-max=2mb", "--durability=everysec", .. BackupClient.Quick]);
+        (TorcNode node, KnownKeys keys, KnownKeys later) = (cluster[0], new KnownKeys("user", 1_000, 1_000), new KnownKeys("later", 100, 100));
+        node.Until("the place", () => node.Status("archive").Text == "off");
+        node.Backup("ARCHIVE", "ON");
+        keys.Write(node);
+        Archived(node);
+
+        server.IsDown = true;
+        node.Until("the gap", () =>
+        {
+            keys.Write(node);
+            node.Status("held_bytes").Integer.ShouldBeLessThanOrEqualTo(2 << 20);
+            return node.Status("problem").Text.Contains("the archive has a gap", StringComparison.Ordinal);
+        });
+        server.IsDown = false;
+        node.Until("the archive to begin anew", () => node.Status("problem").Text.Length == 0);
+        long moment = Archived(node);
+        node.Backup("MOMENTS").Items.Count.ShouldBe(2);
+        node.Get("/metrics").ShouldContain("torc_backup_archive_gaps_total 1");
+
+        // A clean stop sends the last writes.
+        node.Set("backup-archive-interval-ms", "3600000");
+        later.Write(node);
+        long last = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;
+        node.StopCleanly();
+        node.Process.Errors.ShouldNotContain(S3StandIn.SecretKey);
+        server.Objects.Values.Count(file => file.AsSpan().IndexOf(Encoding.ASCII.GetBytes(keys.Value(0)[..32])) >= 0).ShouldBe(0);
+        node.Restart();
+        node.RestoreAndCheck([config, $"--moment={moment}"], keys);
+        node.RestoreAndCheck([config, $"--moment={last}"], keys, later);
+    }
+
+    [SystemFact]
+    public void A_node_without_logs_says_so()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory");
+        using RespClient client = cluster[0].Connect();
+        client.Text("TORC.BACKUP", "TAKE").ShouldStartWith("ERR this node keeps its data in memory only");
+        client.Text("CONFIG", "SET", "backup-place", cluster[0].Directory)!.ShouldContain("immutable");
+    }
+
+    /// <summary>A moment after all writes so far, which the node's archive has.</summary>
+    private static long Archived(TorcNode node)
+    {
+        node.Until("the archive's base", () => node.Status("archived_until_ms").Integer > 0);
+        long moment = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 1;
+        node.Until("the archive", () => node.Status("archived_until_ms").Integer >= moment);
+        return moment;
+    }
+
+    private static void TakeThePage(PageTerminal terminal, TorcCluster cluster)
+    {
+        terminal.Take(Page, "torc backup take");
+        terminal.Take(Page, "torc backup schedule");
+        terminal.Take(Page, "torc backup keep");
+        terminal.Take(Page, "torc backup archive");
+        terminal.Take(Page, "torc backup status", until: "(?s)(moments of.*){3}");
+
+        // The next backup sends little, and again what the place has lost.
+        RespValue second = cluster[1].Await(cluster[1].Backup("TAKE").Text);
+        second["sent_bytes"]!.Integer.ShouldBeLessThan(second["bytes"]!.Integer / 10);
+        terminal.Take(Page, "torc backup list");
+        terminal.Take(Page, "torc backup verify");
+        cluster[0].Backup("ARCHIVE", "OFF");
+        cluster[0].Backup("SCHEDULE", "OFF");
+        FileInfo piece = new DirectoryInfo(cluster[0].Status("place").Text).GetFiles("*", SearchOption.AllDirectories).MaxBy(static file => file.Length)!;
+        File.WriteAllBytes(piece.FullName, new byte[piece.Length]);
+        terminal.Run("torc backup verify", exitCode: 1).ShouldContain($"{piece.Name} is damaged");
+        foreach (TorcNode node in cluster.Nodes)
+            node.Until("word of the damage", () => node.Status("problem").Text.Contains("was found damaged", StringComparison.Ordinal));
+        cluster[0].Await(cluster[0].Backup("TAKE").Text)["sent_bytes"]!.Integer.ShouldBeGreaterThanOrEqualTo(piece.Length);
+
+        using RespClient client = cluster[0].Connect();
+        client.Text("TORC.BACKUP", "REMOVE", "../policy").ShouldStartWith("ERR there is no backup with this id");
+        client.Text("ACL", "SETUSER", "app", "on", "nopass", "~*", "+@all", "-@admin").ShouldBe("OK");
+        client.Text("AUTH", "app", "any").ShouldBe("OK");
+        client.Text("TORC.BACKUP", "TAKE").ShouldStartWith("NOPERM");
+    }
+
+    /// <summary>All nodes are killed while they send, and one of them once more.</summary>
+    private static void KillInTheMiddle(TorcCluster cluster, KnownKeys keys, int victim, bool comesBack)
+    {
+        (TorcNode dying, TorcNode other) = (cluster[victim], cluster[(victim + 1) % 3]);
+        keys.Write(other);
+        Array.ForEach(cluster.Nodes, static node => node.Set(Pace, Slow));
+        string id = other.Backup("TAKE").Text;
+        other.Until("all to be at work", () => other.Listed(id)["nodes"]!.Items.All(static node => node["bytes"]!.Integer > 0));
+        other.Listed(id)["state"]!.Text.ShouldBe("under way");
+        cluster.KillAll();
+        Parallel.ForEach(cluster.Nodes, node => node.RestartWith($"--{Pace}={Slow}"));
+        dying.Kill();
+        foreach (TorcNode node in cluster.Nodes.Where(static node => node.IsRunning))
+            node.Set(Pace, Fast);
+
+        RespValue backup = other.Await(id);
+        backup["state"]!.Text.ShouldBe("complete", backup.ToString());
+        backup["nodes"]!.Items[victim]["problem"]!.Text.ShouldBe("it is down");
+        foreach (TorcNode node in comesBack ? cluster.Nodes : [])
+            node.RestartWithout($"--{Pace}={Slow}");
+    }
+}
