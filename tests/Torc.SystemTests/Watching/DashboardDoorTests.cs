@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
+using Torc.SystemTests.Tls;
 using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Watching;
@@ -47,6 +48,23 @@ public sealed class DashboardDoorTests : IDisposable
         Post(SlowLog, Mark, Login("default:long-password")).Code.ShouldBe(403);
 
         File.ReadAllText($"/proc/{cluster[0].Process.Id}/maps").ShouldNotContain("OpenTelemetry", customMessage: "a node without a collector has loaded the library");
+    }
+
+    [SystemFact]
+    public void A_certificate_logs_its_user_in_unless_it_is_a_node_s()
+    {
+        using var files = new CertificateSet();
+        using var directory = new TemporaryDirectory();
+        File.WriteAllLines(directory.Sub("users"), ["user default off", $"user {CertificateSet.ClientName} on +slowlog|get", "user db1 on >long-password +@all"]);
+        using TorcCluster cluster = TorcCluster.Start(
+            1, [$"--aclfile={directory.Sub("users")}", "--tls-clients=required", "--tls-auth-clients=yes", "--tls-http=optional", "--tls-auth-http=optional", "--tls-auth-clients-user=CN", .. files.NodeOptions(0)]);
+
+        LogIn("--cert", files.ClientCertificate, "--key", files.ClientKey).ShouldBe("""{"user":"billing","isGuest":false,"may":["slowlog|get"]}""");
+        LogIn("--cert", files.CertificateOf(1), "--key", files.KeyOf(1)).ShouldBe("Log in first.\n");
+        LogIn("--user", "db1:long-password").ShouldContain("have to show a certificate");
+
+        string LogIn(params string[] proof) =>
+            Tool.Run("curl", ["-sS", "--noproxy", "*", "-X", "POST", "-H", "Torc-Dashboard: 1", "--cacert", files.Authority, .. proof, $"https://127.0.0.1:{cluster[0].HttpPort}/dashboard/login"]).ShouldSucceed().Output;
     }
 
     private static (string, string) Login(string login) => ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}");
