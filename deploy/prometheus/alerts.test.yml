@@ -29,6 +29,9 @@ tests:
       - {series: 'torc_index_parts_given_up{job="torc", instance="a"}', values: 0x60}
       - {series: 'torc_tls_expiry_timestamp_seconds{job="torc", instance="a", certificate="node"}', values: 9000000x60}
       - {series: 'torc_tls_files_bad{job="torc", instance="a"}', values: 0x60}
+      - {series: 'torc_load_share{job="torc", instance="a", resource="processor"}', values: 0.6x60}
+      - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 0x30 1 0x30}
+      - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 1x60}
     promql_expr_test:
       - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
 
@@ -57,6 +60,9 @@ tests:
       - {series: 'torc_index_parts_given_up{job="torc", instance="a"}', values: 1x60}
       - {series: 'torc_tls_expiry_timestamp_seconds{job="torc", instance="a", certificate="node"}', values: 600000x60}
       - {series: 'torc_tls_files_bad{job="torc", instance="a"}', values: 1x60}
+      - {series: 'torc_load_share{job="torc", instance="a", resource="processor"}', values: 0.95x60}
+      - {series: 'torc_backup_problem{job="torc", instance="a"}', values: 1x60}
+      - {series: 'torc_backup_archive_gaps_total{job="torc", instance="a"}', values: 0x30 1x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 1h
@@ -77,3 +83,6 @@ tests:
           - {labels: '{alertname="TorcIndexGivenUp"}', value: 1}
           - {labels: '{alertname="TorcCertificateExpires"}', value: 1}
           - {labels: '{alertname="TorcTlsFilesBad"}', value: 1}
+          - {labels: '{alertname="TorcNodesBusy"}', value: 1}
+          - {labels: '{alertname="TorcBackupTrouble"}', value: 1}
+          - {labels: '{alertname="TorcArchiveGap"}', value: 1}

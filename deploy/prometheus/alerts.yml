@@ -127,3 +127,26 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its files of TLS, and would not start with them"
           description: Its log says what is wrong with them.
+
+      - alert: TorcNodesBusy
+        expr: avg by (job) (torc_load_share{resource="processor"}) > 0.9
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The nodes of {{ $labels.job }} are {{ $value | humanizePercentage }} busy"
+          description: Add nodes. If the cluster scales by itself, torc autoscale says why it does not now.
+
+      - alert: TorcBackupTrouble
+        expr: max by (job) (torc_backup_problem) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Backups of {{ $labels.job }} fail, are overdue, or their archive is behind"
+          description: torc backup status says what is wrong.
+
+      - alert: TorcArchiveGap
+        expr: sum by (job) (increase(torc_backup_archive_gaps_total[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The archive of {{ $labels.job }} broke off: some moments cannot be restored"
+          description: Mend the cause that torc backup status names, then take a backup.

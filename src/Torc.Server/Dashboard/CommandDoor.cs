@@ -35,6 +35,7 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
         ["torc.cluster|replace"] = false,
         ["torc.cluster|cancel"] = false,
         ["torc.cluster|request"] = false,
+        ["torc.autoscale|status"] = false,
         ["torc.repair|start"] = true,
         ["slowlog|get"] = true,
     };

@@ -14,7 +14,7 @@ internal static class ClusterFindings
     private const double FailureShareMin = 0.01;
 
     internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
-        ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), Failures(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
+        ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), Failures(cluster), Backups(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
             .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster))
         : [NoMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
 
@@ -101,6 +101,11 @@ internal static class ClusterFindings
             Nodes = nodes,
         };
     }
+
+    /// <summary>Most troubles of backups are those of the place, and all nodes tell them.</summary>
+    private static Finding? Backups(ClusterStatus cluster) => cluster.Nodes.FirstOrDefault(static node => node.Vitals?.Backup is { Problem.Length: > 0 }) is { } first
+        ? new Finding(Severity.Warning, "backup", "Backups are in trouble", $"Node {first.Id} says: {first.Vitals!.Backup!.Problem.TrimEnd('.')}.", "Look at 'torc backup status'. When the cause is mended, take one with 'torc backup take'.")
+        : null;
 
     private static Finding? Change(ClusterStatus cluster, Outlook outlook)
     {

@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Commands.Server;
 using Torc.Node.Control;
+using Torc.Server.Backups;
 using Torc.Server.Hosting;
 using Torc.Server.Hosting.Shards;
 
@@ -63,7 +64,7 @@ internal sealed class NodeWatch(TorcNode node, string? directory)
     }
 
     /// <param name="seconds">Of history.</param>
-    internal NodeVitals Vitals(StorageTotals totals, int seconds)
+    internal NodeVitals Vitals(StorageTotals totals, BackupState? backup, int seconds)
     {
         (long free, long size) = DiskRoom();
         return new NodeVitals
@@ -81,6 +82,7 @@ internal sealed class NodeWatch(TorcNode node, string? directory)
             DamagedSegments = totals.Sum(static shard => shard.SegmentsDamaged),
             HintBytes = totals.HintBytes.Values.Sum(),
             IndexPartsGivenUp = node.Indexes.Figures.GivenUp,
+            Backup = backup is null ? null : new BackupVitals(backup.Policy.EveryMs, backup.UnderWay.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs, backup.Problem),
             Work = Work.All,
         };
     }

@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Core.Scaling;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Control;
 
@@ -23,6 +24,7 @@ internal static class Outlooks
             isShort += spare < 0 ? 1 : 0;
             atRisk += spare == 0 && !Array.TrueForAll(replicas, static replica => replica.Counts) ? 1 : 0;
         }
+        ScalingPolicy scaling = ScalingState.Of(map).Policy;
         return new Outlook
         {
             Members = [.. map.Nodes.Select(node =>
@@ -30,6 +32,7 @@ internal static class Outlooks
             PartitionsShort = isShort,
             PartitionsAtRisk = atRisk,
             Candidates = [.. view.Candidates.Select(static node => node.PeerAddress)],
+            Scaling = new ScalingOutlook(scaling.Word, scaling.NodesMin, scaling.NodesMax),
             IsChanging = map.IsChanging,
             Waits = ChangeWaits.Of(view),
         };

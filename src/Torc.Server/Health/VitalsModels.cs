@@ -61,9 +61,21 @@ public sealed record NodeVitals
 
     public long IndexPartsGivenUp { get; init; }
 
+    /// <summary>Null from a node without a <c>backup-place</c>.</summary>
+    public BackupVitals? Backup { get; init; }
+
     /// <summary>What goes on, then the last that ended, newest first.</summary>
     public IReadOnlyList<Work> Work { get; init => field = value ?? []; } = [];
 }
+
+/// <summary>Times are Unix milliseconds, and 0 where there is none.</summary>
+/// <param name="EveryMs">Between scheduled backups.</param>
+/// <param name="Problem">In words; empty when all is well.</param>
+public sealed record BackupVitals(long EveryMs, bool IsUnderWay, long LastCompleteMs, long ArchivedUntilMs, string Problem);
+
+/// <summary>What the controller of scaling was told. Its reasons are for who may run <c>TORC.AUTOSCALE STATUS</c>.</summary>
+/// <param name="Mode">off, suggest, on or paused.</param>
+public sealed record ScalingOutlook(string Mode, int NodesMin, int NodesMax);
 
 /// <summary>What the answering node thinks of a member.</summary>
 /// <param name="Role">normal, joining, leaving or gone.</param>
@@ -83,6 +95,8 @@ public sealed record Outlook
 
     /// <summary>Peer addresses of nodes that wait for <c>torc join</c>.</summary>
     public IReadOnlyList<string> Candidates { get; init => field = value ?? []; } = [];
+
+    public ScalingOutlook? Scaling { get; init; }
 
     public bool IsChanging { get; init; }
 

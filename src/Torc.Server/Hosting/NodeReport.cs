@@ -131,7 +131,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                 .Select(static lag => new LagStatus(lag.DataCentre, lag.BehindMicros / 1e6, lag.HintBytes))],
             UptimeSeconds = host.Surroundings.UptimeSeconds,
             Problem = Problem(host, totals),
-            Vitals = host.Watch.Vitals(totals, seconds),
+            Vitals = host.Watch.Vitals(totals, host.Surroundings.BackupHost?.State, seconds),
         };
         return host.View.Standing switch
         {

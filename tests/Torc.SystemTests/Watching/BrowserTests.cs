@@ -12,7 +12,8 @@ public sealed class BrowserTests
     {
         using var directory = new TemporaryDirectory();
         File.WriteAllLines(directory.Sub("users"), ["user default off", "user root on >pässword ~* &* +@all", "user viewer on >looking +info"]);
-        string[] options = ["--partitions=8", $"--aclfile={directory.Sub("users")}", "--slowlog-log-slower-than=0", "--slowlog-max-len=10000"];
+        using var backups = new TemporaryDirectory();
+        string[] options = ["--partitions=8", $"--backup-place={backups.Path}", $"--aclfile={directory.Sub("users")}", "--slowlog-log-slower-than=0", "--slowlog-max-len=10000"];
         using TorcCluster cluster = TorcCluster.Start(3, id => [$"--audit-log={directory.Sub($"audit-{id}")}"], options);
         using TorcNode joiner = cluster.AddJoiner(options);
         joiner.Start();

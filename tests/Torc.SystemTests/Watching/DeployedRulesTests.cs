@@ -39,10 +39,12 @@ public sealed class DeployedRulesTests
     public void A_node_has_every_metric_that_they_name()
     {
         using var certificates = new CertificateSet();
-        using TorcCluster cluster = TorcCluster.Start(1, ["--tls-clients=optional", .. certificates.NodeOptions(0)]);
+        using var backups = new TemporaryDirectory();
+        using TorcCluster cluster = TorcCluster.Start(1, [$"--backup-place={backups.Path}", "--tls-clients=optional", .. certificates.NodeOptions(0)]);
         using (RespClient client = cluster[0].Connect())
             client.Text("SET", "a", "b").ShouldBe("OK");
-        string page = cluster[0].Get("/metrics");
+        string page = "";
+        Wait.Until("the node to have measured its load", () => (page = cluster[0].Get("/metrics")).Contains("torc_load_share{", StringComparison.Ordinal));
 
         // A family of peers or data centres has no sample on a node that is alone.
         string[] known = [.. Found(page, @"(?m)^# TYPE (\w+) (?:gauge|counter)"), .. Found(page, @"(?m)^(\w+)")];

@@ -1,5 +1,5 @@
 // The frame around the pages: which one is open, when it is refreshed, and what its buttons do.
-// A page has view(), and may have load(), whose result view() gets, and the right that load() takes.
+// A page has view(), and may have load(), whose result view() gets, and the right that load() takes; with isShownWithout, view() does not wait for it.
 
 import * as api from "./api.mjs";
 import * as changes from "./changes.mjs";
@@ -83,8 +83,8 @@ function draw() {
 }
 
 function content(page) {
-  if (!page.load)
-    return page.view();
+  if (!page.load || page.isShownWithout)
+    return page.view(state.extra?.value);
   if (page.right && !may(page.right))
     return locked(page.right);
   return state.extra?.error ? h("section.card", empty("warning", "This cannot be shown", state.extra.error.message))

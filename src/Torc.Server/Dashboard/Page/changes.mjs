@@ -1,13 +1,25 @@
 // Changes and repairs: what goes on, what can be started, and what was.
 
+import * as api from "./api.mjs";
 import { h } from "./dom.mjs";
 import { count, moment, NONE, plural, span } from "./format.mjs";
 import { card, changeButton, empty, heading, icon, nameOf, table } from "./parts.mjs";
 import { state } from "./state.mjs";
+import { SCALING_RIGHT, scalingCard } from "./upkeep.mjs";
 
 const ENDED_SHOWN_MAX = 12;
 
-export function view() {
+export const right = SCALING_RIGHT, isShownWithout = true;
+
+function isScaled() {
+  return (state.cluster.outlook?.scaling.mode ?? "off") !== "off";
+}
+
+export function load() {
+  return isScaled() ? api.run("TORC.AUTOSCALE", "STATUS") : null;
+}
+
+export function view(scaling) {
   const { outlook, nodes, answeredBy } = state.cluster;
   // Each node sees a change; one of them is enough to tell of it.
   const work = nodes.flatMap(node => (node.vitals?.work ?? []).filter(({ kind }) => kind !== "change" || node.id === answeredBy).map(work => ({ ...work, node: node.id })));
@@ -19,6 +31,7 @@ export function view() {
     outlook && h("div.offers", join(outlook),
       offer("Take a node out", "What it holds is copied to the others first.", h("a.button", { href: "#nodes" }, "Choose a node")),
       offer("Repair", "Nodes compare their copies all the time. This has it done now.", changeButton("Repair…", ["repair"]))),
+    isScaled() && scalingCard(scaling),
     card("Lately", ended.length === 0 ? empty("changes", "Nothing yet", "A node remembers what has ended since it started.") : table(["What", "Ended", "#Took", "Outcome"], ended.map(past))),
   ];
 }

@@ -5,6 +5,7 @@ import { h } from "./dom.mjs";
 import { bytes, count, micros, moment, NONE, percent, plural, span, sum } from "./format.mjs";
 import { badge, changeButton, gauge, icon, nameOf } from "./parts.mjs";
 import { conditionOf, state } from "./state.mjs";
+import { backupSummary, scalingSummary } from "./upkeep.mjs";
 
 const CHANGES = { join: "Show the plan to join", remove: "Show the plan to remove", replace: "Show the plan to replace", cancel: "Cancel the change" };
 
@@ -20,6 +21,7 @@ export function view() {
     outlook && tiles(),
     h("div.nodes", nodes.toSorted((one, other) => nodes.length > NODES_SHOWN_MAX ? (one.state === "up") - (other.state === "up") : 0).slice(0, NODES_SHOWN_MAX).map(nodeCard)),
     nodes.length > NODES_SHOWN_MAX && h("p.centred", h("a", { href: "#nodes" }, `All ${nodes.length} nodes`)),
+    outlook && h("div.offers", scalingSummary(), backupSummary()),
   ];
 }
 

@@ -94,6 +94,15 @@ async function lookBehind(page, redis) {
   }
 }
 
+async function seeUpkeep(page, redis) {
+  await redis.call("TORC.BACKUP", "TAKE");
+  await redis.call("TORC.AUTOSCALE", "SUGGEST");
+  await press(page, "link", "Overview");
+  await see(page, "The last is from");
+  await press(page, "link", "See its reasons");
+  await see(page, /^suggest · .* no provisioner$/);
+}
+
 async function repairAndLeave(page) {
   await press(page, "link", "Changes");
   await press(page, "button", "Repair…");
@@ -126,7 +135,7 @@ async function main() {
     page.on("pageerror", (error) => wrongs.push(error.stack));
     page.on("console", (message) => message.text().startsWith("Failed to load resource") || wrongs.push(message.text())); // what the policy forbids is told here
     page.on("request", (request) => request.url().startsWith(`${origin}/`) || wrongs.push(request.url()));
-    for (const step of [lookAsViewer, join, lookBehind, repairAndLeave, seeNodesDie]) {
+    for (const step of [lookAsViewer, join, lookBehind, repairAndLeave, seeUpkeep, seeNodesDie]) {
       await step(page, redis).finally(() => assert.deepEqual(wrongs, []));
     }
     console.log("ok");

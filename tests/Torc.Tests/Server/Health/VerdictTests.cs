@@ -29,6 +29,7 @@ public sealed class VerdictTests
         ["no-http"] = (static node => node with { State = "down", Problem = "no answer in time", Vitals = null }, Severity.Warning, "Node 1 serves, but does not tell how it is"),
         ["failures"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 10, 0, 0, 0) } }, Severity.Warning, "5 % of the requests of the last ten seconds failed"),
         ["dc-behind"] = (static node => node with { RemoteDataCentres = [new("dc2", 42, 0)] }, Severity.Warning, "Data centre dc2 is 42 s behind dc1"),
+        ["backup"] = (static node => node with { Vitals = new() { Backup = new(0, false, 0, 0, "the scheduled backup is overdue") } }, Severity.Warning, "Backups are in trouble"),
         ["catching-up"] = (static node => node with { State = "incomplete", Problem = "they catch up", IncompletePartitions = 3 }, Severity.Notice, "Node 1 is catching up"),
         ["busy"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 1, 0, 0, 1.9) } }, Severity.Notice, "Node 1 uses all its processors"),
         ["versions"] = (static node => node with { Version = "0.2.0" }, Severity.Notice, "Nodes run different versions"),
