@@ -1,4 +1,5 @@
 using Torc.Core.Membership;
+using Torc.Node.HotKeys;
 using Torc.Node.Indexes;
 using Torc.Node.Subscriptions;
 
@@ -74,6 +75,8 @@ public sealed record NodeOptions
     public long ProcessBytesMax { get; init; }
 
     public SearchOptions Search { get; init; } = new();
+
+    public HotKeyOptions HotKeys { get; init; } = new();
 
     /// <summary>A map-reduce that has not ended by then is answered TIMEOUT.</summary>
     public int MapReduceTimeoutMs { get; init; } = 300_000;

@@ -19,6 +19,7 @@ using Torc.Node.Commands.MapReduce;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Control;
+using Torc.Node.HotKeys;
 using Torc.Node.Indexes;
 using Torc.Node.Jobs;
 using Torc.Node.Monitoring;
@@ -71,6 +72,7 @@ public sealed class TorcNode
         Topology = new TopologyWatch(this);
         Broker = new Broker(this);
         Indexes = new NodeIndexes(this);
+        HotKeys = new NodeHotKeys(this);
     }
 
     public NodeIdentity Identity { get; private set; }
@@ -129,6 +131,8 @@ public sealed class TorcNode
     public Broker Broker { get; }
 
     public NodeIndexes Indexes { get; }
+
+    public NodeHotKeys HotKeys { get; }
 
     public ClusterView View => Control.View;
 

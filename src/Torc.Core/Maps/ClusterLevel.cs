@@ -61,5 +61,8 @@ public static class ClusterLevel
     /// <summary>From this level on nodes tell each other their load, and a map can hold the state of the controller.</summary>
     public const byte Scaling = 5;
 
+    /// <summary>From this level on requests on a hot key share their way, and nodes tell each other their hot keys.</summary>
+    public const byte HotKeys = 5;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

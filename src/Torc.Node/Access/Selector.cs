@@ -116,14 +116,14 @@ internal sealed class Selector
     private static bool HasOpenBracket(ReadOnlySpan<byte> pattern) =>
         pattern.LastIndexOf((byte)'[') is >= 0 and int last && (!pattern[last..].Contains((byte)']') || pattern.Contains((byte)'\\'));
 
-    private bool AllowsKey(ReadOnlySpan<byte> key, KeyRights needed)
+    public bool AllowsKey(ReadOnlySpan<byte> key, KeyRights needed)
     {
         foreach ((byte[] pattern, KeyRights rights) in _keys)
         {
             if ((rights & needed) == needed && GlobPattern.Matches(pattern, key))
                 return true;
         }
-        return false;
+        return _hasAllKeys;
     }
 
     private string? AddKeys(string rule)

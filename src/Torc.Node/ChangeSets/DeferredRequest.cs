@@ -5,10 +5,26 @@ using Torc.Storage;
 namespace Torc.Node.ChangeSets;
 
 /// <summary>A request on a key of a set that is not over.</summary>
-internal sealed class DeferredRequest(Shard shard, Request request) : ISetWaiter
+internal sealed class DeferredRequest : ISetWaiter
 {
-    public void Resume(ColdRead? finished) => shard.Execute(request);
+    private readonly Shard _shard;
+    private readonly Request _request;
 
-    public void GiveUp() => shard.Replies.Error(
-        request, "UNAVAILABLE a unit of commands was left half done on this key, and too few replicas answer to finish it; try again later", refused: true);
+    public DeferredRequest(Shard shard, Request request)
+    {
+        (_shard, _request) = (shard, request);
+        shard.Hot.Tamed.Deferred++;
+    }
+
+    public void Resume(ColdRead? finished)
+    {
+        _shard.Hot.Tamed.Deferred--;
+        _shard.Route(_request);
+    }
+
+    public void GiveUp()
+    {
+        _shard.Hot.Tamed.Deferred--;
+        _shard.Replies.Error(_request, "UNAVAILABLE a unit of commands was left half done on this key, and too few replicas answer to finish it; try again later", refused: true);
+    }
 }

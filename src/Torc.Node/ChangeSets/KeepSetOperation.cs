@@ -106,7 +106,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
             case ApplyOutcome.Promised or ApplyOutcome.LacksBase:
                 End();
                 if (_request is { MayBeMade: true, Owner: null })
-                    Shard.Execute(_request);
+                    Shard.Route(_request);
                 else
                     Shard.Replies.Send(_request, "$-1\r\n"u8, refused: false); // another coordinator has the keys
                 break;
@@ -227,7 +227,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
             return;
         _request.MayBeMade = true;
         if (_request.Owner is null)
-            Shard.Execute(_request);
+            Shard.Route(_request);
         else
             Shard.Replies.Error(_request, "TIMEOUT too few copies take the set", refused: false);
     }

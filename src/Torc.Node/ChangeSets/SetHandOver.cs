@@ -11,7 +11,7 @@ internal sealed class SetHandOver(Shard shard, ChangeSet set) : IRequestOwner
     {
         Request request = SetFinisher.NewRequest(shard, KeepSetCommand.Name, this);
         SetFinisher.Ask(request, set.WholeIn(shard), shard);
-        shard.Execute(request);
+        shard.Route(request);
     }
 
     public void OnEnded(Request request, ReadOnlySpan<byte> reply)

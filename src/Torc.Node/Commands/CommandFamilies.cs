@@ -5,6 +5,7 @@ using Torc.Node.Commands.Connection;
 using Torc.Node.Commands.Dumps;
 using Torc.Node.Commands.Geo;
 using Torc.Node.Commands.Hashes;
+using Torc.Node.Commands.HotKeys;
 using Torc.Node.Commands.HyperLogLogs;
 using Torc.Node.Commands.Items;
 using Torc.Node.Commands.Json;
@@ -115,6 +116,7 @@ public static class CommandFamilies
         .. InfoCommand.Specs,
         .. SlowLogCommands.Specs,
         .. LatencyCommands.Specs,
+        .. HotKeysCommands.Specs,
         .. MonitorCommand.Specs,
         .. DebugCommand.Specs,
         .. ShutdownCommand.Specs,

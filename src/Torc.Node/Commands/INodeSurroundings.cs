@@ -137,6 +137,9 @@ public interface INodeSurroundings
 
     IReadOnlyList<ClientDescription> Clients { get; }
 
+    /// <summary>A clock that goes on within a turn, to tell people what a key costs. It stands where nobody measures.</summary>
+    long ClockNanos => 0;
+
     /// <summary>Null where nobody runs SQL.</summary>
     ISqlRunner? Sql => null;
 

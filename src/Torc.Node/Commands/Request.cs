@@ -125,6 +125,21 @@ public sealed class Request
     /// <summary>Who made this request, when no client did.</summary>
     internal IRequestOwner? Owner { get; set; }
 
+    /// <summary>Who has to hear of its reply, beside its session.</summary>
+    internal IReplyTaker? Taker { get; set; }
+
+    /// <summary>It stands for several requests on a hot key. It has the session of one of them, and only <see cref="Taker"/> gets its reply.</summary>
+    internal bool IsForMany { get; set; }
+
+    /// <summary>It is a sample that stands for so many requests; 0: it is none.</summary>
+    internal ushort SampleWeight { get; set; }
+
+    /// <summary>The shard's hot keys have to hear of its reply.</summary>
+    internal bool IsWatched => Taker is not null || SampleWeight > 0;
+
+    /// <summary>The connection whose change it is, when that is one of this node; else 0.</summary>
+    internal long Author => IsForMany ? 0 : Session?.Id ?? 0;
+
     public ReadOnlySpan<byte> Key => Arguments[KeyIndex];
 
     /// <summary>Its level counts only replicas in the data centre of the node that its client is connected to.</summary>
@@ -187,6 +202,7 @@ public sealed class Request
         Call = null;
         Owner = null;
         Aside = null;
+        (Taker, IsForMany, SampleWeight) = (null, false, 0);
         Ticket = 0;
         Part = 0;
         OriginNode = 0;

@@ -53,4 +53,23 @@ public static class Router
         }
         return best;
     }
+
+    /// <summary>The same for a read of a hot key. When it has to travel, a number chooses among the replicas that are as willing as the nearest, in its data centre.</summary>
+    public static int AnyReader(ClusterView view, int partition, bool selfComplete, bool isLocal, ulong choice)
+    {
+        int nearest = Coordinator(view, CommandKind.Read, partition, selfComplete, isLocal);
+        if (nearest == None || nearest == view.Self)
+            return nearest;
+        ClusterMap map = view.Map!;
+        ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
+        Span<ushort> alike = stackalloc ushort[replicas.Length];
+        int count = 0;
+        foreach (ushort node in replicas)
+        {
+            bool qualifies = node != view.Self && view.IsUp(node) && view.IsPeerComplete(node, partition);
+            if (qualifies && map.DataCentreOf(node) == map.DataCentreOf((ushort)nearest) && view.ReluctanceOf(node) == view.ReluctanceOf((ushort)nearest))
+                alike[count++] = node;
+        }
+        return alike[(int)(choice % (uint)count)];
+    }
 }

@@ -1,4 +1,5 @@
 using Torc.Node.Commands;
+using Torc.Node.HotKeys;
 using Torc.Node.Parts;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
@@ -27,6 +28,8 @@ internal sealed class JobDesk(Shard shard)
             shard.Park(new Pause(shard, request), (request.Aside is { } work ? Wait.Aside(work) : Wait.ForOthers).Cold);
         else if (order.Purpose == JobPurpose.Cancel)
             Cancel(request, order.Id);
+        else if (order.Purpose == JobPurpose.HotKeys)
+            ListHotKeys(request);
         else
             Run(request, order);
     }
@@ -39,6 +42,12 @@ internal sealed class JobDesk(Shard shard)
     {
         _running.GetValueOrDefault(id)?.Abandon();
         shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+    }
+
+    private void ListHotKeys(Request request)
+    {
+        HotKeyListing.Write(shard.Replies.Begin(request), shard.Node.HotKeys);
+        shard.Replies.End(request);
     }
 
     private void Run(Request request, in JobOrder order)

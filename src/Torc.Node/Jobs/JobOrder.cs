@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Node.HotKeys;
 
 namespace Torc.Node.Jobs;
 
@@ -31,6 +32,9 @@ public enum JobPurpose : byte
 
     /// <summary>Never sent to another node: answered when others have had their turn.</summary>
     Pause = 9,
+
+    /// <summary>The hot keys of the whole node (<see cref="HotKeyListing"/>), in the place of a <see cref="JobAnswer"/>.</summary>
+    HotKeys = 10,
 }
 
 /// <summary>
@@ -90,7 +94,7 @@ internal readonly record struct JobOrder(JobPurpose Purpose, ushort Node, ushort
             Partitions = ReadPartitions(ref from),
             Keys = from.TakeRest().ToArray(),
         };
-        return !from.Failed && order is { Purpose: >= JobPurpose.Compute and <= JobPurpose.Pause, MsLeft: >= 0 }
+        return !from.Failed && order is { Purpose: >= JobPurpose.Compute and <= JobPurpose.HotKeys, MsLeft: >= 0 }
             && !order.Partitions.AsSpan().ContainsAnyExceptInRange((ushort)0, (ushort)(partitionCount - 1));
     }
 

@@ -45,7 +45,7 @@ public sealed class KeyCounters
 
     internal void Evict() => _evicted++;
 
-    internal void Change() => _changes++;
+    internal void Change(int count = 1) => _changes += count;
 
     internal void SawDeadline(byte keyspace, long msToLive)
     {

@@ -57,7 +57,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         if (context.Changed)
         {
             DecodeDelta(context, out RowView delta);
-            shard.Rows.Author = request.Session?.Id ?? 0;
+            shard.Rows.Author = request.Author;
             // What Redis allows in a full memory finds room as long as there is any.
             ApplyResult applied = request.Spec.Has(CommandFlags.DenyOutOfMemory)
                 ? shard.Rows.Apply(key, delta, context.Row, record.Place, shard.Outbox)
@@ -267,7 +267,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
             Events = KeyEvents.Of(context, delta);
         if (!HasRoom(delta, row))
             return;
-        Shard.Rows.Author = Request.Session?.Id ?? 0;
+        Shard.Rows.Author = Request.Author;
         ApplyResult applied = isLocal
             ? Shard.Rows.Apply(RecordKey, delta, row, place, Shard.Outbox)
             : Shard.Apply(RecordKey, delta, Finished);

@@ -108,7 +108,7 @@ internal class ExactOperation : ReadThenWriteOperation
     {
         Request request = Request;
         request.MayBeMade |= WasSent;
-        Shard.Execute(request);
+        Shard.Route(request);
         End();
     }
 
@@ -369,7 +369,7 @@ internal class ExactOperation : ReadThenWriteOperation
         if (!HasRoom(made, row))
             return;
         LastWrite follows = LastWriter.Of(Shard, row, made, last, _edit, _difference);
-        ApplyResult applied = ApplyHere(made, row, _joined.Count > 0 ? 0 : Request.Session?.Id ?? 0);
+        ApplyResult applied = ApplyHere(made, row, _joined.Count > 0 ? 0 : Request.Author);
         if (applied.Outcome != ApplyOutcome.Applied)
         {
             OnNotApplied(applied);

@@ -24,6 +24,8 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
 
     public ForwardLine Line { get; } = new(request.Session, request.OriginNode, request.GateKey);
 
+    public override Request? Subject => request;
+
     /// <summary>It is not under way: see <see cref="RefusedForwards"/>.</summary>
     public bool IsWaiting { get; private set; }
 
@@ -165,17 +167,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     /// <summary>Another node answers for it, after its own log: nothing here is to be waited for.</summary>
     private void PassOn(in ForwardReply reply)
     {
-        if (request.Session is null)
-        {
-            Shard.Replies.Send(request, reply.Reply, refused: false);
-        }
-        else
-        {
-            Shard.Unsettled.Ended(request);
-            ByteWriter bytes = Shard.Outbox.ReplyBytes;
-            Shard.Outbox.ReadyReplies.Add(new SessionReply(request, bytes.Length, reply.Reply.Length));
-            bytes.Write(reply.Reply);
-        }
+        Shard.Replies.SendReady(request, reply.Reply);
         End();
     }
 

@@ -117,12 +117,14 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
                 OnStart();
                 break;
             case KeyGate.Entry.Full:
-                Refuse("BUSY too many commands wait for this key; try again later");
+                Refuse(CommandErrors.KeyBusy);
                 break;
         }
         if (!IsEnded)
             Register();
     }
+
+    public override Request? Subject => Request;
 
     public override void Approach() => ProcessorCache.Prefetch(Request, Request.ApproachedBytes);
 
@@ -275,7 +277,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     {
         Request request = Request;
         End();
-        Shard.Execute(request);
+        Shard.Route(request);
     }
 
     protected void End()

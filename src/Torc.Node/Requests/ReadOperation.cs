@@ -83,7 +83,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     }
 
     /// <summary>What RENAME and COPY read on their way is no look-up by a client.</summary>
-    private static void Count(Shard shard, Request request, bool found)
+    public static void Count(Shard shard, Request request, bool found)
     {
         if (request.Spec.Has(CommandFlags.Internal))
             return;
@@ -219,7 +219,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (isStillHere)
             Shard.RunExactly(request);
         else
-            Shard.Execute(request);
+            Shard.Route(request);
     }
 
     private void RefuseAll(string error)

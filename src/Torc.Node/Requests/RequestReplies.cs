@@ -25,15 +25,23 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
         return target;
     }
 
-    public void End(Request request, bool refused = false)
+    /// <param name="request">To be answered.</param>
+    /// <param name="refused">The reply proves that nothing was applied.</param>
+    /// <param name="isReady">It tells of no record here, and need not wait for the log.</param>
+    public void End(Request request, bool refused = false, bool isReady = false)
     {
         shard.Unsettled.Ended(request);
         if (request.Session is not null)
         {
             Outbox outbox = shard.Outbox;
+            if (request.IsWatched && shard.Hot.Takes(request, outbox.ReplyBytes.Written[_start..], isReady))
+            {
+                outbox.ReplyBytes.Truncate(_start);
+                return;
+            }
             if (_start > _bytesMax)
                 Drop(request, outbox.ReplyBytes, _start);
-            outbox.Replies.Add(new SessionReply(request, _start, outbox.ReplyBytes.Length - _start));
+            (isReady ? outbox.ReadyReplies : outbox.Replies).Add(new SessionReply(request, _start, outbox.ReplyBytes.Length - _start));
             return;
         }
         if (request.Owner is { } owner)
@@ -46,10 +54,10 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
         routing.AnswerForwarded(request, refused, _forwarded.Written);
     }
 
-    public void Send(Request request, ReadOnlySpan<byte> reply, bool refused)
+    public void Send(Request request, ReadOnlySpan<byte> reply, bool refused, bool isReady = false)
     {
         Begin(request).Write(reply);
-        End(request, refused);
+        End(request, refused, isReady);
     }
 
     /// <summary>Answers at once, whatever the log has: only for what no client is told by this.</summary>
@@ -61,6 +69,8 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
             return;
         }
         shard.Unsettled.Ended(request);
+        if (request.IsWatched && shard.Hot.Takes(request, reply, isReady: true))
+            return;
         ByteWriter bytes = shard.Outbox.ReplyBytes;
         shard.Outbox.ReadyReplies.Add(new SessionReply(request, bytes.Length, reply.Length));
         bytes.Write(reply);

@@ -47,7 +47,8 @@ internal sealed class RequestRouting(Shard shard)
 
     /// <param name="request">Of a client, or forwarded.</param>
     /// <param name="maySendOn">Its forwarder knows less of the partition's replicas than this node: it may go further. Each hop knows more, so it ends.</param>
-    public void Route(Request request, bool maySendOn)
+    /// <param name="chosen">A replica that may coordinate it, in the place of the usual one.</param>
+    public void Route(Request request, bool maySendOn, int chosen = Router.None)
     {
         if ((shard.View.Refusal ?? (shard.Operations.IsFull ? BusyError : null)) is { } refusal)
         {
@@ -60,7 +61,7 @@ internal sealed class RequestRouting(Shard shard)
             return;
         }
         bool forwarded = request.Session is null && request.Owner is null;
-        int coordinator = Router.Coordinator(shard.View, request.Kind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
+        int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.Kind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Part || CanRunForwarded(request)));
         if (here)
             shard.RunHere(request);

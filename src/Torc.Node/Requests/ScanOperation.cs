@@ -60,7 +60,7 @@ internal sealed class ScanOperation : Operation, IResumable
         if (!map.IsReplica(_request.Partition, Shard.View.Self) || !Shard.IsComplete(_request.Partition))
         {
             End();
-            Shard.Execute(_request);
+            Shard.Route(_request);
             return;
         }
         _asked = _passed = _answered = ReplicaSet.Empty;

@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Commands;
 using Torc.Node.Peers.Messages;
 using Torc.Storage;
 
@@ -37,6 +38,9 @@ internal abstract class Operation(Shard shard)
     public ulong Number { get; set; }
 
     public long DeadlineMicros { get; set; }
+
+    /// <summary>The request on one key that it runs or has passed on, if any.</summary>
+    public virtual Request? Subject => null;
 
     /// <summary>Begins to bring what the handling of an answer will look at beside this object towards the processor.</summary>
     public virtual void Approach()

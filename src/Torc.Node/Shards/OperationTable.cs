@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Commands;
 using Torc.Node.Hints;
 using Torc.Node.Requests;
 
@@ -76,6 +77,16 @@ internal sealed class OperationTable(int operationsMax)
                 return true;
         }
         return false;
+    }
+
+    /// <summary>Those under way on a key, here or at another coordinator.</summary>
+    public IEnumerable<Request> RequestsOn(ulong gateKey)
+    {
+        for (int slot = 0; slot < _used; slot++)
+        {
+            if (_operations[slot]?.Subject is { } request && request.GateKey == gateKey)
+                yield return request;
+        }
     }
 
     public Operation? Find(ulong id)

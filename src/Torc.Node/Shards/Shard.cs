@@ -14,6 +14,7 @@ using Torc.Node.Control;
 using Torc.Node.Copies;
 using Torc.Node.Eviction;
 using Torc.Node.Hints;
+using Torc.Node.HotKeys;
 using Torc.Node.Indexes;
 using Torc.Node.Monitoring;
 using Torc.Node.Parts;
@@ -34,7 +35,6 @@ public sealed class Shard
     private readonly bool[] _behind;
     private readonly RequestRouting _routing;
     private readonly RequestRuns _runs;
-    private readonly PeerReplies _peerReplies;
     private readonly MapChange _mapChange;
     private readonly ShardRepair _repair;
     private readonly ExpirySweep _expiry;
@@ -68,7 +68,7 @@ public sealed class Shard
         _routing = new RequestRouting(this);
         _runs = new RequestRuns(this);
         Replies = new RequestReplies(this, _routing);
-        _peerReplies = new PeerReplies(this);
+        Hot = new ShardHotKeys(this, new PeerInputs(this, _routing));
         _mapChange = new MapChange(this);
         Operations = new OperationTable(node.Options.OperationsMax);
         RepairBudget = new RepairBudget(RepairBytesPerSecond);
@@ -189,6 +189,8 @@ public sealed class Shard
 
     private long RepairBytesPerSecond => Math.Max(Options.RepairBytesPerSecondMax / Node.Identity.ShardCount, 1);
 
+    internal ShardHotKeys Hot { get; }
+
     internal KeyGate Gate { get; }
 
     /// <summary>Keys that blocked clients wait for.</summary>
@@ -253,6 +255,7 @@ public sealed class Shard
 
     public void EndTurn()
     {
+        Hot.Tamed.OnTurnEnding();
         Eviction.OnTurnEnded();
         _completeness.Save(this);
         ReadsOfTurn.Clear();
@@ -261,29 +264,17 @@ public sealed class Shard
     /// <summary>Brings what inputs will look at towards the processor before they run.</summary>
     public Approaches Approaches { get; }
 
-    /// <summary>A request of this node's own client, or one that a peer forwarded here.</summary>
-    public void Execute(Request request) => _routing.Route(request, maySendOn: false);
+    /// <summary>A request of this node's own client.</summary>
+    public void Execute(Request request) => Hot.Execute(request);
+
+    /// <summary>Gives a request that is in the shard to a coordinator: to the one that is named, or to the usual one.</summary>
+    internal void Route(Request request, int coordinator = Router.None) => _routing.Route(request, maySendOn: false, coordinator);
 
     public void OnPeerMessage(ushort from, in PeerMessage message)
     {
         if (View.IsFenced(from))
             return;
-        switch (message.Kind)
-        {
-            case PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit or PeerMessageKind.Read or PeerMessageKind.Promise or PeerMessageKind.Hint or PeerMessageKind.Scan or PeerMessageKind.List
-                or PeerMessageKind.TreeRoots or PeerMessageKind.TreeNodes or PeerMessageKind.Floor or PeerMessageKind.Relay or PeerMessageKind.ChangeSet or PeerMessageKind.RowWanted:
-                Replicas.Handle(from, message, null);
-                break;
-            case PeerMessageKind.PassedWrite:
-                Replicas.HandlePassed(from, message);
-                break;
-            case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
-                _routing.OnForward(from, message);
-                break;
-            default:
-                _peerReplies.Handle(from, message);
-                break;
-        }
+        Hot.OnPeerMessage(from, message);
         WakeWaiting();
     }
 
@@ -329,6 +320,7 @@ public sealed class Shard
     public void TickOthers()
     {
         Eviction.OnTick();
+        Hot.OnTick();
         OnStorageProgress();
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.Reflection;
 using Torc.Server.Data;
+using Torc.Server.HotKeys;
 using Torc.Server.Restores;
 using Torc.Server.Scaling;
 using Torc.Server.Settings;
@@ -74,6 +75,7 @@ public static class TorcCommands
             StatusCommand.Make(),
             RingCommand.Make(),
             Backups.Asking.BackupCommand.Make(),
+            HotKeysCommand.Make(),
             RepairCommand.Make(),
             AutoscaleCommand.Make(),
             RestoreCommand.Make(),

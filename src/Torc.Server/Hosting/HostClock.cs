@@ -14,5 +14,7 @@ internal static class HostClock
     /// <summary>On an event loop the time when its round began, which is read once for all its sockets; elsewhere the time.</summary>
     internal static Instant RoundNow => EventLoop.Current?.Now ?? Now;
 
+    internal static long MonotonicNanos => (long)((Stopwatch.GetTimestamp() - Start) * (1e9 / Stopwatch.Frequency));
+
     internal static long MonotonicMicros => Stopwatch.GetElapsedTime(Start).Ticks / TimeSpan.TicksPerMicrosecond;
 }

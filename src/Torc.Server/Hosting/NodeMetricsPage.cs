@@ -7,6 +7,7 @@ using Torc.Node.Monitoring;
 using Torc.Node.Peers.Messages;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
+using Torc.Server.HotKeys;
 using Torc.Server.Metrics;
 using Torc.Server.Scaling;
 using Torc.Storage;
@@ -28,6 +29,7 @@ internal static class NodeMetricsPage
         WriteRepair(to, RepairFigures.Of(host.Parts.Node));
         WriteIndexes(to, host.Parts.Node.Indexes);
         ScalingHost.WriteMetrics(to, host.Parts.Node);
+        HotKeyMetrics.Write(to, host.Parts.Node.HotKeys);
         to.Family("torc_events_total", MetricType.Counter, "What happened in the node, by kind: repairs, restamps, timeouts, expiries, speculative reads.");
         foreach ((NodeEventKind kind, long count) in host.Parts.Events.Counts)
             to.Sample(count, ("event", Snake(kind.ToString())));

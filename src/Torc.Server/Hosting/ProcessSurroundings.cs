@@ -33,6 +33,8 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
 
     internal long UptimeSeconds => (HostClock.MonotonicMicros - _startedMicros) / MicrosPerSecond;
 
+    public long ClockNanos => HostClock.MonotonicNanos;
+
     public ProcessDescription Process
     {
         get

@@ -87,19 +87,20 @@ public sealed class LayerTests
         ["Control"] = ["Peers"],
         ["Monitoring"] = ["Commands"],
         ["Scaling"] = ["Control", "Monitoring", "Peers"],
-        ["Commands"] = ["Access", "ChangeSets", "Control", "Indexes", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Scaling", "Sessions", "Shards", "Subscriptions"],
+        ["Commands"] = ["Access", "ChangeSets", "Control", "HotKeys", "Indexes", "Jobs", "Monitoring", "Parts", "Peers", "Repair", "Scaling", "Sessions", "Shards", "Subscriptions"],
         ["Sessions"] = ["Access", "Commands", "Control", "Subscriptions"],
         ["Memcached"] = ["Commands", "Sessions"],
         ["Subscriptions"] = ["Access", "Commands", "Control", "Peers", "Sessions"],
         ["Copies"] = ["ChangeSets", "Commands", "Control", "Hints", "Indexes", "Parts", "Peers", "Repair", "Shards"],
         ["Eviction"] = ["Commands", "Copies", "Peers", "Shards"],
         ["Hints"] = ["Copies", "Peers", "Shards"],
+        ["HotKeys"] = ["Access", "Commands", "Copies", "Peers", "Requests", "Sessions", "Shards", "Subscriptions"],
         ["Indexes"] = ["Jobs", "Parts", "Requests", "Shards", "Subscriptions"],
-        ["Jobs"] = ["Commands", "Control", "Parts", "Peers", "Sessions", "Shards"],
+        ["Jobs"] = ["Commands", "Control", "HotKeys", "Parts", "Peers", "Sessions", "Shards"],
         ["Repair"] = ["Control", "Copies", "Peers", "Shards"],
         ["Restoring"] = ["Access", "ChangeSets", "Commands", "Copies", "Hints", "Indexes", "Parts", "Repair"],
         ["Requests"] = ["ChangeSets", "Commands", "Copies", "Jobs", "Parts", "Peers", "Sessions", "Shards", "Subscriptions"],
-        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "Indexes", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
+        ["Shards"] = ["ChangeSets", "Commands", "Control", "Copies", "Eviction", "Hints", "HotKeys", "Indexes", "Monitoring", "Parts", "Peers", "Repair", "Requests", "Subscriptions"],
     };
 
     private const int FilesInRoomMax = 25;

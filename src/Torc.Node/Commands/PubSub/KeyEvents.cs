@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Core.Cells;
+using Torc.Node.Commands.HotKeys;
 using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Long;
@@ -33,7 +34,7 @@ internal static class KeyEvents
         (KeyEventKinds.String, "setrange", "setrange"),
         (KeyEventKinds.String, "setbit", "setbit bitfield"),
         (KeyEventKinds.String, "pfadd", "pfadd"),
-        (KeyEventKinds.String, "incrby", "incr decr incrby decrby"),
+        (KeyEventKinds.String, "incrby", $"incr decr incrby decrby {SumCommand.Name}"),
         (KeyEventKinds.String, "incrbyfloat", "incrbyfloat"),
         (KeyEventKinds.Hash, "hset", "hset hmset hsetnx hsetex"),
         (KeyEventKinds.Hash, "hincrby", "hincrby"),

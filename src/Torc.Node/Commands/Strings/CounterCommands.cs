@@ -9,6 +9,8 @@ internal static class CounterCommands
 {
     private const int IntegerBytesMax = 20;
 
+    public static ReadOnlySpan<byte> OverflowError => "ERR increment or decrement would overflow"u8;
+
     public static IEnumerable<CommandSpec> Specs =>
     [
         Counter("incr", 2, "1.0.0", "key", OnIncrement, null, "Increments the integer value of a key by one. Uses 0 as initial value if the key doesn't exist."),
@@ -59,24 +61,35 @@ internal static class CounterCommands
 
     private static void Add(ref WriteContext context, long increment)
     {
+        if (TryNumber(ref context, out long old) && TryAdd(ref context, old, increment))
+            context.Reply.Integer(old + increment);
+    }
+
+    /// <summary>The number that the key holds, 0 without one. False: the error is written.</summary>
+    public static bool TryNumber(ref WriteContext context, out long number)
+    {
+        number = 0;
         if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> text))
-            return;
-        long old = 0;
-        if (context.IsLive && !ArgumentText.TryInteger(text, out old))
-        {
-            context.Reply.Error(CommandErrors.NotInteger);
-            return;
-        }
+            return false;
+        if (!context.IsLive || ArgumentText.TryInteger(text, out number))
+            return true;
+        context.Reply.Error(CommandErrors.NotInteger);
+        return false;
+    }
+
+    /// <summary>Makes the change. False: the error is written.</summary>
+    public static bool TryAdd(ref WriteContext context, long old, long increment)
+    {
         if (!ArgumentText.TryAdd(old, increment, out long sum))
         {
-            context.Reply.Error("ERR increment or decrement would overflow"u8);
-            return;
+            context.Reply.Error(OverflowError);
+            return false;
         }
         Span<byte> value = stackalloc byte[IntegerBytesMax], added = stackalloc byte[IntegerBytesMax];
         bool fits = sum.TryFormat(value, out int length, default, CultureInfo.InvariantCulture) & increment.TryFormat(added, out int addedLength, default, CultureInfo.InvariantCulture);
         Check.That(fits);
         context.UpdateNumber(value[..length], added[..addedLength]);
-        context.Reply.Integer(sum);
+        return true;
     }
 
     private static bool CheckFloat(Request request, ByteWriter reply)

@@ -49,6 +49,9 @@ public static class ForwardMessage
         return keyIndex < count && !reader.Failed;
     }
 
+    /// <summary>Of a body whose key could be read.</summary>
+    public static CommandKind KindOf(ReadOnlySpan<byte> body) => (CommandKind)body[sizeof(ulong) + 2];
+
     /// <summary>Fills a request; false when the bytes are not a request that this node knows how to run.</summary>
     public static bool TryRead(in PeerMessage message, CommandTable table, Core.Maps.ClusterMap map, Request into)
     {
