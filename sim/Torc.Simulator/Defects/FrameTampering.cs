@@ -35,6 +35,7 @@ internal abstract class FrameTampering
         Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenHolds(defect),
         Defect.IndexEntryKept => new KeptEntries(host),
         Defect.QueryMarksAlwaysMatch => new EchoedMarks(host),
+        Defect.RoundJoinedLate => new LateJoins(host),
         Defect.SetTorn => new TornSets(),
         _ => null,
     };

@@ -148,4 +148,7 @@ public enum Defect
 
     /// <summary>The copies that a query compares always seem to agree.</summary>
     QueryMarksAlwaysMatch,
+
+    /// <summary>Reads of a hot key share a round that began before they came.</summary>
+    RoundJoinedLate,
 }

@@ -56,6 +56,7 @@ internal static class Provocation
         Defect.SumStored => Counts(drawn),
         Defect.IndexEntryKept => Queries(drawn, FaultKind.Pause),
         Defect.QueryMarksAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
+        Defect.RoundJoinedLate => HotReads(drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };
 
@@ -89,6 +90,21 @@ internal static class Provocation
 
     private static RunSettings Queries(RunSettings drawn, params FaultKind[] kinds) =>
         Strict(drawn, kinds) with { IsUpgraded = false, Workload = drawn.Workload with { Clients = 1 }, Indexes = new IndexWorkload { Clients = 6, PauseMeanMicros = 20_000 } };
+
+    /// <summary>Many clients of few keys, some of them at nodes that are no replicas, whose rounds are long on their way.</summary>
+    private static RunSettings HotReads(RunSettings drawn)
+    {
+        RunSettings strict = Strict(drawn, FaultKind.SlowLink);
+        return strict with
+        {
+            Nodes = 5,
+            IsUpgraded = false,
+            Node = strict.Node with { HotKeys = HotKeyDraws.Always },
+            Workload = strict.Workload with { Clients = 12, Families = "p", Keys = 1, PipelineMax = 3, ReadWeight = 20, WriteWeight = 8, FlushingShare = 0, KeyLifeMicros = SecondMicros },
+            DiskMicrosMin = 500,
+            DiskMicrosMean = 2_000,
+        };
+    }
 
     private static RunSettings Alone(RunSettings settings) => settings with { Nodes = 1, Copies = 1 };
 

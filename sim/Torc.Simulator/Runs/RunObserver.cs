@@ -1,6 +1,7 @@
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Node;
+using Torc.Node.HotKeys.Taming;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Time;
@@ -18,6 +19,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     private readonly List<(long AtMicros, int Partition)> _hintedWrites = [];
     private readonly Dictionary<UInt128, long> _stampedMicros = [];
     private readonly SortedSet<int> _damaged = [];
+    private TamingCounts _tamedBefore;
 
     public StampChecker Stamps { get; } = new();
 
@@ -38,11 +40,15 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
 
     public IReadOnlyDictionary<string, long> Counts => _counts;
 
+    /// <summary>Of all runs of all nodes.</summary>
+    public TamingCounts Tamed => _nodes.Values.Aggregate(_tamedBefore, static (sum, node) => sum + node.HotKeys.Taming);
+
     /// <summary>The replicas by the newest map.</summary>
     public IReadOnlyList<int> ReplicasOf(int partition) => Placements.SetsOf(Placements.Newest!.Epoch, partition).Present;
 
     public void OnNodeStarted(int node, TorcNode torc)
     {
+        _tamedBefore += _nodes.GetValueOrDefault(node)?.HotKeys.Taming ?? default;
         _nodes[node] = torc;
         _damaged.Remove(node);
         for (int partition = 0; partition < torc.PartitionCount; partition++)

@@ -48,7 +48,7 @@ public sealed record RunPlan
 
     public static RunPlan Draw(ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false)
     {
-        RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units));
+        RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
         if (ordered is { } commands)
             settings = settings with { Ordered = commands };
         if (cache)

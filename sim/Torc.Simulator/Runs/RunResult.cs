@@ -1,3 +1,4 @@
+using Torc.Node.HotKeys.Taming;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Faults;
@@ -42,6 +43,9 @@ public sealed record RunResult(
 
     /// <summary>Queries of indexes that were answered, and judged.</summary>
     public long Queries { get; init; }
+
+    /// <summary>Requests on hot keys that went within others.</summary>
+    public TamingCounts Tamed { get; init; }
 
     /// <summary>FLUSHDBs that were acknowledged.</summary>
     public int Flushes { get; init; }

@@ -136,7 +136,8 @@ public sealed record RunSettings
     /// <param name="root">Of the run.</param>
     /// <param name="changes">Changes of the cluster in every run, not only with some seeds.</param>
     /// <param name="units">The same of units of commands, and of clients that wait.</param>
-    public static RunSettings Draw(SeededRandom root, bool changes = false, bool units = false)
+    /// <param name="mayHaveHotKeys">False: in no run.</param>
+    public static RunSettings Draw(SeededRandom root, bool changes = false, bool units = false, bool mayHaveHotKeys = true)
     {
         SeededRandom random = root.Fork("settings");
         int nodes = random.Chance(0.7) ? 3 : 1 + random.Below(5);
@@ -158,7 +159,7 @@ public sealed record RunSettings
         // The oldest level knows one number only.
         bool areApart = dataCentres > 1 && !isUpgraded && apart.Chance(CopiesByDataCentreShare);
         StorageOptions storage = DrawStorage(random.Fork("storage"));
-        return new RunSettings
+        var settings = new RunSettings
         {
             Nodes = nodes,
             Sloppy = spare.Chance(0.6),
@@ -185,6 +186,7 @@ public sealed record RunSettings
             HasClusterSecret = random.Chance(0.5),
             IsUpgraded = isUpgraded,
         };
+        return mayHaveHotKeys ? HotKeyDraws.Into(settings, root.Fork("hot keys")) : settings;
     }
 
     /// <summary>A number for each data centre, of which it has so many nodes; some keep none.</summary>

@@ -342,6 +342,7 @@ public sealed class SimulationRun
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,
         Queries = _indexes.Answered,
+        Tamed = _observer.Tamed,
         Flushes = _history.Flushes.Count(static flush => flush.Outcome == OperationOutcome.Done),
         BytesAcross = _network.BytesSent.Where(link => IsAcross(link.Key.From, link.Key.To)).Sum(link => link.Value),
         KeyTrace = TraceOf(_violations.Find(violation => violation.Key.Length > 0)?.Key),

@@ -5,26 +5,23 @@ using Torc.Storage;
 namespace Torc.Node.ChangeSets;
 
 /// <summary>A request on a key of a set that is not over.</summary>
-internal sealed class DeferredRequest : ISetWaiter
+internal sealed class DeferredRequest(Shard shard, Request request) : ISetWaiter
 {
-    private readonly Shard _shard;
-    private readonly Request _request;
+    public void Resume(ColdRead? finished) => shard.Route(Leave());
 
-    public DeferredRequest(Shard shard, Request request)
+    public void GiveUp() => shard.Replies.Error(
+        Leave(), "UNAVAILABLE a unit of commands was left half done on this key, and too few replicas answer to finish it; try again later", refused: true);
+
+    /// <summary>It begins to wait.</summary>
+    public static DeferredRequest Of(Shard shard, Request request)
     {
-        (_shard, _request) = (shard, request);
-        shard.Hot.Tamed.Deferred++;
+        shard.Hot.Tamed.Deferred.Add(request);
+        return new DeferredRequest(shard, request);
     }
 
-    public void Resume(ColdRead? finished)
+    private Request Leave()
     {
-        _shard.Hot.Tamed.Deferred--;
-        _shard.Route(_request);
-    }
-
-    public void GiveUp()
-    {
-        _shard.Hot.Tamed.Deferred--;
-        _shard.Replies.Error(_request, "UNAVAILABLE a unit of commands was left half done on this key, and too few replicas answer to finish it; try again later", refused: true);
+        shard.Hot.Tamed.Deferred.Remove(request);
+        return request;
     }
 }

@@ -89,7 +89,7 @@ internal sealed class PendingSets(Shard shard)
     {
         if (!_byKey.TryGetValue(request.GateKey, out KeptSet? kept) || kept.IsHere || request.Change == ChangeSet.FinisherOf(kept.Set.Name))
             return false;
-        kept.Add(new DeferredRequest(shard, request), shard.Now.MonotonicMicros);
+        kept.Add(DeferredRequest.Of(shard, request), shard.Now.MonotonicMicros);
         return true;
     }
 

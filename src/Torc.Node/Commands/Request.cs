@@ -131,6 +131,9 @@ public sealed class Request
     /// <summary>It stands for several requests on a hot key. It has the session of one of them, and only <see cref="Taker"/> gets its reply.</summary>
     internal bool IsForMany { get; set; }
 
+    /// <summary>Its session has not held it behind earlier requests on its key: the shard has to (<see cref="KeyOrder"/>).</summary>
+    internal bool IsAhead { get; set; }
+
     /// <summary>It is a sample that stands for so many requests; 0: it is none.</summary>
     internal ushort SampleWeight { get; set; }
 
@@ -202,7 +205,7 @@ public sealed class Request
         Call = null;
         Owner = null;
         Aside = null;
-        (Taker, IsForMany, SampleWeight) = (null, false, 0);
+        (Taker, IsForMany, IsAhead, SampleWeight) = (null, false, false, 0);
         Ticket = 0;
         Part = 0;
         OriginNode = 0;

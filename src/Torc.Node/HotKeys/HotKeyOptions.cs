@@ -6,7 +6,7 @@ public sealed record HotKeyOptions
     /// <summary>False: hot keys are found and told, and their requests run as any others.</summary>
     public bool Tames { get; init; } = true;
 
-    /// <summary>Reads of a key, or changes that can be merged, from the clients of one node. Below it they seldom meet, so there is little to share.</summary>
+    /// <summary>Reads of a key, and changes that can be merged, from the clients of one node. Below it they seldom meet, so there is little to share.</summary>
     public int RequestsPerSecondMin { get; init; } = 500;
 
     /// <summary>Over which that rate is measured.</summary>

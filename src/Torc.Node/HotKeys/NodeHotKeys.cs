@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Commands;
 using Torc.Node.HotKeys.Finding;
 using Torc.Node.HotKeys.Taming;
 
@@ -33,6 +34,9 @@ public sealed class NodeHotKeys(TorcNode node)
 
     /// <summary>The hottest keys of this node, the hottest first.</summary>
     public IReadOnlyList<HotKey> Now(int count, HotKeyOrder order) => HotKey.Top(All, count, order);
+
+    /// <summary>See <see cref="TamedKeys.HasLane"/>.</summary>
+    internal bool HasLane(Request request) => node.Shards[node.ShardOf(request.Partition)].Hot.Tamed.HasLane(request.GateKey);
 
     /// <summary>False: another connection was faster.</summary>
     internal bool TryReplace(HotKeyTrial? seen, HotKeyTrial? next) => Interlocked.CompareExchange(ref _trial, next, seen) == seen;

@@ -1,5 +1,5 @@
 // The door by which work enters a shard. Some of it is sampled, which finds hot keys (Finding). Requests of this node's clients for a hot key wait for each other, and
-// share their way to the replicas (Taming). Anything else passes at the cost of a subtraction and two comparisons.
+// share their way to the replicas (Taming). Anything else passes at the cost of a subtraction and a few comparisons.
 
 using Torc.Node.Commands;
 using Torc.Node.HotKeys.Finding;
@@ -76,7 +76,7 @@ internal sealed class ShardHotKeys
 
     private void Run(Request request)
     {
-        if (Tamed.IsEmpty || !Tamed.TryTake(request))
+        if ((Tamed.IsEmpty && !request.IsAhead) || !Tamed.TryTake(request))
             _shard.Route(request);
     }
 }

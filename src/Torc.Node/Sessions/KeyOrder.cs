@@ -16,6 +16,7 @@ namespace Torc.Node.Sessions;
 /// <item>A read-modify-write waits for both.</item>
 /// <item>Plain writes overlap: their coordinator keeps their order (<see cref="Requests.WriteOperation"/>).</item>
 /// </list>
+/// A client's command on a hot key is not held while the shard offers to keep the order: that can run a whole pipeline at once.
 /// </summary>
 /// <remarks>
 /// Nearly always everything under way goes to one coordinator and is of one kind: then nothing can overtake, and no key is looked at.
@@ -59,6 +60,7 @@ internal sealed class KeyOrder
     private readonly Queue<Request> _commands;
     private readonly Func<Request, int> _coordinatorOf;
     private readonly Func<bool> _mayHaveOtherReplicas;
+    private readonly Func<Request, bool> _hasLane;
     private KeyUse _all; // as if all that is under way were on one key
     private Request? _lastPart; // of the requests under way that plans issued
     private bool _looksAtKeys;
@@ -66,8 +68,9 @@ internal sealed class KeyOrder
     /// <param name="commands">The session's commands whose replies have not left.</param>
     /// <param name="coordinatorOf">Where a request would go now.</param>
     /// <param name="mayHaveOtherReplicas">Whether coordinators may have to wait for others.</param>
-    public KeyOrder(Queue<Request> commands, Func<Request, int> coordinatorOf, Func<bool> mayHaveOtherReplicas) =>
-        (_commands, _coordinatorOf, _mayHaveOtherReplicas) = (commands, coordinatorOf, mayHaveOtherReplicas);
+    /// <param name="hasLane">Whether the shard offers to keep the order of a request's key.</param>
+    public KeyOrder(Queue<Request> commands, Func<Request, int> coordinatorOf, Func<bool> mayHaveOtherReplicas, Func<Request, bool> hasLane) =>
+        (_commands, _coordinatorOf, _mayHaveOtherReplicas, _hasLane) = (commands, coordinatorOf, mayHaveOtherReplicas, hasLane);
 
     /// <summary>Reads under way.</summary>
     public int Reads => _all.Reads;
@@ -83,7 +86,7 @@ internal sealed class KeyOrder
         }
         LookAtKeys();
         ref KeyUse use = ref UseOf(request);
-        if (use.Held > 0 || MustWait(use, request, coordinator))
+        if (use.Held > 0 || (MustWait(use, request, coordinator) && !TryGoAhead(request)))
         {
             use.Held++;
             _held.Add(request);
@@ -112,7 +115,7 @@ internal sealed class KeyOrder
                 continue;
             }
             int coordinator = _coordinatorOf(request);
-            if (MustWait(use, request, coordinator))
+            if (MustWait(use, request, coordinator) && !TryGoAhead(request))
                 break;
             _held.RemoveAt(i);
             use.Held--;
@@ -127,6 +130,8 @@ internal sealed class KeyOrder
 
     private bool MustWait(in KeyUse use, Request request, int coordinator) =>
         use.Outstanding > 0 && (use.Coordinator != coordinator || (use.IsBehindAnother(request.Kind) && _mayHaveOtherReplicas()));
+
+    private bool TryGoAhead(Request request) => request.IsAhead = request.Call is null && _hasLane(request);
 
     private void LookAtKeys()
     {

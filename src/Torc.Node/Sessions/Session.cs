@@ -58,7 +58,7 @@ public sealed class Session
         _meter = new CommandMeter(this);
         _turns = new CommandTurns(this, _queue);
         Broker = new BrokerCalls(this);
-        _order = new KeyOrder(_queue, node.CoordinatorOf, () => node.MayHaveOtherReplicas);
+        _order = new KeyOrder(_queue, node.CoordinatorOf, () => node.MayHaveOtherReplicas, node.HotKeys.HasLane);
         _search = new CommandSearch(node.Commands);
     }
 

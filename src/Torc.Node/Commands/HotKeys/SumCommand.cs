@@ -15,6 +15,11 @@ internal static class SumCommand
     /// <summary>Greater increments go by themselves, so that no sum overflows.</summary>
     private const long IncrementMax = uint.MaxValue;
 
+    public readonly record struct Sums(long All, long Lowest, long Highest)
+    {
+        public Sums With(long increment) => new(All + increment, Math.Min(Lowest, All + increment), Math.Max(Highest, All + increment));
+    }
+
     public static CommandSpec Spec => new()
     {
         Name = Name,
@@ -39,24 +44,16 @@ internal static class SumCommand
 
     public static long IncrementOf(Request request) => TryIncrementOf(request, out long increment) ? increment : throw new InvariantException($"{request.Spec.Name} is part of a sum");
 
-    public static void Write(Request to, ReadOnlySpan<byte> key, List<Request> increments)
+    public static void Write(Request to, ReadOnlySpan<byte> key, Sums of)
     {
-        long sum = 0, lowest = 0, highest = 0;
-        foreach (Request increment in increments)
-        {
-            sum += IncrementOf(increment);
-            (lowest, highest) = (Math.Min(lowest, sum), Math.Max(highest, sum));
-        }
         Span<byte> sums = stackalloc byte[3 * sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(sums, sum);
-        BinaryPrimitives.WriteInt64LittleEndian(sums[sizeof(long)..], lowest);
-        BinaryPrimitives.WriteInt64LittleEndian(sums[(2 * sizeof(long))..], highest);
+        BinaryPrimitives.WriteInt64LittleEndian(sums, of.All);
+        BinaryPrimitives.WriteInt64LittleEndian(sums[sizeof(long)..], of.Lowest);
+        BinaryPrimitives.WriteInt64LittleEndian(sums[(2 * sizeof(long))..], of.Highest);
         to.Arguments.Add(to.Spec.NameBytes);
         to.Arguments.Add(key);
         to.Arguments.Add(sums);
     }
-
-    public static bool IsOverflow(ReadOnlySpan<byte> reply) => reply[1..].StartsWith(CounterCommands.OverflowError);
 
     private static void OnWrite(ref WriteContext context)
     {

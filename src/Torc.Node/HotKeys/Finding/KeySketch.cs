@@ -9,7 +9,7 @@ using Torc.Core.Maps;
 
 namespace Torc.Node.HotKeys.Finding;
 
-/// <summary>What is done with a key often enough to share it.</summary>
+/// <summary>What is done with a hot key, of all that can be shared.</summary>
 [Flags]
 internal enum Heat : byte
 {
@@ -86,13 +86,13 @@ internal sealed class KeySketch
         _ranks[place] += _weight * (Share(load.Requests, Total.Requests) + Share(load.Bytes, Total.Bytes) + Share(load.ProcessorMicros, Total.ProcessorMicros));
     }
 
-    /// <summary>Counts requests that could share their way. Returns whether the last window had many of their kind.</summary>
+    /// <summary>Counts requests that could share their way. Returns what the key was hot by in the last window.</summary>
     public Heat Warm(int place, Heat kind, int requests)
     {
         ref Entry entry = ref _entries[place];
         entry.RecentReads += kind == Heat.Reads ? requests : 0;
         entry.RecentChanges += kind == Heat.Changes ? requests : 0;
-        return entry.Heat & kind;
+        return kind == Heat.None ? Heat.None : entry.Heat;
     }
 
     public void Mark(ulong id, bool isTamed)
@@ -103,7 +103,7 @@ internal sealed class KeySketch
 
     /// <summary>A window ends.</summary>
     /// <param name="kept">The share of every figure that stays.</param>
-    /// <param name="hotFrom">So many requests of one kind in the window make a key hot.</param>
+    /// <param name="hotFrom">So many requests in the window make a key hot.</param>
     public void Fade(double kept, double hotFrom)
     {
         if (_weight == 0)
@@ -116,7 +116,8 @@ internal sealed class KeySketch
             double factor = _ranks[place] * kept < RankMin ? 0 : kept;
             _ranks[place] *= factor;
             (entry.Reads, entry.Writes) = (entry.Reads * factor, entry.Writes * factor);
-            entry.Heat = (entry.RecentReads >= hotFrom ? Heat.Reads : Heat.None) | (entry.RecentChanges >= hotFrom ? Heat.Changes : Heat.None);
+            bool isHot = entry.RecentReads + entry.RecentChanges >= hotFrom;
+            entry.Heat = (isHot && entry.RecentReads > 0 ? Heat.Reads : Heat.None) | (isHot && entry.RecentChanges > 0 ? Heat.Changes : Heat.None);
             entry.RecentReads = entry.RecentChanges = 0;
         }
     }

@@ -51,7 +51,7 @@ internal sealed class KeyWatch(Shard shard)
     public bool IsDue() => _sampler.IsDue();
 
     /// <param name="request">Has just reached the shard.</param>
-    /// <param name="heat">Its key is hot by requests like this one.</param>
+    /// <param name="heat">What its key is hot by.</param>
     public Sample Begin(Request request, out Heat heat)
     {
         var sample = new Sample(request.GateKey, request.Slot, IsWrite(request), _sampler.Take(RatioMax));
@@ -62,7 +62,7 @@ internal sealed class KeyWatch(Shard shard)
         CommandBuffer arguments = request.Arguments;
         Add(sample, new KeyLoad(IsCall(request) ? 1 : 0, CommandFrameBytes + arguments.ArgumentBytes + (arguments.Count * ArgumentFrameBytes), 0));
         request.SampleWeight = (ushort)sample.Weight;
-        heat = Sketch.Warm(place, SharedReads.MayShare(request) ? Heat.Reads : ChangeLane.MayMerge(request) ? Heat.Changes : Heat.None, sample.Weight);
+        heat = Sketch.Warm(place, SharedReads.MayShare(request) ? Heat.Reads : Wave.MayMerge(request) ? Heat.Changes : Heat.None, sample.Weight);
         return Timed(sample);
     }
 
@@ -117,7 +117,7 @@ internal sealed class KeyWatch(Shard shard)
     private static bool IsWrite(Request request) => request.Spec.IsWrite || request.Kind == CommandKind.Hold;
 
     /// <summary>Of the requests that a unit of commands makes for one key only the first counts, and no part of a long value.</summary>
-    private static bool IsCall(Request request) => request.Kind == CommandKind.Hold ? !HoldCommands.IsOfHeld(request.Spec) : ChangeLane.IsInOrder(request);
+    private static bool IsCall(Request request) => request.Kind == CommandKind.Hold ? !HoldCommands.IsOfHeld(request.Spec) : KeyLane.IsInOrder(request);
 
     private Sample Begin(Request? request)
     {

@@ -8,10 +8,8 @@
 // A row that is too large to be kept stays with its replicas. Then a round is the command of the reads, and only those share it that are the same command.
 
 using Torc.Core.Cells;
-using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
-using Torc.Node.Commands.HotKeys;
 using Torc.Node.Requests;
 using Torc.Node.Shards;
 
@@ -35,6 +33,8 @@ internal sealed class SharedReads(TamedKey key)
     private uint _late; // rounds: after each another replica is asked
 
     public bool IsIdle => _waiting.Count == 0 && _rounds.TrueForAll(static round => round.IsFree);
+
+    public IEnumerable<Request> Waiting => _waiting;
 
     private Shard Shard => key.Shard;
 
@@ -64,13 +64,17 @@ internal sealed class SharedReads(TamedKey key)
         return true;
     }
 
-    public void GoOn()
+    public void AnswerRounds()
     {
         foreach (ReadRound round in _rounds)
         {
             if (round.HasReply)
                 Answer(round);
         }
+    }
+
+    public void BeginRound()
+    {
         if (_waiting.Count == 0)
             return;
         bool isAwaited = Answered < _askedFor;
@@ -137,7 +141,7 @@ internal sealed class SharedReads(TamedKey key)
             for (count = 0; _waiting.TryDequeue(out Request? read);)
                 Spread(read, Shard.Turn);
         }
-        key.All.SparedReads += Math.Max(count - 1, 0);
+        key.All.Spare(reads: Math.Max(count - 1, 0));
         round.End();
     }
 

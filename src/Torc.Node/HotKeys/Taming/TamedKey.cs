@@ -5,20 +5,20 @@ using Torc.Node.Shards;
 
 namespace Torc.Node.HotKeys.Taming;
 
-/// <summary>One hot key at the node of its clients: its reads, by level, and its changes. It is used again for another key when it has cooled and nothing is under way.</summary>
+/// <summary>One hot key at the node of its clients: its reads, by level, and its lane. It is used again for another key when it has cooled and nothing is under way.</summary>
 internal sealed class TamedKey
 {
     private const int KeptNameBytesMax = 1_024;
 
     private readonly ByteWriter _name = new(0);
     private readonly SharedReads?[] _reads = new SharedReads?[Levels.Count];
-    private readonly ChangeLane _changes;
+    private readonly KeyLane _lane;
     private long _readsHotUntilMicros, _changesHotUntilMicros;
 
     public TamedKey(Shard shard, TamedKeys all)
     {
         (Shard, All) = (shard, all);
-        _changes = new ChangeLane(this);
+        _lane = new KeyLane(this);
     }
 
     public Shard Shard { get; }
@@ -35,7 +35,10 @@ internal sealed class TamedKey
     /// <summary>It is to <see cref="GoOn"/> in this turn.</summary>
     public bool IsDue { get; set; }
 
-    public bool HasChanges => !_changes.IsIdle;
+    public bool HasChanges => _lane.HasChanges;
+
+    /// <summary>Its lane is open, and is to stay so.</summary>
+    public bool WantsLane => Shard.Now.MonotonicMicros < _changesHotUntilMicros;
 
     public void Become(Request request)
     {
@@ -44,40 +47,62 @@ internal sealed class TamedKey
         _readsHotUntilMicros = _changesHotUntilMicros = 0;
     }
 
-    /// <summary>Whether a request of this node's client is for this key, and not for one with the same hash.</summary>
-    public bool Is(Request request) => request.Session is not null && request.IsOrdered && request.Keyspace == Keyspace && request.Key.SequenceEqual(Name);
+    /// <summary>Whether a request is for this key. One for another key with the same hash keeps its order in the lane, and shares nothing.</summary>
+    public bool Is(Request request) => request.Keyspace == Keyspace && request.Key.SequenceEqual(Name);
 
     public void OnHot(Heat heat, long untilMicros)
     {
-        if (heat == Heat.Reads)
+        if (heat.HasFlag(Heat.Reads))
             _readsHotUntilMicros = untilMicros;
-        else if (_changes.TryOpen())
-            _changesHotUntilMicros = untilMicros;
+        if (!heat.HasFlag(Heat.Changes))
+            return;
+        _changesHotUntilMicros = untilMicros;
+        _lane.Open();
     }
 
-    public bool TryTake(Request request)
+    /// <summary>A request of this node's client has reached the shard.</summary>
+    public void Take(Request request)
     {
-        if (request.Kind != CommandKind.Read)
-            return _changes.TryTake(request);
-        return Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(request) && SharedReads.IsWorthIt(Shard, request)
-            && (_reads[(int)request.ReadLevel] ??= new SharedReads(this)).TryTake(request);
+        if (request.IsAhead)
+            _lane.Open();
+        if (_lane.IsOpen)
+            _lane.Take(request);
+        else if (request.Kind == CommandKind.Read)
+            Read(request);
+        else
+            Shard.Route(request);
     }
+
+    /// <summary>Runs a read that nothing is in front of.</summary>
+    public void Read(Request read)
+    {
+        bool shares = Shard.Now.MonotonicMicros < _readsHotUntilMicros && SharedReads.MayShare(read) && SharedReads.IsWorthIt(Shard, read) && Is(read);
+        if (!shares || !(_reads[(int)read.ReadLevel] ??= new SharedReads(this)).TryTake(read))
+            Shard.Route(read);
+    }
+
+    /// <summary>All requests on the key that the shard has not answered, but those that wait in the lane.</summary>
+    public IEnumerable<Request> UnderWay() => Shard.Operations.RequestsOn(Id)
+        .Concat(All.Deferred.Where(request => request.GateKey == Id))
+        .Concat(_reads.SelectMany(static reads => reads?.Waiting ?? []));
 
     public void Wake() => All.Wake(this);
 
     public void GoOn()
     {
-        _changes.GoOn();
-        if (Shard.Now.MonotonicMicros >= _changesHotUntilMicros)
-            _changes.CloseIfIdle();
         foreach (SharedReads? reads in _reads)
-            reads?.GoOn();
+            reads?.AnswerRounds();
+        _lane.GoOn();
+        if (!WantsLane)
+            _lane.CloseIfIdle();
+        foreach (SharedReads? reads in _reads)
+            reads?.BeginRound();
     }
 
     /// <summary>Forgets the key, unless it is hot or something of it is under way.</summary>
     public bool TryEnd()
     {
-        if (IsDue || _changes.IsOpen || Shard.Now.MonotonicMicros < _readsHotUntilMicros || Array.Exists(_reads, static reads => reads is { IsIdle: false }))
+        if (IsDue || !_lane.IsUnused || Shard.Now.MonotonicMicros < _readsHotUntilMicros || Array.Exists(_reads, static reads => reads is { IsIdle: false }))
             return false;
         _name.ClearAndKeep(KeptNameBytesMax);
         foreach (SharedReads? reads in _reads)

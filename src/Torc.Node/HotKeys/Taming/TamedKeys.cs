@@ -21,50 +21,54 @@ public readonly record struct TamingCounts(int Keys, long Reads, long Writes, lo
 /// </summary>
 internal sealed class TamedKeys(Shard shard, KeyWatch watch)
 {
+    private const uint LanesMax = 1_024;
+
     private readonly Dictionary<ulong, TamedKey> _byId = [];
     private readonly List<TamedKey> _all = [];
     private readonly Stack<TamedKey> _free = new();
     private readonly Queue<TamedKey> _due = new();
+    private TamingCounts _spared;
+
+    /// <summary>By a part of its id: a key whose lane is open. Sessions read it from their threads, and it may be wrong by the time their request comes.</summary>
+    private readonly ulong[] _lanes = new ulong[LanesMax];
 
     public bool IsEmpty => _byId.Count == 0;
 
     /// <summary>Read from anywhere.</summary>
-    public TamingCounts Counts => new(_all.Count, SparedReads, SparedWrites, SparedIncrements);
-
-    public long SparedReads { get; set; }
-
-    public long SparedWrites { get; set; }
-
-    public long SparedIncrements { get; set; }
+    public TamingCounts Counts => _spared with { Keys = _all.Count };
 
     /// <summary>Requests that wait for a set of changes, and are in no table meanwhile.</summary>
-    public int Deferred { get; set; }
+    public HashSet<Request> Deferred { get; } = [];
 
-    /// <summary>A request for a key that is hot by its like is about to run.</summary>
+    /// <summary>Whether the shard is ready to keep the requests on a key in order. Any thread may ask.</summary>
+    public bool HasLane(ulong id) => Volatile.Read(ref _lanes[id % LanesMax]) == id;
+
+    public void Spare(int reads, int writes = 0, int increments = 0) => _spared += new TamingCounts(0, reads, writes, increments);
+
+    /// <summary>A request for a hot key is about to run.</summary>
     public void OnHot(Request request, Heat heat)
     {
         HotKeyOptions options = shard.Options.HotKeys;
         if (!options.Tames || shard.View is not { Refusal: null, Map.Level: >= ClusterLevel.HotKeys })
             return;
-        if (!(heat == Heat.Reads ? SharedReads.IsWorthIt(shard, request) : ChangeLane.IsWorthIt(shard, request)))
-            return;
-        if (!_byId.TryGetValue(request.GateKey, out TamedKey? key))
-        {
-            if (_all.Count >= options.KeysMax)
-                return;
-            key = _free.TryPop(out TamedKey? free) ? free : new TamedKey(shard, this);
-            key.Become(request);
-            _byId.Add(key.Id, key);
-            _all.Add(key);
-        }
-        if (!key.Is(request))
+        heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None) | (Wave.IsWorthIt(shard, request) ? Heat.Changes : Heat.None);
+        if (heat == Heat.None || (_byId.GetValueOrDefault(request.GateKey) ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)
             return;
         key.OnHot(heat, shard.Deadline(options.CoolingMs));
         watch.Sketch.Mark(key.Id, isTamed: true);
+        if (key.WantsLane)
+            Volatile.Write(ref _lanes[key.Id % LanesMax], key.Id);
     }
 
-    /// <summary>True: the request waits with others of its key, or has gone its way.</summary>
-    public bool TryTake(Request request) => _byId.TryGetValue(request.GateKey, out TamedKey? key) && key.Is(request) && key.TryTake(request);
+    /// <summary>False: the request is to go the usual way.</summary>
+    public bool TryTake(Request request)
+    {
+        TamedKey? key = _byId.GetValueOrDefault(request.GateKey) ?? (request.IsAhead ? Add(request) : null);
+        if (key is null || request.Session is null || !KeyLane.IsInOrder(request))
+            return false;
+        key.Take(request);
+        return true;
+    }
 
     /// <summary>The key has something to do before the turn ends.</summary>
     public void Wake(TamedKey key)
@@ -91,6 +95,8 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
         for (int place = _all.Count - 1; place >= 0; place--)
         {
             TamedKey key = _all[place];
+            if (!key.WantsLane && HasLane(key.Id))
+                Volatile.Write(ref _lanes[key.Id % LanesMax], 0);
             if (!key.TryEnd())
             {
                 Wake(key);
@@ -101,5 +107,14 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
             _all.RemoveAt(place);
             _free.Push(key);
         }
+    }
+
+    private TamedKey Add(Request request)
+    {
+        TamedKey key = _free.TryPop(out TamedKey? free) ? free : new TamedKey(shard, this);
+        key.Become(request);
+        _byId.Add(key.Id, key);
+        _all.Add(key);
+        return key;
     }
 }

@@ -63,6 +63,7 @@ public class DefectTests
         [Defect.SumStored] = ([15], 1),
         [Defect.IndexEntryKept] = ([17], 1),
         [Defect.QueryMarksAlwaysMatch] = ([18], 1),
+        [Defect.RoundJoinedLate] = ([1, 4], 1),
     };
 
     public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(defect => defect != Defect.None)];

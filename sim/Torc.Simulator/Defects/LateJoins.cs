@@ -1,0 +1,48 @@
+using Torc.Base;
+using Torc.Node.Commands;
+using Torc.Node.Commands.HotKeys;
+using Torc.Node.Peers.Messages;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Cluster;
+
+namespace Torc.Simulator.Defects;
+
+/// <summary>
+/// Reads of a hot key share a round that began before they came. Such reads wait for the next round, which leaves the moment that the one before is answered. Here that next one finds
+/// the row unchanged, whatever the replicas have.
+/// </summary>
+internal sealed class LateJoins(NodeHost host) : FrameTampering
+{
+    private readonly Dictionary<(int Shard, ulong Operation), (ulong Key, bool IsLate)> _rounds = [];
+    private readonly Dictionary<ulong, long> _answeredMicros = []; // by key: of the last round that was left as it was
+
+    protected override void OnSent(in PeerMessage message)
+    {
+        var request = new Request();
+        bool isRound = message.Kind == PeerMessageKind.Forward && ForwardMessage.TryRead(message, host.Node.Commands, host.Node.View.Map!, request) && request.Spec.Name == RoundCommand.Name;
+        if (isRound)
+            _rounds[(host.Node.ShardOf(message.Partition), request.OriginOperation)] = (request.GateKey, _answeredMicros.GetValueOrDefault(request.GateKey) == host.Now.MonotonicMicros);
+    }
+
+    protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
+    {
+        if (message.Kind != PeerMessageKind.ForwardReply || !ForwardReply.TryRead(message.Body, out ForwardReply reply)
+            || !_rounds.Remove((host.Node.ShardOf(message.Partition), reply.Operation), out (ulong Key, bool IsLate) round)
+            || reply.Reply[0] == '-' || !RoundCommand.TryRead(reply.Reply, out long wallMs, out _, out _))
+        {
+            Write(to, message, message.Body);
+            return;
+        }
+        if (!round.IsLate)
+        {
+            _answeredMicros[round.Key] = host.Now.MonotonicMicros;
+            Write(to, message, message.Body);
+            return;
+        }
+        using var unchanged = new ByteWriter();
+        unchanged.Bulk(BitConverter.GetBytes(wallMs));
+        var anew = new PeerBuffer();
+        ForwardReply.Write(anew, message.Partition, reply.Operation, refused: false, unchanged.Written);
+        Write(to, message, anew);
+    }
+}

@@ -1,0 +1,40 @@
+using Torc.Base;
+using Torc.Node.HotKeys;
+
+namespace Torc.Simulator.Runs;
+
+/// <summary>Simulated clients are few and slow. In some runs so little makes a key hot that most of theirs are, and they send longer pipelines, so that their requests meet.</summary>
+internal static class HotKeyDraws
+{
+    private const double Share = 0.5;
+
+    /// <summary>Any key that was used lately is hot.</summary>
+    public static HotKeyOptions Always { get; } = new() { RequestsPerSecondMin = 0, WindowMs = 20, CoolingMs = 2_000 };
+
+    public static RunSettings Into(RunSettings settings, SeededRandom random)
+    {
+        if (!random.Chance(Share))
+            return settings;
+        var options = new HotKeyOptions
+        {
+            RequestsPerSecondMin = random.Chance(0.6) ? 0 : (int)random.Between(1, 40),
+            WindowMs = (int)random.Between(10, 400),
+            CoolingMs = random.Chance(0.3) ? (int)random.Between(1, 100) : (int)random.Between(100, 3_000),
+            KeysMax = random.Chance(0.2) ? 1 + random.Below(4) : 64,
+        };
+        settings = settings with { Node = settings.Node with { HotKeys = options } };
+        if (random.Chance(0.5))
+            return settings;
+        int longer = 2 + random.Below(3);
+        return settings with
+        {
+            Workload = settings.Workload with
+            {
+                Keys = 1 + random.Below(2),
+                PipelineMax = longer * settings.Workload.PipelineMax,
+                PauseMeanMicros = longer * settings.Workload.PauseMeanMicros,
+                KeyLifeMicros = settings.Workload.KeyLifeMicros / 5,
+            },
+        };
+    }
+}
