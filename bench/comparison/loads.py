@@ -27,6 +27,7 @@ class Load:
     redis-benchmark with collections of a million elements.
 
     With `arguments` redis-benchmark sends them behind the command, a number below `keys` in the place of each __rand_int__.
+    Of torc-bench `command` is any workload, and `distribution` replaces the workload's.
     """
 
     command: str
@@ -34,10 +35,11 @@ class Load:
     tool: str = "redis-benchmark"
     keys: int = 1_000_000
     arguments: tuple[str, ...] = ()
+    distribution: str = ""
 
     @property
     def name(self):
-        return f"{self.command.upper()} -P {self.pipeline}"
+        return " ".join(filter(None, (self.command.upper(), self.distribution, f"-P {self.pipeline}")))
 
     @property
     def first_guess(self):
@@ -87,6 +89,8 @@ def torc_bench(load, contender, requests, torc, pace=(), warm_up_s=CLIENT_WARM_U
         "--targets", ",".join(f"127.0.0.1:{port}" for port in contender.ports), "--connections", str(CONNECTIONS),
         "--pipeline", str(load.pipeline), "--keys", str(load.keys), "--value-bytes", str(VALUE_BYTES),
         "--requests", str(requests), "--warm-up", str(warm_up_s), "--json", *pace]
+    if load.distribution:
+        command += ["--distribution", load.distribution]
     if contender.wait_replicas:
         command += ["--wait-replicas", str(contender.wait_replicas)]
     if contender.wait_each:

@@ -103,6 +103,18 @@ def hot():
          Load("zincrby", 16, "large", arguments=("zset", "3", "member:__rand_int__"))))]
 
 
+def taming() -> list[Contest]:
+    """YCSB A and B under Zipfian load, then with one key that has half of all requests; and one counter."""
+    mixes = tuple(
+        Load(workload, pipeline, "torc-bench", 100_000, distribution=distribution)
+        for distribution in ("zipfian", "hot") for workload, pipeline in (("a", 16), ("b", 16), ("a", 1)))
+    return [Contest(
+        "taming", "five nodes with three copies, beside the same nodes that leave hot keys alone",
+        torc("torc 5 nodes os", "--durability=os", nodes=5),
+        torc("torc 5 nodes untamed", "--durability=os", "--hot-key-taming=off", nodes=5),
+        (*mixes, Load("incr", 16, keys=1, arguments=("counter",))))]
+
+
 LIMITER = (
     "local c=redis.call('incr',KEYS[1]) if c==1 then redis.call('pexpire',KEYS[1],60000) end "
     "if c>tonumber(ARGV[1]) then return 0 end return 1")
@@ -143,11 +155,12 @@ SCENARIOS = {
     "types": types,
     "large": large,
     "hot": hot,
+    "taming": taming,
     "units": units,
     "etcd": etcd,
     "memcached": memcached,
 }
-PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"],
+PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"

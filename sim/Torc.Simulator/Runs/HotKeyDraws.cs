@@ -35,6 +35,14 @@ internal static class HotKeyDraws
                 PauseMeanMicros = longer * settings.Workload.PauseMeanMicros,
                 KeyLifeMicros = settings.Workload.KeyLifeMicros / 5,
             },
+            OrderedWorkload = settings.OrderedWorkload with
+            {
+                Families = "xxxxyshzl",
+                PipelineMax = longer * settings.OrderedWorkload.PipelineMax,
+                PauseMeanMicros = longer * settings.OrderedWorkload.PauseMeanMicros,
+                Keys = 1,
+                KeyLifeMicros = settings.OrderedWorkload.KeyLifeMicros / (2 * settings.OrderedWorkload.Keys),
+            },
         };
     }
 }

@@ -21,6 +21,7 @@ internal sealed class WorkloadSource
         _chooser = distribution switch
         {
             KeyDistribution.Zipfian => new ScrambledZipfianKeys(keys),
+            KeyDistribution.Hot => new OneHotKey(keys),
             KeyDistribution.Latest => new LatestKeys(keys),
             _ => new UniformKeys(keys),
         };

@@ -14,7 +14,7 @@ internal sealed class BenchCommand
     private const string TargetDefault = "127.0.0.1:6379";
 
     private readonly Option<string> _workload = Make("--workload", "NAME", "a", "What to do; see the list.");
-    private readonly Option<string?> _distribution = new("--distribution") { Description = "Which keys: uniform, zipfian (0.99, scattered), latest. Default: the workload's.", HelpName = "NAME" };
+    private readonly Option<string?> _distribution = new("--distribution") { Description = "Which keys: uniform, zipfian (0.99, scattered), latest, hot (one key half of the time, else zipfian). Default: the workload's.", HelpName = "NAME" };
     private readonly Option<string> _targets = Make("--targets", "HOST:PORT,...", TargetDefault, "Where clients connect; connections take turns.");
     private readonly Option<string> _protocol = Make("--protocol", "NAME", "resp", "What the targets speak: resp, memcached (text), etcd (gRPC); the others for comparison.");
     private readonly Option<int> _connections = Make("--connections", "NUMBER", 50, "Connections, over all threads.");

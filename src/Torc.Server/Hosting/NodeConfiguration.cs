@@ -30,6 +30,7 @@ internal static class NodeConfiguration
         Eviction = settings.Get(CacheSettings.Policy),
         ProcessBytesMax = settings.Get(CacheSettings.MaxMemory),
         Search = SearchSettings.Options(settings),
+        HotKeys = HotKeys.HotKeySettings.Options(settings),
         SlowLogFromMicros = settings.Get(SettingTable.SlowLogSlowerThan),
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),

@@ -16,6 +16,12 @@ internal static class HotKeysCommand
     private const int CountMax = 64;
     private const double MicrosPerPercent = 10_000;
 
+    internal static string[] Examples { get; } =
+    [
+        "torc hotkeys                      the ten keys with most requests in the last seconds",
+        "torc hotkeys --by bytes --count 3",
+    ];
+
     internal static Command Make()
     {
         Option<string> node = StatusCommand.NodeOption();

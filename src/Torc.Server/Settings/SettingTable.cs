@@ -117,6 +117,7 @@ public static class SettingTable
         .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
+        HotKeys.HotKeySettings.Taming,
         Dashboard.DashboardSettings.Commands,
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         .. SqlSettings.Limits,

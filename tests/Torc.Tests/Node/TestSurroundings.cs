@@ -7,6 +7,13 @@ namespace Torc.Tests.Node;
 /// <summary>A process that nothing happens in.</summary>
 internal sealed class TestSurroundings : INodeSurroundings
 {
+    private long _nanos;
+
+    /// <summary>What <see cref="ClockNanos"/> goes on by whenever it is read.</summary>
+    public long NanosPerReading { get; init; }
+
+    public long ClockNanos => _nanos += NanosPerReading;
+
     public ProcessDescription Process { get; } = new("0.0.0", 1, 6379, 0, 0, 0, 1, 0, 0, "test", "", "");
 
     public TrafficDescription Traffic { get; } = new(0, 0, 0, 0, 0, 0, 0, []);

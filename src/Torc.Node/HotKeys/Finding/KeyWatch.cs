@@ -21,7 +21,7 @@ internal readonly record struct Sample(ulong Id, int Slot, bool IsWrite, int Wei
 internal sealed class KeyWatch(Shard shard)
 {
     /// <summary>A figure fades to a third in about so long.</summary>
-    private const double FadingSeconds = 5;
+    private const double FadingSeconds = 2;
 
     /// <summary>Fewer samples of a key in one window may be chance.</summary>
     private const int HotSamplesMin = 3;

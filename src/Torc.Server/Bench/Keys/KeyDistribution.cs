@@ -10,4 +10,7 @@ internal enum KeyDistribution
 
     /// <summary>The keys inserted last most often.</summary>
     Latest,
+
+    /// <summary>One key half of the time, and otherwise as <see cref="Zipfian"/>.</summary>
+    Hot,
 }

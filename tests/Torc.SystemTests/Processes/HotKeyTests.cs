@@ -1,0 +1,53 @@
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
+
+namespace Torc.SystemTests.Processes;
+
+/// <summary>A counter that the clients of three real nodes read and change at once.</summary>
+public sealed class HotKeyTests
+{
+    private const int Pairs = 50;
+
+    [SystemFact]
+    public async Task A_hot_counter_is_found_and_tamed_and_gives_each_number_once()
+    {
+        using TorcCluster cluster = TorcCluster.Start(3, "--durability=os");
+        using var terminal = new PageTerminal(cluster.Nodes);
+        using var ended = new CancellationTokenSource(4 * Wait.Patience);
+        Task<List<long>>[] clients = [.. cluster.Nodes.Select(node => Task.Factory.StartNew(() => Count(node, ended.Token), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
+        try
+        {
+            foreach (TorcNode node in cluster.Nodes)
+                Wait.UntilHolds(() => node.Get("/metrics").ShouldMatch(@"\ntorc_hot_requests_spared_total\{kind=""increment""\} [1-9]"));
+            terminal.Take("hot-keys.md", "torc hotkeys", until: "yes", varies: Varying.Numbers);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+        }
+
+        long[] numbers = [.. (await Task.WhenAll(clients)).SelectMany(static told => told).Order()];
+        numbers.SequenceEqual(Enumerable.Range(1, numbers.Length).Select(static number => (long)number)).ShouldBeTrue();
+    }
+
+    private static List<long> Count(TorcNode node, CancellationToken ended)
+    {
+        using RespClient client = node.Connect();
+        var numbers = new List<long>();
+        while (!ended.WaitHandle.WaitOne(5))
+        {
+            for (int pair = 0; pair < Pairs; pair++)
+            {
+                client.Append("INCR", "visits");
+                client.Append("GET", "visits");
+            }
+            client.Flush();
+            for (int pair = 0; pair < Pairs; pair++)
+            {
+                numbers.Add(client.ReadReply().Integer);
+                long.Parse(client.ReadReply().Text, null).ShouldBeGreaterThanOrEqualTo(numbers[^1]);
+            }
+        }
+        return numbers;
+    }
+}
