@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Node;
 using Torc.Node.Commands;
+using Torc.Node.Monitoring;
 using Torc.Server.Health;
 
 namespace Torc.Tests.Server.Health;
