@@ -17,7 +17,7 @@ namespace Torc.Server.Backups;
 internal sealed class BackupHost : IDisposable
 {
     private const string FolderName = "backup";
-    private const int PollMsMax = 1_000, WorkPollMs = 50, StallMs = 60_000;
+    private const int PollMsMax = 1_000, LooksPerPoll = 4, StallMs = 60_000;
 
     /// <summary>Beyond two intervals of the schedule.</summary>
     private const long OverdueMs = 600_000;
@@ -25,7 +25,7 @@ internal sealed class BackupHost : IDisposable
     /// <summary>A node is busy from so many commands a second, or so many bytes from clients and peers.</summary>
     private const double BusyCommands = 500, BusyBytes = 256 << 10;
 
-    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(10);
 
     private readonly NodeHost _host;
     private readonly DataDirectory _directory;
@@ -139,7 +139,7 @@ internal sealed class BackupHost : IDisposable
         NodeInfo? self;
         while ((self = Self) is null)
         {
-            if (!await Pause(WorkPollMs))
+            if (!await Pause(PollMs / LooksPerPoll))
                 return;
         }
         var folder = new BackupFolder(Place, BackupFolder.NameOf(View.Map!.ClusterId), _stopping.Token);
@@ -170,14 +170,13 @@ internal sealed class BackupHost : IDisposable
 
     private async Task Work(CatalogueReader catalogue, NodeWork work)
     {
-        while (await Pause(WorkPollMs) && View.Standing < Standing.Removed)
+        while (await Pause(PollMs / LooksPerPoll) && View.Standing < Standing.Removed)
         {
             if (catalogue.Now is { } known)
                 await work.Step(known, View);
         }
         using var patience = new CancellationTokenSource(StopPatience);
         await work.Finish(patience.Token);
-        work.Snapshots.EndArchive();
     }
 
     /// <summary>By itself: the other two may both wait for the place.</summary>

@@ -24,7 +24,7 @@ public static class BackupSettings
 
     public static readonly Setting<string> SecretKey = Secret("backup-s3-secret-key", "Its secret; rather in a file or the environment than on a command line.");
 
-    public static readonly Setting<long> BytesPerSecondMax = Size(Group, "backup-bytes-per-second-max", "128mb", "64kb", "64gb", "How fast a node writes to the place and reads from it. While it has clients to serve, a backup is slower.") with { IsLive = true };
+    public static readonly Setting<long> BytesPerSecondMax = Size(Group, "backup-bytes-per-second-max", "128mb", "1kb", "64gb", "How fast a node writes to the place and reads from it. While it has clients to serve, a backup is slower.") with { IsLive = true };
 
     public static readonly Setting<int> ArchiveIntervalMs = Number(Group, "backup-archive-interval-ms", 5_000, 100, 3_600_000, " ms", "How often the continuous archive sends the end of the logs.") with { IsLive = true };
 

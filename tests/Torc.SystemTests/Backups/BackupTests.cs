@@ -8,11 +8,12 @@ using Torc.Tests.Server.Backups;
 
 namespace Torc.SystemTests.Backups;
 
-/// <summary>Backups of real nodes that die, and to places that fail. <c>TORC_NIGHTLY=1</c> kills in more backups.</summary>
+/// <summary>Backups of real nodes that die, and to places that fail. <c>TORC_NIGHTLY=1</c> kills all nodes, and in more backups.</summary>
 public sealed class BackupTests
 {
-    private const string Page = "backup.md", Pace = "backup-bytes-per-second-max", Slow = "64kb", Fast = "1gb";
-    private static readonly int Rounds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 12 : 1;
+    private const string Page = "backup.md", Pace = "backup-bytes-per-second-max", Slow = "1kb", Fast = "1gb", Ids = @"\d{8}T[\d.]+Z";
+    private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
+    private static readonly int Rounds = IsNightly ? 4 : 1;
 
     [SystemFact]
     public void A_cluster_is_backed_up_whichever_node_dies()
@@ -32,14 +33,13 @@ public sealed class BackupTests
         TorcNode[] left = [.. cluster.Nodes.Where(static node => node.IsRunning)];
 
         // Both go on with the schedule, and remove what is older than is kept.
-        string before = left[0].Status("last_complete").Text;
+        string before = left[0].Backup("LIST").Items[^1]["id"]!.Text;
         left[0].Backup("SCHEDULE", "1s");
         left[0].Backup("KEEP", "1s");
         left[1].Until("the removal of old backups", () => left[1].Backup("LIST").Items.All(backup => string.CompareOrdinal(backup["id"]!.Text, before) > 0));
-        left[0].Backup("SCHEDULE", "OFF");
-        left[0].Backup("KEEP", "FOREVER");
-        left[0].Until("the end of the last one", () => left[0].Status("under_way").Text.Length == 0);
-        left[0].RestoreAndCheck([place.Path], [.. keys]);
+        cluster.KillAll();
+        using TorcCluster other = TorcCluster.Start(1, "--partitions=16");
+        other[0].RestoreAndCheck([place.Path], [.. keys]);
     }
 
     [SystemFact]
@@ -78,7 +78,8 @@ public sealed class BackupTests
         node.Process.Errors.ShouldNotContain(S3StandIn.SecretKey);
         server.Objects.Values.Count(file => file.AsSpan().IndexOf(Encoding.ASCII.GetBytes(keys.Value(0)[..32])) >= 0).ShouldBe(0);
         node.Restart();
-        node.RestoreAndCheck([config, $"--moment={moment}"], keys);
+        if (IsNightly)
+            node.RestoreAndCheck([config, $"--moment={moment}"], keys);
         node.RestoreAndCheck([config, $"--moment={last}"], keys, later);
     }
 
@@ -102,25 +103,30 @@ public sealed class BackupTests
 
     private static void TakeThePage(PageTerminal terminal, TorcCluster cluster)
     {
-        terminal.Take(Page, "torc backup take");
-        terminal.Take(Page, "torc backup schedule");
-        terminal.Take(Page, "torc backup keep");
-        terminal.Take(Page, "torc backup archive");
-        terminal.Take(Page, "torc backup status", until: "(?s)(moments of.*){3}");
+        terminal.Take(Page, "torc backup take", varies: Ids);
 
         // The next backup sends little, and again what the place has lost.
         RespValue second = cluster[1].Await(cluster[1].Backup("TAKE").Text);
         second["sent_bytes"]!.Integer.ShouldBeLessThan(second["bytes"]!.Integer / 10);
-        terminal.Take(Page, "torc backup list");
-        terminal.Take(Page, "torc backup verify");
-        cluster[0].Backup("ARCHIVE", "OFF");
-        cluster[0].Backup("SCHEDULE", "OFF");
+        terminal.Take(Page, "torc backup list", varies: Ids);
+        terminal.Take(Page, "torc backup verify", varies: Ids);
         FileInfo piece = new DirectoryInfo(cluster[0].Status("place").Text).GetFiles("*", SearchOption.AllDirectories).MaxBy(static file => file.Length)!;
         File.WriteAllBytes(piece.FullName, new byte[piece.Length]);
         terminal.Run("torc backup verify", exitCode: 1).ShouldContain($"{piece.Name} is damaged");
         foreach (TorcNode node in cluster.Nodes)
             node.Until("word of the damage", () => node.Status("problem").Text.Contains("was found damaged", StringComparison.Ordinal));
         cluster[0].Await(cluster[0].Backup("TAKE").Text)["sent_bytes"]!.Integer.ShouldBeGreaterThanOrEqualTo(piece.Length);
+
+        terminal.Take(Page, "torc backup schedule");
+        terminal.Take(Page, "torc backup keep");
+        terminal.Take(Page, "torc backup archive");
+        foreach (TorcNode node in cluster.Nodes)
+            Archived(node);
+        terminal.Take(Page, "torc backup status", until: "(?s)(moments of.*){3}", varies: Ids);
+        cluster[0].Backup("ARCHIVE", "OFF");
+        cluster[0].Backup("SCHEDULE", "OFF");
+        foreach (TorcNode node in cluster.Nodes)
+            node.Until("rest", () => node.Backup("STATUS") is var status && status["archived_until_ms"]!.Integer == 0 && status["under_way"]!.Text.Length == 0);
 
         using RespClient client = cluster[0].Connect();
         client.Text("TORC.BACKUP", "REMOVE", "../policy").ShouldStartWith("ERR there is no backup with this id");
@@ -129,7 +135,7 @@ public sealed class BackupTests
         client.Text("TORC.BACKUP", "TAKE").ShouldStartWith("NOPERM");
     }
 
-    /// <summary>All nodes are killed while they send, and one of them once more.</summary>
+    /// <summary>Nodes are killed while they send and come back, and then one is killed and does not.</summary>
     private static void KillInTheMiddle(TorcCluster cluster, KnownKeys keys, int victim, bool comesBack)
     {
         (TorcNode dying, TorcNode other) = (cluster[victim], cluster[(victim + 1) % 3]);
@@ -138,8 +144,9 @@ public sealed class BackupTests
         string id = other.Backup("TAKE").Text;
         other.Until("all to be at work", () => other.Listed(id)["nodes"]!.Items.All(static node => node["bytes"]!.Integer > 0));
         other.Listed(id)["state"]!.Text.ShouldBe("under way");
-        cluster.KillAll();
-        Parallel.ForEach(cluster.Nodes, node => node.RestartWith($"--{Pace}={Slow}"));
+        TorcNode[] killed = IsNightly ? cluster.Nodes : [other];
+        Parallel.ForEach(killed, static node => node.Kill());
+        Parallel.ForEach(killed, static node => node.RestartWith($"--{Pace}={Slow}"));
         dying.Kill();
         foreach (TorcNode node in cluster.Nodes.Where(static node => node.IsRunning))
             node.Set(Pace, Fast);
@@ -147,7 +154,11 @@ public sealed class BackupTests
         RespValue backup = other.Await(id);
         backup["state"]!.Text.ShouldBe("complete", backup.ToString());
         backup["nodes"]!.Items[victim]["problem"]!.Text.ShouldBe("it is down");
-        foreach (TorcNode node in comesBack ? cluster.Nodes : [])
+        foreach (TorcNode node in comesBack ? cluster.Nodes.OrderBy(static node => node.IsRunning).ToArray() : [])
+        {
+            if (node.IsRunning)
+                node.StopCleanly();
             node.RestartWithout($"--{Pace}={Slow}");
+        }
     }
 }

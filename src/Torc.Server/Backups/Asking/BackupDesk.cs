@@ -90,7 +90,8 @@ internal sealed class BackupDesk(BackupHost host, KeyRing keys) : IBackupDesk
                 _verifier.Begin(catalogue, Ended(known, id), host.Pace);
                 break;
             case ["remove", string id]:
-                await catalogue.Remove([Ended(known, id).Id]);
+                bool isThere = (await catalogue.Folder.Ids(BackupFolder.Backups)).Contains(id); // also one whose manifest cannot be read
+                await catalogue.Remove([isThere ? id : Ended(known, id).Id]);
                 break;
             default:
                 await catalogue.Folder.Write(BackupFolder.PolicyFile, Changed(known.Policy, words[0], words[1].ToLowerInvariant()));

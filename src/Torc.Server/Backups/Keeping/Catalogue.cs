@@ -26,8 +26,9 @@ internal sealed record Catalogue(Policy Policy, IReadOnlyList<Order> Orders, IRe
 
     internal bool IsGood(Manifest backup) => backup.IsComplete && Verifications.GetValueOrDefault(backup.Id) is not { Problems.Count: > 0 };
 
-    /// <summary>The last good one stays whatever its age.</summary>
-    internal IEnumerable<Manifest> Expired(long nowMs) => Backups.Where(backup => Policy.KeepMs > 0 && backup.EndedMs < nowMs - Policy.KeepMs && backup.Id != LastGood?.Id);
+    /// <summary>The last good one stays whatever its age. So do the last that was complete once, and the last of all: most of them can be read.</summary>
+    internal IEnumerable<Manifest> Expired(long nowMs) => Backups.Where(backup => Policy.KeepMs > 0 && backup.EndedMs < nowMs - Policy.KeepMs)
+        .Except(new[] { LastGood, Backups.LastOrDefault(static backup => backup.IsComplete), Backups.Count == 0 ? null : Backups[^1] }.OfType<Manifest>());
 }
 
 /// <summary>

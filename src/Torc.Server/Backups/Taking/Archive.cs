@@ -46,7 +46,7 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentSender sender, 
             if (now > sender.LatestMs)
                 return now;
             if (sender.LatestMs - now > waitMsMax)
-                throw new BackupException($"this node's clock is behind its archive, which reaches to {Times.Moment(sender.LatestMs)}");
+                throw new BackupException($"this node's clock is behind its archive, which reaches to {Times.Moment(sender.LatestMs)}; with the archive off, backups go on");
             await Task.Delay(1, cancelled);
         }
     }

@@ -49,12 +49,14 @@ internal sealed class NodeWork(NodeInfo self, BackupFolder folder, Snapshots sna
         }
     }
 
-    /// <summary>When the other tasks have ended: the archive gets the last writes of this run.</summary>
+    /// <summary>Ends the archive, which gets the last writes if the place takes them.</summary>
     internal async Task Finish(CancellationToken cancelled)
     {
-        if (snapshots.Archive is not { BaseMs: > 0 } archive)
+        if (snapshots.Archive is not { } archive)
             return;
-        await troubles.Watch(Duty.Archive, () => archive.CatchUp(folder with { Cancelled = cancelled }));
+        if (archive.BaseMs > 0)
+            await troubles.Watch(Duty.Archive, () => archive.CatchUp(folder with { Cancelled = cancelled }));
+        snapshots.EndArchive();
         snapshots.Sender.Rest();
     }
 
@@ -119,7 +121,6 @@ internal sealed class NodeWork(NodeInfo self, BackupFolder folder, Snapshots sna
         if (!policy.Archives)
         {
             await Finish(folder.Cancelled);
-            snapshots.EndArchive();
             troubles.Clear(Duty.Gap);
             return;
         }
@@ -142,7 +143,7 @@ internal sealed class NodeWork(NodeInfo self, BackupFolder folder, Snapshots sna
 
     /// <summary>When a backup has gone, and as the moments that are kept move on.</summary>
     private bool IsSweepDue(Catalogue known) =>
-        known.Orders.Count == 0 && (_swept.Backups != IdsOf(known) || _swept.KeepMs != known.Policy.KeepMs || HostClock.Now.WallMs - _swept.AtMs > IntervalMs(known.Policy));
+        _swept.Backups != IdsOf(known) || _swept.KeepMs != known.Policy.KeepMs || HostClock.Now.WallMs - _swept.AtMs > IntervalMs(known.Policy);
 
     private static string IdsOf(Catalogue known) => $"{known.Backups.Count} {(known.Backups is [.., Manifest last] ? last.Id : "")}";
 

@@ -11,7 +11,7 @@ namespace Torc.Server.Backups.Taking;
 internal sealed class Pace(Func<long> bytesPerSecondMax, Func<bool> isBusy)
 {
     private const long BusyBytesPerSecondAndProcessor = 8 << 20;
-    private const long MicrosPerSecond = 1_000_000;
+    private const long MicrosPerSecond = 1_000_000, StepsPerSecond = 4;
 
     /// <summary>Time that went by unused counts this far: a small wait is none.</summary>
     private const long CatchUpMicros = 50_000;
@@ -19,14 +19,18 @@ internal sealed class Pace(Func<long> bytesPerSecondMax, Func<bool> isBusy)
     private readonly Lock _gate = new();
     private long _freeMicros;
 
-    /// <summary>Waits until so many bytes may be moved.</summary>
+    /// <summary>Waits for as long as so many bytes may take. A change of the rate counts at once.</summary>
     /// <param name="mayYield">False for what has to keep up with the log.</param>
-    internal Task Take(int bytes, bool mayYield, CancellationToken cancelled)
+    internal async Task Take(long bytes, bool mayYield, CancellationToken cancelled)
     {
-        long rate = Math.Min(bytesPerSecondMax(), mayYield && isBusy() ? BusyBytesPerSecondAndProcessor * Environment.ProcessorCount : long.MaxValue);
-        long now = HostClock.MonotonicMicros, due;
-        lock (_gate)
-            due = _freeMicros = Math.Max(_freeMicros, now - CatchUpMicros) + (bytes * MicrosPerSecond / rate);
-        return Task.Delay(TimeSpan.FromMicroseconds(Math.Max(0, due - now)), cancelled);
+        while (bytes > 0)
+        {
+            long rate = Math.Min(bytesPerSecondMax(), mayYield && isBusy() ? BusyBytesPerSecondAndProcessor * Environment.ProcessorCount : long.MaxValue);
+            long step = Math.Min(bytes, rate / StepsPerSecond), now = HostClock.MonotonicMicros, due;
+            lock (_gate)
+                due = _freeMicros = Math.Max(_freeMicros, now - CatchUpMicros) + (step * MicrosPerSecond / rate);
+            await Task.Delay(TimeSpan.FromMicroseconds(Math.Max(0, due - now)), cancelled);
+            bytes -= step;
+        }
     }
 }

@@ -57,7 +57,6 @@ internal sealed class SegmentSender(string node, HeldSegments held, Ledger ledge
             while (entry.SentBytes < segment.UsedBytes)
             {
                 int bytes = Math.Min(PieceBytesMax, segment.UsedBytes - entry.SentBytes);
-                await pace.Take(bytes, mayYield, folder.Cancelled);
                 ArraySegment<byte> content = Read(file, entry.SentBytes, bytes);
                 var piece = new Piece($"{ArchiveFile.Digits(LatestMs)}-{SealedJson.Checksum(content)}", entry.SentBytes, bytes);
                 await folder.Place.Write(folder.PathOf($"{BackupFolder.PiecesOf(node)}/{piece.Name}"), content, folder.Cancelled);
@@ -65,6 +64,7 @@ internal sealed class SegmentSender(string node, HeldSegments held, Ledger ledge
                 Interlocked.Add(ref _sentBytes, bytes);
                 if (HostClock.MonotonicMicros - _savedMicros > SaveIntervalMicros)
                     Save();
+                await pace.Take(bytes, mayYield, folder.Cancelled);
             }
         }
         return new StoredSegment(name, segment.Sequence, segment.UsedBytes, [.. entry.Pieces.Where(piece => piece.End > from && piece.Offset < segment.UsedBytes)]);

@@ -94,7 +94,9 @@ public sealed class JudgingTests
             Backups = [Backup(1), Backup(2), Backup(3), Backup(4, isComplete: false), Backup(95, isComplete: false)],
             Verifications = new Dictionary<string, Verification> { ["3"] = new("3", 9, 0, ["damaged"]) },
         };
-        known.Expired(100 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "3", "4"]);
+        known.Expired(100 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "4"]);
+        known.Expired(1_000 * Hour).Select(static backup => backup.Id).ShouldBe(["1", "4"]);
+        (known with { Backups = [.. known.Backups, Backup(96)] }).Expired(100 * Hour).Count().ShouldBe(4);
         (known with { Policy = Policy.None }).Expired(100 * Hour).ShouldBeEmpty();
     }
 
