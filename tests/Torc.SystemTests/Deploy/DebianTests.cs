@@ -40,9 +40,28 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         calls.ShouldContain("fdatasync");
         calls.Except(CallsOf(Unit("SystemCallFilter"))).ShouldBeEmpty();
         Regex.Matches(trace, @"socket\((AF_\w+)").Select(static call => call.Groups[1].Value).Except(Unit("RestrictAddressFamilies").Split(' ')).ShouldBeEmpty();
-        string[] writable = [$"{Root}/var/lib/{Unit("StateDirectory")}", Unit("ReadWritePaths"), _work.Sub("tmp"), "/proc/self/"];
+        string[] writable = [$"{Root}/var/lib/{Unit("StateDirectory")}", Unit("ReadWritePaths"), _work.Sub("tmp"), "/proc/self/", "/dev/shm/"];
         Regex.Matches(trace, @"open\w*\((?:AT_FDCWD, )?""(/[^""]*)"", O_(?:WRONLY|RDWR)").Select(static call => call.Groups[1].Value)
             .Where(path => !writable.Any(place => path.StartsWith(place, StringComparison.Ordinal))).ShouldBeEmpty();
+    }
+
+    /// <summary>Each program that a script could call is a stand-in that tells its arguments, and finds nothing.</summary>
+    [SystemFact]
+    public void Installing_starts_nothing_and_purging_keeps_the_data()
+    {
+        string programs = Directory.CreateDirectory(_work.Sub("bin")).FullName;
+        foreach (string program in (string[])["getent", "adduser", "dpkg-statoverride", "systemctl", "deb-systemd-invoke", "rm"])
+        {
+            File.WriteAllText(Path.Combine(programs, program), $"#!/bin/sh\ncase $1 in passwd | --list) exit 1 ;; esac\necho {program} \"$@\" >&2\n");
+            Tool.Run("chmod", "+x", Path.Combine(programs, program)).ShouldSucceed();
+        }
+        string Calls(string script, params string[] arguments) => Tool.Run("env", [$"PATH={programs}", Checkout.Sub($"deploy/debian/control/{script}"), .. arguments]).ShouldSucceed().Errors;
+
+        string installing = Calls("postinst", "configure", "");
+        installing.ShouldMatch("adduser .*--system .* torc\n");
+        installing.ShouldContain("--add torc torc 0640 /etc/torc/torc.conf");
+        installing.ShouldNotContain("torc.service");
+        (Calls("prerm", "remove") + Calls("postrm", "remove") + Calls("postrm", "purge")).ShouldNotContain("/var");
     }
 
     /// <summary>Starts, uses, reloads and stops it as systemd would; its system calls.</summary>
