@@ -36,6 +36,7 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
         ["torc.cluster|cancel"] = false,
         ["torc.cluster|request"] = false,
         ["torc.autoscale|status"] = false,
+        ["torc.hotkeys"] = false,
         ["torc.repair|start"] = true,
         ["slowlog|get"] = true,
     };

@@ -18,7 +18,7 @@ public sealed class BrowserTests
         using TorcNode joiner = cluster.AddJoiner(options);
         joiner.Start();
 
-        Tool.Run("node", [Path.Combine(Tool.Scripts, "node", "dashboard.js"), Tool.Find("chromium"), $"{cluster[0].HttpPort}", $"{cluster[1].Port}", $"{cluster[2].Process.Id}", $"{cluster[0].Process.Id}"])
+        Tool.RunWithin(TimeSpan.FromMinutes(6), "", "node", [Path.Combine(Tool.Scripts, "node", "dashboard.js"), Tool.Find("chromium"), $"{cluster[0].HttpPort}", $"{cluster[1].Port}", $"{cluster[2].Process.Id}", $"{cluster[0].Process.Id}"])
             .ShouldSucceed().Output.Trim().ShouldBe("ok");
 
         string[] audit = [.. File.ReadLines(directory.Sub("audit-0")).Select(static line => JsonElement.Parse(line)).Select(static line => $"{line.GetProperty("user")} {line.GetProperty("outcome")} {line.GetProperty("command")}")];

@@ -5,6 +5,7 @@ import * as api from "./api.mjs";
 import * as changes from "./changes.mjs";
 import { h, show } from "./dom.mjs";
 import { moment, plural } from "./format.mjs";
+import * as hot from "./hot.mjs";
 import { logIn } from "./login.mjs";
 import * as nodes from "./nodes.mjs";
 import * as overview from "./overview.mjs";
@@ -16,7 +17,7 @@ import { may, refreshCluster, refreshVisitor, state, STEP_MS } from "./state.mjs
 
 const PAGES = new Map([
   ["overview", ["Overview", overview]], ["nodes", ["Nodes", nodes]], ["placement", ["Placement", placement]],
-  ["slow", ["Slow", slow]], ["changes", ["Changes", changes]],
+  ["hot", ["Hot keys", hot]], ["slow", ["Slow", slow]], ["changes", ["Changes", changes]],
 ]);
 
 /** A tab that nobody looks at keeps only its title fresh. */

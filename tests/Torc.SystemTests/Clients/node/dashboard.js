@@ -1,6 +1,6 @@
 // The dashboard of node 0 of three, beside which a fourth waits: node dashboard.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-1 PROCESS-OF-2 PROCESS-OF-0
 "use strict";
-/* global document, window */
+/* global clearInterval, document, setInterval, window */
 const assert = require("node:assert/strict");
 const Redis = require("ioredis");
 const { chromium } = require("playwright-core");
@@ -81,10 +81,18 @@ async function join(page, redis) {
 }
 
 async function lookBehind(page, redis) {
-  await redis.get(MARKUP);
-  await press(page, "link", "Slow");
-  await see(page, `GET ${MARKUP}`);
-  assert.equal(await page.locator("main img, main b").count(), 0);
+  const reading = setInterval(() => Array.from({ length: 10 }, () => redis.get(MARKUP).catch(() => null)), 100);
+  try {
+    await redis.get(MARKUP);
+    for (const name of ["Slow", "Hot keys"]) {
+      await press(page, "link", name);
+      await see(page, name, "main h1");
+      await see(page, MARKUP);
+      assert.equal(await page.locator("main img, main b").count(), 0);
+    }
+  } finally {
+    clearInterval(reading);
+  }
 
   await press(page, "link", "Placement");
   await see(page, /6 copies \(75 %\)/, "[data-node='3']");
