@@ -3,13 +3,13 @@ using Torc.Node.HotKeys;
 
 namespace Torc.Simulator.Runs;
 
-/// <summary>Simulated clients are few and slow. In some runs so little makes a key hot that most of theirs are, and they send longer pipelines, so that their requests meet.</summary>
+/// <summary>Simulated clients are few and slow. In some runs so little makes a key hot that most of theirs are.</summary>
 internal static class HotKeyDraws
 {
     private const double Share = 0.5;
 
-    /// <summary>Any key that was used lately is hot.</summary>
-    public static HotKeyOptions Always { get; } = new() { RequestsPerSecondMin = 0, WindowMs = 20, CoolingMs = 2_000 };
+    /// <summary>Any key that was used a moment ago is hot.</summary>
+    public static HotKeyOptions Always { get; } = new() { RequestsPerSecondMin = 0, WindowMs = 50, CoolingMs = 2_000 };
 
     public static RunSettings Into(RunSettings settings, SeededRandom random)
     {
@@ -23,26 +23,26 @@ internal static class HotKeyDraws
             KeysMax = random.Chance(0.2) ? 1 + random.Below(4) : 64,
         };
         settings = settings with { Node = settings.Node with { HotKeys = options } };
-        if (random.Chance(0.5))
-            return settings;
-        int longer = 2 + random.Below(3);
-        return settings with
-        {
-            Workload = settings.Workload with
-            {
-                Keys = 1 + random.Below(2),
-                PipelineMax = longer * settings.Workload.PipelineMax,
-                PauseMeanMicros = longer * settings.Workload.PauseMeanMicros,
-                KeyLifeMicros = settings.Workload.KeyLifeMicros / 5,
-            },
-            OrderedWorkload = settings.OrderedWorkload with
-            {
-                Families = "xxxxyshzl",
-                PipelineMax = longer * settings.OrderedWorkload.PipelineMax,
-                PauseMeanMicros = longer * settings.OrderedWorkload.PauseMeanMicros,
-                Keys = 1,
-                KeyLifeMicros = settings.OrderedWorkload.KeyLifeMicros / (2 * settings.OrderedWorkload.Keys),
-            },
-        };
+        return random.Chance(0.5) ? settings : Crowded(settings, longer: 2 + random.Below(3));
     }
+
+    /// <summary>Fewer keys, and pipelines and pauses that are so many times longer: as many requests, which meet. Keys live less long, so that their histories stay as short.</summary>
+    public static RunSettings Crowded(RunSettings settings, int longer) => settings with
+    {
+        Workload = settings.Workload with
+        {
+            Keys = 1,
+            PipelineMax = longer * settings.Workload.PipelineMax,
+            PauseMeanMicros = longer * settings.Workload.PauseMeanMicros,
+            KeyLifeMicros = settings.Workload.KeyLifeMicros / 5,
+        },
+        OrderedWorkload = settings.OrderedWorkload with
+        {
+            Families = "xxxxyshzl",
+            Keys = 1,
+            PipelineMax = longer * settings.OrderedWorkload.PipelineMax,
+            PauseMeanMicros = longer * settings.OrderedWorkload.PauseMeanMicros,
+            KeyLifeMicros = settings.OrderedWorkload.KeyLifeMicros / (2 * settings.OrderedWorkload.Keys),
+        },
+    };
 }

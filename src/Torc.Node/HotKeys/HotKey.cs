@@ -35,14 +35,11 @@ public sealed record HotKey(int Database, byte[] Name, bool IsCut, KeyLoad Reads
     public bool IsShownTo(Login login) =>
         login.User.Selectors.Any(selector => IsCut ? selector.AllowsPrefix(Name, KeyRights.Read) : selector.AllowsKey(Name, KeyRights.Read));
 
-    /// <summary>The hottest of some keys. What several nodes tell of one key is added up.</summary>
+    /// <summary>The hottest of some keys, the hottest first.</summary>
     public static IReadOnlyList<HotKey> Top(IEnumerable<HotKey> keys, int count, HotKeyOrder order) =>
-    [
-        .. keys.GroupBy(static key => key.Id)
-            .Select(static same => same.Aggregate(static (sum, key) => sum with { Reads = sum.Reads + key.Reads, Writes = sum.Writes + key.Writes, IsTamed = sum.IsTamed || key.IsTamed }))
-            .Where(key => key.Total.By(order) > 0)
-            .OrderByDescending(key => key.Total.By(order))
-            .ThenBy(static key => key.Id)
-            .Take(count),
-    ];
+        [.. keys.Where(key => key.Total.By(order) > 0).OrderByDescending(key => key.Total.By(order)).ThenBy(static key => key.Id).Take(count)];
+
+    /// <summary>Adds up what several nodes tell of the same key.</summary>
+    public static IEnumerable<HotKey> Sums(IEnumerable<HotKey> keys) => keys.GroupBy(static key => key.Id)
+        .Select(static same => same.Aggregate(static (sum, key) => sum with { Reads = sum.Reads + key.Reads, Writes = sum.Writes + key.Writes, IsTamed = sum.IsTamed || key.IsTamed }));
 }

@@ -11,14 +11,20 @@ namespace Torc.Node.HotKeys;
 /// </summary>
 internal static class HotKeyListing
 {
-    /// <summary>By each order.</summary>
-    private const int KeysMax = 128;
+    /// <summary>Beyond those that were asked for: a key may be among the hottest of the cluster, and at no single node.</summary>
+    private const int KeysMore = 16;
 
-    public static void Write(ByteWriter reply, NodeHotKeys hot)
+    /// <summary>What a node adds to the hottest <paramref name="count"/> keys of its cluster: its own by each order.</summary>
+    public static IEnumerable<HotKey> Of(NodeHotKeys hot, int count)
     {
         HotKey[] all = [.. hot.All];
+        return Enum.GetValues<HotKeyOrder>().SelectMany(order => HotKey.Top(all, count + KeysMore, order)).DistinctBy(static key => key.Id);
+    }
+
+    public static void Write(ByteWriter reply, NodeHotKeys hot, int count)
+    {
         using var to = new ByteWriter();
-        foreach (HotKey key in Enum.GetValues<HotKeyOrder>().SelectMany(order => HotKey.Top(all, KeysMax, order)).DistinctBy(static key => key.Id))
+        foreach (HotKey key in Of(hot, count))
         {
             to.WriteUInt64(key.Id);
             to.Write([(byte)key.Database, key.IsCut ? (byte)1 : (byte)0, key.IsTamed ? (byte)1 : (byte)0]);

@@ -29,7 +29,7 @@ internal sealed class JobDesk(Shard shard)
         else if (order.Purpose == JobPurpose.Cancel)
             Cancel(request, order.Id);
         else if (order.Purpose == JobPurpose.HotKeys)
-            ListHotKeys(request);
+            ListHotKeys(request, (byte)order.Subject);
         else
             Run(request, order);
     }
@@ -44,9 +44,9 @@ internal sealed class JobDesk(Shard shard)
         shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
     }
 
-    private void ListHotKeys(Request request)
+    private void ListHotKeys(Request request, int count)
     {
-        HotKeyListing.Write(shard.Replies.Begin(request), shard.Node.HotKeys);
+        HotKeyListing.Write(shard.Replies.Begin(request), shard.Node.HotKeys, count);
         shard.Replies.End(request);
     }
 

@@ -33,7 +33,7 @@ public enum JobPurpose : byte
     /// <summary>Never sent to another node: answered when others have had their turn.</summary>
     Pause = 9,
 
-    /// <summary>The hot keys of the whole node (<see cref="HotKeyListing"/>), in the place of a <see cref="JobAnswer"/>.</summary>
+    /// <summary>The hot keys of the whole node (<see cref="HotKeyListing"/>), in the place of a <see cref="JobAnswer"/>. The order's subject says how many.</summary>
     HotKeys = 10,
 }
 

@@ -46,6 +46,23 @@ public class AllocationTests
         Allocations.Least(() => Repeat(cluster, sets)).ShouldBe(0, "bytes for SETs");
     }
 
+    [Fact]
+    public void Nor_do_they_on_hot_keys()
+    {
+        var cluster = new SteadyCluster(3);
+        byte[] sets = Batch(static _ => ["SET", "hot", "a value of some length"]), gets = Batch(static _ => ["GET", "hot"]);
+        Repeat(cluster, sets);
+        Repeat(cluster, gets);
+        cluster.Elapse(ticks: 10);
+        Repeat(cluster, sets);
+        byte[] both = [.. gets, .. sets, .. gets];
+        Repeat(cluster, both);
+        long spared = cluster.SparedReads;
+
+        Allocations.Least(() => Repeat(cluster, both)).ShouldBe(0);
+        (cluster.SparedReads - spared).ShouldBeGreaterThan(Rounds * KeysPerBatch);
+    }
+
     private static void Repeat(SteadyCluster cluster, byte[] pipeline)
     {
         for (int round = 0; round < Rounds; round++)
@@ -83,18 +100,25 @@ public class AllocationTests
                         node.Control(control => control.OnLinkUp(other, Now, node.Outbox));
                 }
             }
-            for (int tick = 0; tick < 200; tick++)
+            Elapse(ticks: 200);
+            foreach (SteadyNode node in _nodes)
+                node.Node.View.IsFormed.ShouldBeTrue();
+        }
+
+        private Instant Now { get; set; } = new(1_000_000, 1_800_000_000_000);
+
+        public long SparedReads => _nodes[0].Node.HotKeys.Taming.Reads;
+
+        public void Elapse(int ticks)
+        {
+            for (int tick = 0; tick < ticks; tick++)
             {
                 Now = new Instant(Now.MonotonicMicros + 20_000, Now.WallMs + 20);
                 foreach (SteadyNode node in _nodes)
                     node.Tick(Now);
                 Carry();
             }
-            foreach (SteadyNode node in _nodes)
-                node.Node.View.IsFormed.ShouldBeTrue();
         }
-
-        private Instant Now { get; set; } = new(1_000_000, 1_800_000_000_000);
 
         /// <summary>Runs a pipeline on node 0 to its end; how many bytes were answered.</summary>
         public int Run(byte[] pipeline)

@@ -26,13 +26,13 @@ internal sealed class ClusterHotKeysPlan : CommandPlan
         }
         TorcNode node = context.Session.Node;
         ClusterView view = node.View;
-        _keys.AddRange(node.HotKeys.All);
+        _keys.AddRange(HotKeyListing.Of(node.HotKeys, _count));
         foreach (ushort other in view.Peers.Select(static peer => peer.Node.Id).Where(other => other != view.Self && !_isLocal))
         {
             bool isAsked = view.Map!.Level >= ClusterLevel.HotKeys;
             (isAsked ? _asked : _missing).Add(other);
             if (isAsked)
-                JobCommand.Issue(context, new JobOrder(JobPurpose.HotKeys, other, [0]) { MsLeft = node.Options.OperationTimeoutMs });
+                JobCommand.Issue(context, new JobOrder(JobPurpose.HotKeys, other, [0]) { Subject = (ulong)_count, MsLeft = node.Options.OperationTimeoutMs });
         }
         FinishIfAllAnswered(context);
     }
@@ -68,7 +68,7 @@ internal sealed class ClusterHotKeysPlan : CommandPlan
         if (context.Outstanding > 0)
             return;
         (ByteWriter reply, RespProtocol protocol) = (context.Reply, context.Call.Protocol);
-        IReadOnlyList<HotKey> keys = HotKey.Top(_keys, _count, _order);
+        IReadOnlyList<HotKey> keys = HotKey.Top(HotKey.Sums(_keys), _count, _order);
         reply.MapHeader(2, protocol);
         reply.Bulk("keys");
         reply.ArrayHeader(keys.Count);

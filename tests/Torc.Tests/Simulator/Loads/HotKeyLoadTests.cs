@@ -40,15 +40,16 @@ public sealed class HotKeyLoadTests(ITestOutputHelper output)
     /// <summary>Requests in a second, and the busiest processor beside the average. The costs are the measured ones, and the options the shipped ones.</summary>
     private (double Rate, double Busiest) Measure(LoadShape shape, bool tames)
     {
-        const int underWay = 1_000, findingRequests = 10;
-        const long findingMicros = 450_000, settlingMicros = 10_000;
-        long measuredMicros = IsNightly ? 200_000 : 40_000;
+        const int underWay = 1_000;
+        const long findingMicros = 420_000, settlingMicros = 10_000;
+        long measuredMicros = IsNightly ? 100_000 : 30_000;
+        int findingRequests = !tames ? 0 : shape.HotShare > 0 ? 3 : 10;
         using var cluster = new LoadedCluster(LoadedCluster.Calm with { Node = new NodeOptions { HotKeys = new HotKeyOptions { Tames = tames } } }, new ProcessorCosts(), seed: 1);
         var clients = new LoadClients(cluster, shape);
         clients.Keep(findingRequests); // a light load finds the hottest keys in fewer steps
         cluster.Run(findingMicros);
         clients.Keep(underWay - findingRequests);
-        cluster.Run(IsNightly ? findingMicros : settlingMicros);
+        cluster.Run(settlingMicros);
         clients.TakeTally();
 
         double[] busy = cluster.MeasureProcessors(measuredMicros);

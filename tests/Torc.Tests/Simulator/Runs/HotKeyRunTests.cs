@@ -1,0 +1,35 @@
+using Torc.Base;
+using Torc.Node.HotKeys.Taming;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Simulator.Runs;
+
+/// <summary>Runs in which all keys are hot and their requests meet all the time, with whatever cluster and faults the seed draws. <c>TORC_NIGHTLY=1</c> takes many seeds.</summary>
+public sealed class HotKeyRunTests
+{
+    private static readonly int Seeds = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1" ? 60 : 1;
+
+    [Fact]
+    public void Requests_that_travel_together_break_no_invariant()
+    {
+        TamingCounts spared = default;
+        for (ulong seed = 1; seed <= (ulong)Seeds; seed++)
+        {
+            RunSettings drawn = RunSettings.Draw(new SeededRandom(seed), changes: seed % 2 == 0, mayHaveHotKeys: false);
+            RunSettings settings = HotKeyDraws.Crowded(drawn, longer: 3) with { IsUpgraded = false, Node = drawn.Node with { HotKeys = HotKeyDraws.Always } };
+            settings = settings with
+            {
+                Faults = settings.Faults with { IntervalMeanMicros = 700_000, DurationMicrosMax = 1_500_000 },
+                Workload = settings.Workload with { Clients = 8, PipelineMax = 10, PauseMeanMicros = 40_000, KeyLifeMicros = 1_000_000 },
+                OrderedWorkload = settings.OrderedWorkload with { Families = "xxxy", StreamShare = 0, Clients = 4, PipelineMax = 6, PauseMeanMicros = 25_000, KeyLifeMicros = 250_000 },
+            };
+
+            RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, durationMicros: 6_000_000));
+
+            result.Violations.ShouldBeEmpty($"seed {seed}: {RunReport.Violations(result)}");
+            spared += result.Tamed;
+        }
+        ((long[])[spared.Reads, spared.Writes, spared.Increments]).ShouldAllBe(static count => count > 0);
+        TestContext.Current.TestOutputHelper!.WriteLine($"{spared}");
+    }
+}
