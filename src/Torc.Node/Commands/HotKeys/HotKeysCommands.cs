@@ -1,4 +1,3 @@
-using Torc.Core.Maps;
 using Torc.Node.HotKeys;
 using Torc.Node.HotKeys.Finding;
 using Torc.Protocols.Resp;
