@@ -1,5 +1,6 @@
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Pages;
+using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Processes;
 
