@@ -14,7 +14,7 @@ internal static class ClusterFindings
     private const double FailureShareMin = 0.01;
 
     internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
-        ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), Failures(cluster), Backups(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
+        ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), outlook.PartitionsShort == 0 ? Failures(cluster) : null, Backups(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
             .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster))
         : [NoMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
 
@@ -75,19 +75,23 @@ internal static class ClusterFindings
     /// <summary>The link and the HTTP port say different things of a member.</summary>
     private static IEnumerable<Finding> OutOfReach(ClusterStatus cluster, Outlook outlook)
     {
-        foreach (NodeStatus node in cluster.Nodes)
+        NodeStatus[] mute = Where(static (member, node) => member.IsUp && node.State == "down");
+        NodeStatus[] unlinked = Where(static (member, node) => member is { IsUp: false, Role: not "gone" } && node.State is "up" or "incomplete");
+        if (mute is [NodeStatus first, ..])
         {
-            Finding? finding = (outlook.Members.FirstOrDefault(member => member.Id == node.Id), node.State) switch
-            {
-                ({ IsUp: true }, "down") => new Finding(
-                    Severity.Warning, "no-http", $"Node {node.Id} serves, but does not tell how it is", Wording.Sentence(node.Problem), $"See that node {cluster.AnsweredBy} can reach its HTTP port at {node.HttpAddress}."),
-                ({ IsUp: false, Role: not "gone" }, "up" or "incomplete") => new Finding(
-                    Severity.Warning, "no-link", $"Node {node.Id} runs, but node {cluster.AnsweredBy} has no link with it", "", $"If that stays so, look at their logs, and at the network to {node.PeerAddress}."),
-                _ => null,
-            };
-            if (finding is not null)
-                yield return finding with { Nodes = [node.Id] };
+            yield return About(mute, "no-http", mute.Length == 1 ? "serves, but does not tell how it is" : "serve, but do not tell how they are", Wording.Sentence(first.Problem),
+                $"If that stays so, see that node {cluster.AnsweredBy} can reach HTTP ports such as {first.HttpAddress}.");
         }
+        if (unlinked.Length > 0)
+        {
+            yield return About(unlinked, "no-link", $"{(unlinked.Length == 1 ? "runs" : "run")} without a link to node {cluster.AnsweredBy}", "",
+                $"If that stays so, look at their logs, and at the network to {unlinked[0].PeerAddress}.");
+        }
+
+        NodeStatus[] Where(Func<MemberStatus, NodeStatus, bool> test) => [.. cluster.Nodes.Where(node => outlook.Members.Any(member => member.Id == node.Id && test(member, node)))];
+
+        static Finding About(NodeStatus[] nodes, string kind, string what, string detail, string advice) =>
+            new(Severity.Warning, kind, $"{Wording.Nodes(nodes.Select(static node => node.Id))} {what}", detail, advice) { Nodes = [.. nodes.Select(static node => node.Id)] };
     }
 
     private static Finding? Failures(ClusterStatus cluster)

@@ -8,6 +8,11 @@ namespace Torc.Server.Health;
 internal static class NodeFindings
 {
     private const double BusyShareMin = 0.9;
+    private const long SlowMicrosMin = 1_000_000;
+
+    /// <summary>A second. With fewer, one long query would be the p99.</summary>
+    private const double SlowRequestsMin = 20;
+
     private const double DiskShareLow = 0.1;
     private const long DiskBytesLow = 1L << 30;
 
@@ -55,6 +60,9 @@ internal static class NodeFindings
             static _ => "Other nodes are asked in its place where they can be.", "Look at the machine.") { ExplainsProblem = false },
         new(Severity.Warning, "index-memory", "has no room for an index", "have no room for an index", static node => node.Vitals is { IndexPartsGivenUp: > 0 },
             static _ => "Queries that no other replica can answer are refused.", "Raise index-memory-max, or drop an index.") { ExplainsProblem = false },
+        new(Severity.Warning, "latency", "answers slowly", "answer slowly", static node => node.Vitals?.Load is { P99Micros: >= SlowMicrosMin, Requests: >= SlowRequestsMin },
+            static found => string.Create(CultureInfo.InvariantCulture, $"One request in a hundred takes {found.Min(static node => node.Vitals!.Load!.P99Micros) / 1e6:0.0} s or longer."),
+            "Look at the slow requests and the hot keys, then at the disks and processors of the machines.") { ExplainsProblem = false },
         new(Severity.Notice, "starting", "is starting", "are starting", static node => node.State == "starting", static _ => "", "Stop no other node until it has read its data."),
         new(Severity.Notice, "catching-up", "is catching up", "are catching up", static node => node.State == "incomplete",
             static found => $"{found.Sum(static node => node.IncompletePartitions)} of {found.Sum(static node => node.Partitions)} copies do not count yet.", "Stop no other node until that is over."),

@@ -10,7 +10,8 @@ import { backupSummary, scalingSummary } from "./upkeep.mjs";
 const CHANGES = { join: "Show the plan to join", remove: "Show the plan to remove", replace: "Show the plan to replace", cancel: "Cancel the change" };
 
 /** The page that tells more of a kind of finding. */
-const MORE = { change: ["changes", "Watch it"], "catching-up": ["changes", "Watch it"], busy: ["hot", "See the hot keys"], failures: ["slow", "See the slow requests"] };
+const SLOW = ["slow", "See the slow requests"];
+const MORE = { change: ["changes", "Watch it"], "catching-up": ["changes", "Watch it"], busy: ["hot", "See the hot keys"], failures: SLOW, latency: SLOW };
 
 const NODES_SHOWN_MAX = 12;
 
@@ -35,8 +36,13 @@ export function findingItem(severity, title, detail, advice, ...actions) {
   return h(`li.finding.${severity}`,
     h("span.sign", { role: "img", "aria-label": severity }, icon(severity)),
     h("div.what", h("h2", title), detail && h("p", detail)),
-    h("div.advice", h("p.label", "What to do"), h("p", advice)),
+    h("div.advice", h("p.label", "What to do"), h("p", withCommands(advice))),
     h("div.actions", actions));
+}
+
+/** The node puts commands between single quotes. */
+function withCommands(text) {
+  return text.split(/(?<!\w)'([^']+)'(?!\w)/).map((part, place) => place % 2 === 1 ? h("code", part) : part);
 }
 
 function finding({ severity, kind, title, detail, advice, change }) {
@@ -55,7 +61,7 @@ function tiles() {
   return h("div.tiles",
     tile("Requests a second", count(sum(loads, load => load.requests)), failures > 0 ? `${count(failures)} fail` : "none fail", combined(point => point.requests, total)),
     tile("Latency, p99", busy.length > 0 ? micros(Math.max(...busy.map(load => load.p99Micros))) : NONE, busy.length > 0 ? "of the slowest node" : "no requests", combined(point => point.p99Micros, figures => Math.max(...figures))),
-    tile("Processors", percent(sum(loads, load => load.processors) / processors), `of ${processors} in all nodes`, combined(point => point.processors, total)),
+    tile("Processors", percent(sum(loads, load => load.processors) / processors), `of ${processors} in ${plural(nodes.filter(node => node.vitals).length, "node")}`, combined(point => point.processors, total)),
     h("section.tile", h("h2", "Keys"), h("p.big", count(Math.round(once * sum(nodes, node => node.keys)))), h("p.small", `${plural(Math.min(replicationFactor, nodes.length), "copy", "copies")} of each`),
       h("dl.facts", fact("Data", bytes(once * sum(nodes, node => node.bytes))), fact("Clients", count(sum(nodes, node => node.clients))))));
 }

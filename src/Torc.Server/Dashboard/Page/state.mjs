@@ -23,6 +23,9 @@ export const state = {
   key: "",
 };
 
+/** When all nodes that are up last told their history: it is asked for from there on. */
+let wholeMs = 0;
+
 export async function refreshVisitor() {
   try {
     Object.assign(state, { visitor: await api.visitor(), obstacle: null });
@@ -33,17 +36,19 @@ export async function refreshVisitor() {
 
 export async function refreshCluster() {
   try {
-    const cluster = await api.status(Math.ceil(Math.min(Date.now() - state.seenMs + 3 * STEP_MS, HISTORY_MS) / 1000));
+    const cluster = await api.status(Math.ceil(Math.min(Date.now() - wholeMs + 3 * STEP_MS, HISTORY_MS) / 1000));
     // Users are in the cluster's map, so rights may have changed with its epoch.
     const mayHaveChanged = state.failure !== null || cluster.epoch !== state.cluster?.epoch;
     Object.assign(state, { cluster, seenMs: Date.now(), failure: null });
     state.history = new Map(cluster.nodes.map(node => [node.id, merged(state.history.get(node.id) ?? [], node.vitals?.history ?? [])]));
+    if (cluster.nodes.every(node => node.state !== "down" || !memberOf(node)?.isUp))
+      wholeMs = state.seenMs;
     if (mayHaveChanged)
       await refreshVisitor();
   } catch (error) {
     state.failure = error;
     if (error.status === 401)
-      Object.assign(state, { cluster: null, visitor: null, seenMs: 0 });
+      Object.assign(state, { cluster: null, visitor: null });
   }
 }
 

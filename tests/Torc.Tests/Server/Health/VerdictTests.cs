@@ -28,6 +28,7 @@ public sealed class VerdictTests
         ["not-ready"] = (static node => node with { Problem = "no more clients are taken", Vitals = null }, Severity.Warning, "Node 1 is not ready"),
         ["no-http"] = (static node => node with { State = "down", Problem = "no answer in time", Vitals = null }, Severity.Warning, "Node 1 serves, but does not tell how it is"),
         ["failures"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 10, 0, 0, 0) } }, Severity.Warning, "5 % of the requests of the last ten seconds failed"),
+        ["latency"] = (static node => node with { Vitals = new() { Processors = 2, Load = new(0, 200, 0, 900, 1_500_000, 0) } }, Severity.Warning, "Node 1 answers slowly"),
         ["dc-behind"] = (static node => node with { RemoteDataCentres = [new("dc2", 42, 0)] }, Severity.Warning, "Data centre dc2 is 42 s behind dc1"),
         ["backup"] = (static node => node with { Vitals = new() { Backup = new(0, false, 0, 0, "the scheduled backup is overdue") } }, Severity.Warning, "Backups are in trouble"),
         ["catching-up"] = (static node => node with { State = "incomplete", Problem = "they catch up", IncompletePartitions = 3 }, Severity.Notice, "Node 1 is catching up"),
