@@ -21,6 +21,7 @@ public sealed record CommandLine
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query them while they change their documents
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
+          --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
           --verbose           say what each run exercised
 
@@ -43,6 +44,9 @@ public sealed record CommandLine
     public double ShrinkSeconds { get; init; } = 60;
 
     public bool Verbose { get; init; }
+
+    /// <summary>Each seed is a <see cref="Days.SimulatedDay"/>.</summary>
+    public bool Day { get; init; }
 
     /// <summary>Every run has an operator.</summary>
     public bool Changes { get; init; }
@@ -87,6 +91,7 @@ public sealed record CommandLine
     private CommandLine? With(string option) => option switch
     {
         "--verbose" => this with { Verbose = true },
+        "--day" => this with { Day = true },
         "--changes" => this with { Changes = true },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },

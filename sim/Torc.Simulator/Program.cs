@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Torc.Simulator;
+using Torc.Simulator.Days;
 using Torc.Simulator.Runs;
 
 const long MicrosPerMinute = 60_000_000;
@@ -20,6 +21,16 @@ var all = Stopwatch.StartNew();
 int failures = 0;
 double simulatedSeconds = 0;
 IEnumerable<ulong> seeds = Enumerable.Range(0, (int)(line.LastSeed - line.FirstSeed + 1)).Select(index => line.FirstSeed + (ulong)index);
+
+if (line.Day)
+{
+    foreach (DayResult day in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs).Select(static seed => SimulatedDay.Run(DayPlan.Whole with { Seed = seed })))
+    {
+        Console.Write(day.Report(withNotes: line.Verbose || day.Faults.Any()));
+        failures += day.Faults.Any() ? 1 : 0;
+    }
+    return failures == 0 ? 0 : 1;
+}
 
 // Runs share nothing, so that they may run side by side; their order of printing is that of their seeds.
 foreach ((RunResult result, double seconds) in seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)

@@ -34,8 +34,8 @@ public sealed record ScalingPolicy
     /// <summary>How long the load has to be low before nodes go. A fifth of it is enough for nodes to come.</summary>
     public int CoolDownSeconds { get; init; } = 300;
 
-    /// <summary>How busy the nodes may be on average.</summary>
-    public int ProcessorPercent { get; init; } = 75;
+    /// <summary>How busy the nodes may be on average. High, because a busy event loop takes more at once and needs less for each request.</summary>
+    public int ProcessorPercent { get; init; } = 85;
 
     public string Word => Mode == ScalingMode.Off ? "off" : IsPaused ? "paused" : Mode == ScalingMode.On ? "on" : "suggest";
 

@@ -4,7 +4,7 @@
 //   out of bounds                                   add or drain up to the bound
 //   nodes are over a limit on average               add as many as bring them under it; no weight could
 //   one node is far above the others                move weight from it to the idlest
-//   one node is too full, or busy ones miss p99     add one
+//   one node is too full, or busy ones near p99     add one
 //   fewer nodes would have done for a cool-down     drain
 //
 // Nothing flaps, because nodes go only when those that stay would be well under every limit that brings new ones.
@@ -22,6 +22,9 @@ internal sealed class ScalingRules
 
     /// <summary>From this part of a limit on, load may be the cause of slow answers, and is worth spreading.</summary>
     private const double BusyPart = 2.0 / 3;
+
+    /// <summary>Busy nodes get help from this part of the goal on: help takes a while, and clients wait for a node's sockets too, which it does not see.</summary>
+    private const double NearGoalPart = 0.75;
 
     /// <summary>A node with so many times the average is far above the others.</summary>
     private const double UnevenFactor = 1.15;
@@ -66,7 +69,9 @@ internal sealed class ScalingRules
 
     private int NodesMin => Math.Max(_policy.NodesMin, _map.ReplicationFactor);
 
-    private bool MissesGoal => _history.Recent.All(slice => slice.P99Micros > _policy.P99GoalMs * Instant.MicrosPerMs);
+    private double NearGoalMicros => _policy.P99GoalMs * Instant.MicrosPerMs * NearGoalPart;
+
+    private bool IsNearGoal => _history.Recent.All(slice => slice.P99Micros > NearGoalMicros);
 
     private string Latency => $"p99 is {Ms(_recent.P99Micros)}, and the goal {_policy.P99GoalMs} ms";
 
@@ -75,7 +80,10 @@ internal sealed class ScalingRules
         if (Nodes < _policy.NodesMin)
             return new ScalingDecision.Add($"The cluster has {Count(Nodes)}, and the lower bound is {_policy.NodesMin}.", _policy.NodesMin - Nodes);
         if (Nodes > _policy.NodesMax && Nodes > NodesMin)
-            return DownToBound();
+        {
+            ScalingDecision decision = DownToBound();
+            return decision is ScalingDecision.Hold ? ForUneven() ?? decision : decision;
+        }
         return ForAverage() ?? ForUneven() ?? ForFullNode() ?? ForLatency() ?? ForIdle();
     }
 
@@ -86,11 +94,10 @@ internal sealed class ScalingRules
         {
             if (slices.Any(slice => resource.Mean(slice) <= resource.Limit))
                 continue;
-            LoadSlice last = slices[^1];
-            int up = last.Nodes.Count;
-            double expected = resource.Total(last) + Math.Max(0, resource.Total(last) - resource.Total(slices[0])); // new nodes take a while
-            int lacking = Math.Max((int)Math.Ceiling(expected / resource.Limit) - up, resource.Mean(last) >= SaturatedShare ? (up + 1) / 2 : 1);
-            return Adding($"Nodes are {resource.Tell(resource.Mean(last))} on average, and the limit is {Percent(resource.Limit)}.", Math.Min(lacking, up));
+            int up = _recent.Nodes.Count;
+            double expected = resource.Total(_recent) + Math.Max(0, resource.Total(slices[^1]) - resource.Total(slices[0])); // new nodes take a while
+            int lacking = Math.Max((int)Math.Ceiling(expected / resource.Limit) - up, resource.Mean(_recent) >= SaturatedShare ? (up + 1) / 2 : 1);
+            return Adding($"Nodes are {resource.Tell(resource.Mean(_recent))} on average, and the limit is {Percent(resource.Limit)}.", Math.Min(lacking, up));
         }
         return null;
     }
@@ -101,7 +108,7 @@ internal sealed class ScalingRules
             return null;
         foreach (Resource resource in _resources)
         {
-            bool isUrgent = resource.ShareOf(resource.Highest(_recent).Value) > resource.Limit || (resource == _processor && MissesGoal);
+            bool isUrgent = resource.ShareOf(resource.Highest(_recent).Value) > resource.Limit || (resource == _processor && IsNearGoal);
             if (!isUrgent && !_history.IsFull)
                 continue;
             IReadOnlyList<LoadSlice> slices = isUrgent ? _history.Recent : _history.Slices;
@@ -154,7 +161,7 @@ internal sealed class ScalingRules
     private ScalingDecision? ForLatency()
     {
         double busy = _processor.Mean(_recent);
-        return MissesGoal && busy >= _processor.Limit * BusyPart
+        return IsNearGoal && busy >= _processor.Limit * BusyPart
             ? Adding($"{Latency}; nodes are {_processor.Tell(busy)} on average.", 1, _recent.WasWhole ? (int)(busy * 100) : 0)
             : null;
     }
@@ -168,14 +175,15 @@ internal sealed class ScalingRules
         (ushort busiest, NodeLoad high) = _processor.Highest(_recent);
         string load = IsAsked(_recent) ? $"Nodes are {_processor.Tell(_processor.Mean(_recent))} on average" : "No requests come";
         load += high.Processor > _processor.Limit && IsFarAbove(_processor, _recent, busiest) ? $", but node {busiest} is {_processor.Tell(high.Processor)}: see whether it has most clients or a hot key." : ".";
-        if (MissesGoal)
+        if (IsNearGoal && _recent.P99Micros > _policy.P99GoalMs * Instant.MicrosPerMs)
             load += $" {Latency}; more nodes would not help.";
         if (Nodes <= NodesMin)
             return new ScalingDecision.Hold($"{load} {(Nodes <= _policy.NodesMin ? $"The lower bound is {_policy.NodesMin}" : $"{_map.ReplicationFactor} copies take {_map.ReplicationFactor} nodes")}.");
         LoadSlice[] windows = [.. Enumerable.Range(0, _history.Slices.Count - LoadHistory.RecentSlices + 1)
             .Select(first => LoadSlice.Mean([.. _history.Slices.Skip(first).Take(LoadHistory.RecentSlices)]))];
+        LoadSlice mean = LoadSlice.Mean(_history.Slices);
         int staying = Nodes;
-        while (staying > Math.Max(NodesMin, Nodes - Math.Max(1, Nodes / StepOneIn)) && windows.All(window => WouldDo(staying - 1, window)))
+        while (staying > Math.Max(NodesMin, Nodes - Math.Max(1, Nodes / StepOneIn)) && WouldDo(staying - 1, mean, windows))
             staying--;
         if (staying == Nodes)
             return new ScalingDecision.Hold($"{load} All {Nodes} are needed.");
@@ -187,14 +195,17 @@ internal sealed class ScalingRules
 
     private static bool IsAsked(LoadSlice slice) => slice.Nodes.Any(static node => node.Value.RequestsPerSecond > 0);
 
-    private bool WouldDo(int nodes, LoadSlice slice)
+    /// <summary>Totals count at their peak. What one node does is too unsteady for that, and counts by its mean.</summary>
+    private bool WouldDo(int nodes, LoadSlice mean, LoadSlice[] windows)
     {
-        double busy = _processor.Total(slice) / nodes;
-        if (slice.P99Micros > _policy.P99GoalMs * Instant.MicrosPerMs && busy >= _processor.Limit * BusyPart * StayingPart)
+        double peak = windows.Max(_processor.Total), busy = _processor.Total(mean) / nodes;
+        if (nodes <= _state.StrainedNodes && peak * 100 >= _state.StrainedNodes * _state.StrainedPercent * StayingPart)
             return false;
-        if (nodes <= _state.StrainedNodes && busy * 100 >= _state.StrainedPercent * StayingPart)
+
+        // As in any queue, waits grow as the idle time shrinks.
+        if (peak / nodes >= _processor.Limit * BusyPart * StayingPart && mean.P99Micros * (1 - _processor.Mean(mean)) > NearGoalMicros * (1 - busy))
             return false;
-        return _resources.All(resource => HasRoom(resource, nodes, slice));
+        return _resources.All(resource => HasRoom(resource, nodes, mean) && windows.Max(resource.Total) / nodes < resource.Limit * StayingPart);
     }
 
     private static bool HasRoom(Resource resource, int nodes, LoadSlice slice) =>

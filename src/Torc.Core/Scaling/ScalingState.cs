@@ -71,7 +71,7 @@ public sealed record ScalingState
 
     public ImmutableArray<FirstWeight> Weights { get; init; } = [];
 
-    /// <summary>How busy the nodes were when they last missed the goal for p99, and how many they were; 0 when they have not. So few have to be less busy than that.</summary>
+    /// <summary>How busy the nodes were when the goal for p99 last asked for more, and how many they were; 0 when it has not. So few do again only for less load.</summary>
     public int StrainedPercent { get; init; }
 
     public int StrainedNodes { get; init; }

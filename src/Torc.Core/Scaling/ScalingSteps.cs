@@ -12,7 +12,7 @@ public static class ScalingSteps
     /// <summary>A map that is yet to be proposed, with this state in it.</summary>
     public static ClusterMap Into(ClusterMap next, ScalingState state) => Make(next, next.Epoch, state);
 
-    /// <summary>Switching off frees the weights that the operator has set, and any change forgets when the goal was missed.</summary>
+    /// <summary>Switching off frees the weights that the operator has set, and any change forgets at which load the goal asked for more nodes.</summary>
     public static ClusterMap SetPolicy(ClusterMap map, ScalingPolicy policy, ScalingNote note)
     {
         ScalingState state = ScalingState.Of(map).Noting(note.WallMs, note.Text) with { Policy = policy, StrainedPercent = 0, StrainedNodes = 0 };

@@ -15,6 +15,7 @@ internal sealed class DevSupply : IDisposable
     /// <summary>Short, so that a person sees it happen.</summary>
     private const int CoolDownSeconds = 15;
 
+    private const int SocketPathBytesMax = 107;
     private const int GrowthFactor = 2;
     private const int BudgetPercentMin = 10;
     private const int BudgetPercentMax = 50;
@@ -29,6 +30,11 @@ internal sealed class DevSupply : IDisposable
     internal DevSupply(DevWish wish)
     {
         string path = Path.Combine(_directory.FullName, "nodes");
+        if (Encoding.UTF8.GetByteCount(path) > SocketPathBytesMax)
+        {
+            Dispose();
+            throw new SettingException($"--auto needs a socket in {Path.GetTempPath()}, and that path is too long for one. Set TMPDIR to a shorter one.");
+        }
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         _listener.Listen();
         Wish = wish.With((ScalingSettings.Socket, path));

@@ -27,9 +27,15 @@ internal sealed class CommandProvisioner(string command) : Provisioner
         process.StandardInput.Close();
         StringBuilder output = new(), complaints = new();
         Task reading = Task.WhenAll(Keep(process.StandardOutput, output), Keep(process.StandardError, complaints));
-        using (cancelled.Register(() => process.Kill(entireProcessTree: true)))
-            await process.WaitForExitAsync(CancellationToken.None);
-        cancelled.ThrowIfCancellationRequested();
+        try
+        {
+            await process.WaitForExitAsync(cancelled);
+        }
+        catch (OperationCanceledException)
+        {
+            process.Kill(entireProcessTree: true);
+            throw;
+        }
         await Task.WhenAny(reading, Task.Delay(OutputPatience, cancelled));
         if (process.ExitCode != 0)
             throw new ProvisionerException($"{ScalingSettings.Command.Name} ended with status {process.ExitCode}{(LinesOf(complaints) is [.., string last] ? $" and said '{last}'" : "")}.");

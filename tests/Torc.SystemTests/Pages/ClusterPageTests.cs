@@ -70,13 +70,7 @@ public sealed class ClusterPageTests
     public void Torc_dev_starts_one()
     {
         using var terminal = new PageTerminal();
-        foreach ((string name, int shown) in new[] { ("PORT", 6379), ("PEER_PORT", 7379), ("HTTP_PORT", 8379), ("CLUSTER_PORT", 16379), ("SQL_PORT", 5433) })
-        {
-            int first = FreePorts.Take(3);
-            terminal.Variables["TORC_" + name] = $"{first}";
-            for (int node = 0; node < 3; node++)
-                terminal.Alias($"{shown + node}", $"{first + node}");
-        }
+        terminal.ExportDevPorts(3);
 
         terminal.Start("running.md", "torc dev", until: "Ctrl-C stops all nodes", varies: @"(?<= )\d+\b");
     }

@@ -52,6 +52,19 @@ internal sealed class PageTerminal : IDisposable
             Variables[name] = value;
     }
 
+    /// <summary>So many nodes of <c>torc dev</c> get free ports. Returns the first one's for Redis clients.</summary>
+    internal int ExportDevPorts(int nodes)
+    {
+        foreach ((string name, int shown) in new[] { ("PORT", 6379), ("PEER_PORT", 7379), ("HTTP_PORT", 8379), ("CLUSTER_PORT", 16379), ("SQL_PORT", 5433) })
+        {
+            int first = FreePorts.Take(nodes);
+            Variables["TORC_" + name] = $"{first}";
+            for (int node = 0; node < nodes; node++)
+                Alias($"{shown + node}", $"{first + node}");
+        }
+        return int.Parse(Variables["TORC_PORT"]);
+    }
+
     /// <summary>A port, a path or another word of pages stands for one of this run, in commands and in output. Of two for the same, output gets the later one.</summary>
     internal void Alias(string shown, string real) => _realOf[shown] = real;
 

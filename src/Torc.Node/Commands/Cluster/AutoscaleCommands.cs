@@ -1,7 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Core.Scaling;
 using Torc.Node.Control;
-using Torc.Node.Scaling;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Cluster;

@@ -24,7 +24,7 @@ internal sealed class ModelCluster : IProvisioner
     {
         Map = Planner.Create([.. Enumerable.Range(0, nodes).Select(id => SampleCluster.Node(id, weight: 100, $"dc{id % dataCentres}"))], 64, 3, SampleCluster.Keyspaces, out _);
         if (mode != ScalingMode.Off)
-            Say(policy => policy with { Mode = mode, CoolDownSeconds = CoolDown });
+            Say(policy => policy with { Mode = mode, CoolDownSeconds = CoolDown, ProcessorPercent = 75 });
     }
 
     public string Name => "model";

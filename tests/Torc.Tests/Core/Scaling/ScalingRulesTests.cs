@@ -77,6 +77,14 @@ public sealed class ScalingRulesTests
     }
 
     [Fact]
+    public void Weight_moves_also_in_a_cluster_that_the_operator_made_greater_than_the_bound()
+    {
+        var cluster = new ModelCluster(11) { Shape = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };
+        cluster.Run(CoolDown);
+        (cluster.Nodes, cluster.Map.NodeOf(1)!.Weight < 100).ShouldBe((11, true));
+    }
+
+    [Fact]
     public void A_node_that_is_busy_whatever_it_holds_keeps_half_its_weight_and_is_named()
     {
         var cluster = new ModelCluster(6) { Shape = static (node, load) => node == 1 ? load with { Processor = 0.9 } : load };

@@ -1,0 +1,57 @@
+using Torc.Base;
+using Torc.Node;
+using Torc.Simulator.Loads;
+using Torc.Simulator.Runs;
+
+namespace Torc.Simulator.Days;
+
+/// <summary>
+/// The nodes of somebody who knows the load, and gets and drops nodes at once and for nothing: at each moment the fewest that meet the goal. What so many nodes carry
+/// is measured on clusters of that size, in which nobody dies, nothing moves and no heartbeat takes time. Doubt counts in favour of the forecast.
+/// </summary>
+internal sealed class PerfectForecast
+{
+    private const int Halvings = 5;
+    private const int NodesMax = 32;
+    private const int NeverMs = 100_000_000;
+    private readonly DayPlan _plan;
+    private readonly SortedDictionary<int, double> _carried = [];
+
+    public PerfectForecast(DayPlan plan)
+    {
+        _plan = plan;
+        double carried = 0;
+        for (int nodes = LoadedCluster.Calm.ReplicationFactor; carried < plan.PeakPerSecond; nodes++)
+        {
+            Check.That(nodes <= NodesMax);
+            _carried[nodes] = carried = Measure(nodes, carried);
+        }
+    }
+
+    /// <summary>Requests a second, by number of nodes.</summary>
+    public IReadOnlyDictionary<int, double> Carried => _carried;
+
+    public int NodesAt(double second) => _carried.First(size => size.Value >= _plan.RateAt(second)).Key;
+
+    /// <summary>The lowest rate above <paramref name="least"/>, which one node less carries, at which the goal was seen to be missed.</summary>
+    private double Measure(int nodes, double least)
+    {
+        RunSettings settings = _plan.SettingsOf(nodes);
+        using var cluster = new LoadedCluster(settings with { Node = settings.Node with { PeerSilenceMs = NeverMs } }, _plan.Costs, _plan.Seed);
+        foreach (TorcNode node in cluster.Machines.Members.Select(static machine => machine.Host!.Node))
+            node.Configure(node.Options with { HeartbeatIntervalMs = NeverMs }, node.Limits);
+        var clients = new LoadClients(cluster, DayPlan.Shape);
+        double low = least, high = least == 0 ? _plan.PeakPerSecond : least * 1.5, rate = high;
+        clients.Offer(_ => rate);
+        for (int halving = 0; halving < Halvings; halving++)
+        {
+            rate = (low + high) / 2;
+            long micros = (long)(_plan.TrialRequests / rate * 1e6);
+            cluster.Run(micros / 5);
+            clients.TakeTally();
+            cluster.Run(micros);
+            (low, high) = clients.TakeTally().P99Micros <= _plan.GoalMs * Instant.MicrosPerMs ? (rate, high) : (low, rate);
+        }
+        return high;
+    }
+}

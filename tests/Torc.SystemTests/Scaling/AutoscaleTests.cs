@@ -1,0 +1,94 @@
+using System.Text.Json;
+using System.Text.RegularExpressions;
+using Torc.SystemTests.Deploy;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Scaling;
+
+public sealed class AutoscaleTests
+{
+    private const int NodesMax = 4;
+    private static readonly TimeSpan ChangePatience = TimeSpan.FromMinutes(3);
+
+    /// <summary>The nodes' budget is so small that one client fills it on any machine.</summary>
+    [SystemFact]
+    public async Task Torc_dev_auto_grows_under_load_and_shrinks_without_and_no_write_is_lost()
+    {
+        using PageTerminal terminal = TerminalForDev();
+        TorcProcess dev = terminal.Start("scaling.md", "torc dev --auto", until: "says why", varies: @"(?<= )\d+\b");
+        using var client = new RespClient(terminal.Port);
+        client.Text("TORC.AUTOSCALE", "COOL-DOWN", "3").ShouldBe("OK");
+        terminal.Take("scaling.md", "torc autoscale bounds");
+        terminal.Take("scaling.md", "torc autoscale suggest");
+
+        using var enough = new CancellationTokenSource();
+        Task<List<int>> load = Task.Factory.StartNew(() => Write(terminal.Port, enough.Token), TaskCreationOptions.LongRunning);
+        try
+        {
+            Wait.Until("a suggestion", () => Reason(client).EndsWith("Would add 1 node.", StringComparison.Ordinal), ChangePatience, () => Reason(client));
+            terminal.Take("scaling.md", "torc autoscale | sed", until: "Would add 1 node", varies: Varying.Numbers);
+            client.Text("TORC.AUTOSCALE", "ON").ShouldBe("OK");
+            Wait.Until("a fourth member", () => HasAtRest(client, NodesMax), ChangePatience, () => Reason(client) + dev.Output);
+        }
+        finally
+        {
+            await enough.CancelAsync();
+        }
+        string added = Regex.Match(dev.Output, @"node 3 is started .* process (\d+)").Groups[1].Value;
+        File.ReadAllText($"/proc/{added}/maps").ShouldNotContain("KubernetesClient");
+
+        Wait.Until("the node to be given back", () => dev.Output.Contains("node 3 has left", StringComparison.Ordinal), ChangePatience, () => Reason(client) + dev.Output);
+        terminal.Take("scaling.md", "torc autoscale | grep", until: "Gave back", varies: @"(?<=Z  ).*(?= Decided)");
+        HasAtRest(client, 3).ShouldBeTrue();
+        Directory.Exists($"/proc/{added}").ShouldBeFalse();
+        Directory.GetDirectories(terminal.Folder, "node-*", SearchOption.AllDirectories).Length.ShouldBe(3);
+        List<int> written = await load;
+        written.ShouldNotBeEmpty();
+        foreach (int[] keys in written.Chunk(500))
+            client.Call(["EXISTS", .. keys.Select(static key => $"key:{key}")]).Integer.ShouldBe(keys.Length);
+    }
+
+    [SystemFact]
+    public void The_overlay_gives_pods_the_Role_and_leaves_the_replicas_to_the_controller()
+    {
+        var manifests = Manifests.Render("deploy/kubernetes-autoscale");
+        JsonElement set = manifests.One("StatefulSet").GetProperty("spec"), pod = set.GetProperty("template").GetProperty("spec");
+
+        set.TryGetProperty("replicas", out _).ShouldBeFalse();
+        pod.GetProperty("serviceAccountName").GetString().ShouldBe(manifests.One("RoleBinding").GetProperty("subjects")[0].GetProperty("name").GetString());
+        pod.GetProperty("containers").EnumerateArray().Single().GetProperty("env").EnumerateArray().Select(static variable => variable.GetProperty("name").GetString())
+            .ShouldBe(["TORC_AUTOSCALE_STATEFUL_SET", "TORC_PROCESSOR_BUDGET_PERCENT", "POD_NAME", "POD_NAMESPACE", "TORC_CLUSTER_SECRET", "TORC_REQUIREPASS"], ignoreOrder: true);
+    }
+
+    private static PageTerminal TerminalForDev()
+    {
+        var terminal = new PageTerminal();
+        terminal.Port = terminal.ExportDevPorts(NodesMax);
+        terminal.Variables["TORC_PARTITIONS"] = "8";
+        terminal.Variables["TORC_DURABILITY"] = "os";
+        terminal.Variables["TORC_PROCESSOR_BUDGET_PERCENT"] = "3";
+        return terminal;
+    }
+
+    /// <summary>Returns the keys that were acknowledged.</summary>
+    private static List<int> Write(int port, CancellationToken enough)
+    {
+        const int keysMax = 1_000_000;
+        using var client = new RespClient(port);
+        var written = new List<int>();
+        for (int key = 0; key < keysMax && !enough.IsCancellationRequested; key++)
+        {
+            if (!client.Call("SET", $"key:{key}", "value").IsError)
+                written.Add(key);
+        }
+        return written;
+    }
+
+    private static string Reason(RespClient client) => client.Call("TORC.AUTOSCALE", "STATUS")["reason"]!.Text;
+
+    private static bool HasAtRest(RespClient client, int nodes) =>
+        client.Call("TORC.CLUSTER", "STATUS") is var status && status["nodes"]!.Items.Count == nodes && status["changing"]!.Integer == 0;
+}

@@ -1,0 +1,82 @@
+using Torc.Core.Scaling;
+using Torc.Simulator.Cluster;
+using Torc.Simulator.Days;
+using Torc.Simulator.Loads;
+
+namespace Torc.Tests.Simulator.Days;
+
+/// <summary>The shipped controller on simulated nodes.</summary>
+public sealed class DayTests(ITestOutputHelper output)
+{
+    private const long PatienceMicros = 60_000_000;
+
+    [Fact]
+    public void A_short_day_with_kills_meets_its_goal_with_few_nodes_and_loses_nothing()
+    {
+        DayResult day = SimulatedDay.Run(DayPlan.Short);
+        output.WriteLine(day.Report(withNotes: true));
+        day.Faults.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_bad_day_is_told()
+    {
+        var day = new DayResult(DayPlan.Short, [new DayPart(1, long.MaxValue, 9, Nodes: 4, ForecastNodes: 3)], [3, 4, 3, 4, 3], [], ["lost"]) { Carried = new Dictionary<int, double>() };
+        day.Faults.ShouldBe([$"part 0: p99 is never ms, and the goal {DayPlan.Short.GoalMs}", "1.33 times the nodes of a perfect forecast", "the cluster did not grow once and shrink back once: 3 4 3 4 3", "lost"]);
+    }
+
+    [Fact]
+    public void The_policy_outlasts_all_nodes_and_a_mistake_changes_nothing()
+    {
+        using ScaledCluster scaled = Three();
+        scaled.Autoscale("PAUSE").Text.ShouldBe("ERR scaling is off. Say ON or SUGGEST");
+        foreach (string words in (string[])["BOUNDS 4 7", "goal 20", "processor 60", "suggest", "pause"])
+            scaled.Autoscale(words.Split(' ')).Text.ShouldBe("OK");
+        scaled.Autoscale("BOUNDS", "5", "4").Text.ShouldBe("ERR the lower bound is above the upper one. Say BOUNDS 4 5");
+        scaled.Autoscale("BOUNDS", "1", "2").Text.ShouldStartWith("ERR 3 copies of each key take 3 nodes.");
+        scaled.Autoscale("PROCESSOR", "100").Text.ShouldBe("ERR '100' is no number from 10 to 95. Say PROCESSOR <percent>");
+
+        foreach (SimulatedMachine machine in scaled.Cluster.Machines.All)
+        {
+            machine.Kill();
+            machine.Start();
+        }
+        scaled.Cluster.RunUntil(() => scaled.Cluster.IsWhole, PatienceMicros).ShouldBeTrue();
+        scaled.Cluster.Run(7_000_000);
+
+        string[] names = ["mode", "nodes-min", "nodes-max", "p99-goal-ms", "processor-percent", "controller", "provisioner", "reason"];
+        Protocols.Resp.RespValue status = scaled.Autoscale("STATUS");
+        names.Select(name => status[name]!.Kind == Protocols.Resp.RespKind.Integer ? $"{status[name]!.Integer}" : status[name]!.Text)
+            .ShouldBe(["paused", "4", "7", "20", "60", "0", "simulated", "The cluster has 3 nodes, and the lower bound is 4. Would add 1 node, but is paused."]);
+        scaled.Autoscale("RESUME");
+        scaled.State.Policy.Word.ShouldBe("suggest");
+    }
+
+    [Fact]
+    public void A_join_goes_on_when_the_controller_dies_and_an_operators_cancel_pauses_the_next()
+    {
+        using ScaledCluster scaled = Three();
+        LoadedCluster cluster = scaled.Cluster;
+        scaled.Autoscale("BOUNDS", "4", "4");
+        scaled.Autoscale("ON");
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Awaiting, PatienceMicros).ShouldBeTrue();
+        cluster.Machines.All[0].Kill();
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.None, PatienceMicros).ShouldBeTrue();
+        (scaled.State.Controller, cluster.Map.Nodes.Count, cluster.Machines.All.Count).ShouldBe(((ushort)1, 4, 4));
+
+        cluster.Machines.All[0].Start();
+        scaled.Autoscale("BOUNDS", "3", "3");
+        cluster.RunUntil(() => scaled.State.Task == ScalingTask.Draining, PatienceMicros).ShouldBeTrue();
+        cluster.Run(200_000);
+        scaled.Call("TORC.CLUSTER", "CANCEL").IsError.ShouldBeFalse();
+        cluster.Run(6_000_000);
+        (scaled.State.Policy.Word, cluster.Map.Nodes.Count, cluster.Machines.InService.Count).ShouldBe(("paused", 4, 4));
+    }
+
+    private static ScaledCluster Three()
+    {
+        var scaled = new ScaledCluster(DayPlan.Short.SettingsOf(3), new ProcessorCosts(), seed: 1);
+        scaled.Autoscale("COOL-DOWN", "3").Text.ShouldBe("OK");
+        return scaled;
+    }
+}
