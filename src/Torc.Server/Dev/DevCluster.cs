@@ -168,9 +168,10 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
     /// <summary>The node says: it goes without when the port was taken.</summary>
     private async Task<string> ClusterAddressOf(DevNode node)
     {
+        using HttpClient patient = access.MakeHttpClient(StopPatience); // the first answer in JSON takes a node a while
         try
         {
-            return (await _client.GetFromJsonAsync(new Uri($"http://{node.Plan.HttpAddress}/v1/node"), StatusJson.Default.NodeStatus))?.ClusterAddress ?? "";
+            return (await patient.GetFromJsonAsync(new Uri($"http://{node.Plan.HttpAddress}/v1/node"), StatusJson.Default.NodeStatus))?.ClusterAddress ?? "";
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException)
         {
