@@ -4,7 +4,10 @@ namespace Torc.Core.Scaling;
 /// <param name="WasWhole">All members reported, and their copies counted.</param>
 internal sealed record LoadSlice(IReadOnlyList<KeyValuePair<ushort, NodeLoad>> Nodes, bool WasWhole)
 {
-    public long P99Micros => Nodes.Max(static node => node.Value.P99Micros);
+    /// <summary>The nodes' own, each as much as it has requests. The worst of many would mostly be chance.</summary>
+    public double P99Micros => Nodes.Sum(static node => node.Value.P99Micros * node.Value.RequestsPerSecond) / Math.Max(Nodes.Sum(static node => node.Value.RequestsPerSecond), double.Epsilon);
+
+    public KeyValuePair<ushort, NodeLoad> Slowest => Nodes.MaxBy(static node => node.Value.P99Micros);
 
     /// <summary>Of consecutive slices, for the nodes of the last.</summary>
     public static LoadSlice Mean(IReadOnlyList<LoadSlice> slices) => new(
@@ -20,6 +23,9 @@ internal sealed class LoadHistory
 {
     /// <summary>What holds in so many slices in a row is no accident.</summary>
     public const int RecentSlices = 3;
+
+    /// <summary>A node that restarts makes work for the others for about so long.</summary>
+    private const int DisturbedSlices = 7;
 
     private const int SlicesInCoolDown = 15;
     private const long SliceMicrosMin = 1_000_000;
@@ -37,6 +43,13 @@ internal sealed class LoadHistory
     public IReadOnlyList<LoadSlice> Recent => _slices[^RecentSlices..];
 
     public bool HasRecent => _slices.Count >= RecentSlices;
+
+    /// <summary>Whether something has held for long enough to bring nodes: recently, and for longer when a node was down or catching up.</summary>
+    public bool HasLasted(Func<LoadSlice, bool> holds)
+    {
+        int needed = _slices.TakeLast(DisturbedSlices).All(static slice => slice.WasWhole) ? RecentSlices : Math.Min(DisturbedSlices, SlicesMax);
+        return _slices.Count >= needed && _slices.TakeLast(needed).All(holds);
+    }
 
     /// <summary>It covers a whole cool-down.</summary>
     public bool IsFull => _slices.Count >= SlicesMax;

@@ -24,7 +24,10 @@ internal sealed class ScalingRules
     private const double BusyPart = 2.0 / 3;
 
     /// <summary>Busy nodes get help from this part of the goal on: help takes a while, and clients wait for a node's sockets too, which it does not see.</summary>
-    private const double NearGoalPart = 0.75;
+    private const double NearGoalPart = 2.0 / 3;
+
+    /// <summary>Nodes that stay are to be at no more than this part of that. Latency rises more slowly than load.</summary>
+    private const double StayingLatencyPart = 0.92;
 
     /// <summary>A node with so many times the average is far above the others.</summary>
     private const double UnevenFactor = 1.15;
@@ -69,11 +72,16 @@ internal sealed class ScalingRules
 
     private int NodesMin => Math.Max(_policy.NodesMin, _map.ReplicationFactor);
 
-    private double NearGoalMicros => _policy.P99GoalMs * Instant.MicrosPerMs * NearGoalPart;
+    private long GoalMicros => _policy.P99GoalMs * Instant.MicrosPerMs;
 
-    private bool IsNearGoal => _history.Recent.All(slice => slice.P99Micros > NearGoalMicros);
+    private bool IsNearGoal => _history.HasLasted(slice => slice.P99Micros > GoalMicros * NearGoalPart) || HasSlowNode;
 
-    private string Latency => $"p99 is {Ms(_recent.P99Micros)}, and the goal {_policy.P99GoalMs} ms";
+    private bool HasSlowNode =>
+        _recent.Slowest.Key is var slowest && _history.HasLasted(slice => slice.Nodes.Any(node => node.Key == slowest && node.Value.P99Micros > GoalMicros));
+
+    private string Latency => _recent.P99Micros > GoalMicros * NearGoalPart
+        ? $"p99 is {Ms((long)Math.Round(_recent.P99Micros))}, and the goal {_policy.P99GoalMs} ms"
+        : $"p99 is {Ms(_recent.Slowest.Value.P99Micros)} at node {_recent.Slowest.Key}, and the goal {_policy.P99GoalMs} ms";
 
     public ScalingDecision Decide()
     {
@@ -92,7 +100,7 @@ internal sealed class ScalingRules
         IReadOnlyList<LoadSlice> slices = _history.Recent;
         foreach (Resource resource in _resources)
         {
-            if (slices.Any(slice => resource.Mean(slice) <= resource.Limit))
+            if (!_history.HasLasted(slice => resource.Mean(slice) > resource.Limit))
                 continue;
             int up = _recent.Nodes.Count;
             double expected = resource.Total(_recent) + Math.Max(0, resource.Total(slices[^1]) - resource.Total(slices[0])); // new nodes take a while
@@ -175,7 +183,7 @@ internal sealed class ScalingRules
         (ushort busiest, NodeLoad high) = _processor.Highest(_recent);
         string load = IsAsked(_recent) ? $"Nodes are {_processor.Tell(_processor.Mean(_recent))} on average" : "No requests come";
         load += high.Processor > _processor.Limit && IsFarAbove(_processor, _recent, busiest) ? $", but node {busiest} is {_processor.Tell(high.Processor)}: see whether it has most clients or a hot key." : ".";
-        if (IsNearGoal && _recent.P99Micros > _policy.P99GoalMs * Instant.MicrosPerMs)
+        if (HasSlowNode)
             load += $" {Latency}; more nodes would not help.";
         if (Nodes <= NodesMin)
             return new ScalingDecision.Hold($"{load} {(Nodes <= _policy.NodesMin ? $"The lower bound is {_policy.NodesMin}" : $"{_map.ReplicationFactor} copies take {_map.ReplicationFactor} nodes")}.");
@@ -198,12 +206,11 @@ internal sealed class ScalingRules
     /// <summary>Totals count at their peak. What one node does is too unsteady for that, and counts by its mean.</summary>
     private bool WouldDo(int nodes, LoadSlice mean, LoadSlice[] windows)
     {
-        double peak = windows.Max(_processor.Total), busy = _processor.Total(mean) / nodes;
+        double peak = windows.Max(_processor.Total);
         if (nodes <= _state.StrainedNodes && peak * 100 >= _state.StrainedNodes * _state.StrainedPercent * StayingPart)
             return false;
-
-        // As in any queue, waits grow as the idle time shrinks.
-        if (peak / nodes >= _processor.Limit * BusyPart * StayingPart && mean.P99Micros * (1 - _processor.Mean(mean)) > NearGoalMicros * (1 - busy))
+        double latency = Math.Max(mean.P99Micros / NearGoalPart, mean.Slowest.Value.P99Micros) * mean.Nodes.Count / nodes;
+        if (peak / nodes >= _processor.Limit * BusyPart * StayingPart && latency > GoalMicros * StayingLatencyPart)
             return false;
         return _resources.All(resource => HasRoom(resource, nodes, mean) && windows.Max(resource.Total) / nodes < resource.Limit * StayingPart);
     }

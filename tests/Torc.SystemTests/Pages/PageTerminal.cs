@@ -88,11 +88,11 @@ internal sealed class PageTerminal : IDisposable
     }
 
     /// <summary>Starts a command that goes on, and takes its output up to the line that has the pattern <paramref name="until"/>. It ends with the terminal.</summary>
-    internal TorcProcess Start(string place, string command, string until, string? varies = null, TimeSpan? patience = null)
+    internal TorcProcess Start(string place, string command, string until, string? varies = null)
     {
         TorcProcess process = Shell("exec " + new OperatorPage(Checkout.Root, place).Find(place, command).Command);
         _started.Add(process);
-        Wait.Until($"'{until}' from {command}", () => process.HasExited || Regex.IsMatch(process.Output, until), patience, () => process.Output);
+        Wait.Until($"'{until}' from {command}", () => process.HasExited || Regex.IsMatch(process.Output, until), TimeSpan.FromMinutes(2), () => process.Output);
         process.Output.ShouldMatch(until);
         Hold(place, command, Regex.Match(process.Output, $@"\A(?s:.*?)(?:{until}).*").Value, varies);
         return process;

@@ -46,6 +46,20 @@ public sealed class ScalingRulesTests
     }
 
     [Theory]
+    [InlineData(9, 4)]
+    [InlineData(CoolDown, 5)]
+    public void A_restart_brings_no_node_and_a_death_does(int downSeconds, int nodes)
+    {
+        var cluster = new ModelCluster(4) { Demand = 2.6 };
+        cluster.Run(CoolDown);
+        cluster.Down.Add(3);
+        cluster.Run(downSeconds);
+        cluster.Down.Clear();
+        cluster.Run(10);
+        cluster.Nodes.ShouldBe(nodes);
+    }
+
+    [Theory]
     [InlineData(2.25)]
     [InlineData(3.0)]
     [InlineData(3.3)]
