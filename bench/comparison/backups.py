@@ -1,8 +1,9 @@
 """What a backup costs: the rate of a load that takes all it can get, with and without one, on Torc alone.
 
-Windows with a backup and without take turns, and each ratio is of such a pair. Before each backup the last one is removed and all keys are written
-anew, so that there is all of the data to send. The place is a directory on the nodes' own disk, which a real one would spare. A window in which the
-backup ended early does not count. The continuous archive is measured in the same way; it sends all that the log gains, and has no goal.
+Windows with a backup and without take turns, and each ratio is of such a pair. Before each backup the last one is removed and all
+keys are written anew, so that there is all of the data to send. The place is a directory on the nodes' own disk, which a real one
+would spare. A window in which the backup ended early does not count. The continuous archive is measured in the same way; it sends all
+that the log gains, and has no goal.
 """
 import re
 import statistics
@@ -81,7 +82,9 @@ def archive_pair(cluster: Contender, load: loads.Load, settings: Settings) -> tu
     return without, meanwhile
 
 
-def rate(cluster: Contender, load: loads.Load, settings: Settings, seconds: int = WINDOW_S, once_loaded: Callable[[], None] | None = None) -> float:
+def rate(
+        cluster: Contender, load: loads.Load, settings: Settings, seconds: int = WINDOW_S, once_loaded: Callable[[], None] | None = None
+) -> float:
     """`once_loaded` runs while the client warms up, when a node has counted its commands."""
     with ThreadPoolExecutor(1) as pool:
         wait(lambda: not is_loaded(cluster), "the end of the load")
@@ -89,7 +92,7 @@ def rate(cluster: Contender, load: loads.Load, settings: Settings, seconds: int 
         if once_loaded:
             wait(lambda: running.done() or is_loaded(cluster), "the load")
             once_loaded()
-        return running.result().rate
+        return float(running.result().rate)
 
 
 def is_loaded(cluster: Contender) -> bool:
@@ -98,7 +101,7 @@ def is_loaded(cluster: Contender) -> bool:
 
 
 def command(cluster: Contender, words: str, node: int = 0) -> bytes:
-    reply = ask(cluster.ports[node], f"TORC.BACKUP {words}")
+    reply: bytes = ask(cluster.ports[node], f"TORC.BACKUP {words}")
     if reply[:1] in (b"", b"-"):
         raise Trouble(f"{cluster.name}: TORC.BACKUP {words}: {reply.decode()}")
     return reply

@@ -9,7 +9,7 @@ internal sealed class Troubles(ILogger log, CancellationToken stopping)
     /// <summary>After a failure its duty rests for so long.</summary>
     private const long RestMs = 1_000;
 
-    private static readonly string[] Names = ["the archive has a gap", "the place is not reached", "this node's part of a backup failed", "the archive is behind", "old files are not removed"];
+    private static readonly string[] Names = ["the archive has a gap", "the place fails", "this node's part of a backup failed", "the archive is behind", "old files are not removed"];
     private readonly string?[] _now = new string?[Names.Length];
     private readonly long[] _restsUntilMs = new long[Names.Length];
     private long _failures, _gaps;

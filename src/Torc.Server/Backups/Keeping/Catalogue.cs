@@ -77,6 +77,7 @@ internal sealed class CatalogueReader(BackupFolder folder) : IDisposable
         {
             var problems = new List<string>();
             Policy? policy = await Find<Policy>(BackupFolder.PolicyFile, problems);
+            policy ??= problems.Count > 0 ? Now?.Policy : null;
             if (policy is null && _hadPolicy)
                 problems.Add($"{folder.Place.Address} has lost the schedule, and nothing is scheduled or archived: mend the place, or set them again");
             _hadPolicy |= policy is not null;

@@ -45,9 +45,9 @@ internal sealed class Judge(BackupFolder folder, Order order)
             if (said is { IsUnderWay: false, Problem: "" })
                 _parts[node] = await folder.Read<NodeCopy>(BackupFolder.FileOf(BackupFolder.PartsOf(node), order.Id));
         }
-        catch (SpoiltFileException error)
+        catch (SpoiltFileException)
         {
-            said = NodeOutcome.Of(member, error.Message);
+            said = before; // It may be being replaced. If it stays so, the node is silent.
         }
         _heard[node] = (said, said == before ? silentMs + passedMs : 0);
     }
@@ -64,6 +64,6 @@ internal sealed class Judge(BackupFolder folder, Order order)
         { IsUnderWay: false } ended => ended,
         _ when !view.IsAlive(member.Id) => NodeOutcome.Of(member, "it is down"),
         null => NodeOutcome.Of(member, $"it has written nothing to this place; give it the same {BackupSettings.Place.Name}"),
-        _ => NodeOutcome.Of(member, "it has stopped writing to the place"),
+        _ => NodeOutcome.Of(member, "it has stopped writing to the place, or what it wrote cannot be read"),
     };
 }

@@ -13,7 +13,7 @@ namespace Torc.Server.Backups.Places;
 /// </summary>
 internal sealed class S3Place : IPlace
 {
-    private const int RetriesMax = 2;
+    private const int RetriesMax = 2, RetryPauseMs = 100;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
     private readonly AmazonS3Client _client;
@@ -49,17 +49,29 @@ internal sealed class S3Place : IPlace
 
     public async Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => (await Look(folder, cancelled)).Folders;
 
+    /// <summary>The library does not try again once a reply has begun. Some servers break it off when the object is replaced meanwhile.</summary>
     public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => Try(async token =>
     {
-        try
+        long start = into.CanSeek ? into.Position : -1;
+        for (int retries = 0; ; retries++)
         {
-            using GetObjectResponse response = await _client.GetObjectAsync(_bucket, _prefix + name, token);
-            await response.ResponseStream.CopyToAsync(into, token);
-            return true;
-        }
-        catch (AmazonS3Exception error) when (error is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
-        {
-            return false;
+            bool hasBegun = false;
+            try
+            {
+                using GetObjectResponse response = await _client.GetObjectAsync(_bucket, _prefix + name, token);
+                hasBegun = true;
+                await response.ResponseStream.CopyToAsync(into, token);
+                return true;
+            }
+            catch (AmazonS3Exception error) when (error is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
+            {
+                return false;
+            }
+            catch (Exception error) when (hasBegun && start >= 0 && retries < RetriesMax && error is IOException or AmazonClientException)
+            {
+                into.SetLength(into.Position = start);
+                await Task.Delay(RetryPauseMs, token);
+            }
         }
     }, cancelled);
 

@@ -25,6 +25,18 @@ public sealed class PlaceTests
         server.Objects.Keys.ShouldAllBe(static key => key.StartsWith("some/prefix/a", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public async Task A_reply_that_breaks_off_is_asked_for_again()
+    {
+        using var server = new S3StandIn { RepliesToBreak = 1 };
+        using IPlace place = Open(server.Settings);
+        await place.Write("a", new byte[] { 1, 2, 3 }, Token);
+        using var read = new MemoryStream();
+        (await place.Read("a", read, Token)).ShouldBeTrue();
+        read.ToArray().ShouldBe([1, 2, 3]);
+        server.RepliesToBreak.ShouldBe(0);
+    }
+
     [Theory]
     [InlineData("backup-s3-access-key", "other-id", "403 InvalidAccessKeyId")]
     [InlineData("backup-place", "s3://other", "404 NoSuchBucket")]

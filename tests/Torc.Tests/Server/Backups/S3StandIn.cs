@@ -32,6 +32,9 @@ internal sealed class S3StandIn : IDisposable
     /// <summary>Every request is answered with 503.</summary>
     internal bool IsDown { get; set; }
 
+    /// <summary>So many of the next objects that are read end a byte early.</summary>
+    internal int RepliesToBreak { get; set; }
+
     /// <summary>The settings that lead here, by name.</summary>
     internal Dictionary<string, string> Settings => new()
     {
@@ -72,10 +75,12 @@ internal sealed class S3StandIn : IDisposable
             await Send(context.Response, Objects.GetValueOrDefault(key, []));
     }
 
-    private static async Task Send(HttpResponse response, byte[] bytes)
+    private async Task Send(HttpResponse response, byte[] bytes)
     {
         response.ContentLength = bytes.Length;
-        await response.Body.WriteAsync(bytes);
+        bool breaks = RepliesToBreak > 0;
+        RepliesToBreak -= breaks ? 1 : 0;
+        await response.Body.WriteAsync(bytes.AsMemory(0, bytes.Length - (breaks ? 1 : 0)));
     }
 
     private XElement List(string prefix, string after, int pageEntries)
