@@ -11,7 +11,7 @@ namespace Torc.SystemTests.Backups;
 /// <summary>Backups of real nodes that die, and to places that fail. <c>TORC_NIGHTLY=1</c> kills all nodes, and in more backups.</summary>
 public sealed class BackupTests
 {
-    private const string Page = "backup.md", Pace = "backup-bytes-per-second-max", Slow = "1kb", Fast = "1gb", Ids = @"\d{8}T[\d.]+Z";
+    private const string Pace = "backup-bytes-per-second-max", Slow = "1kb", Fast = "1gb", Ids = @"\d{8}T[\d.]+Z";
     private static readonly bool IsNightly = Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1";
     private static readonly int Rounds = IsNightly ? 4 : 1;
 
@@ -103,13 +103,13 @@ public sealed class BackupTests
 
     private static void TakeThePage(PageTerminal terminal, TorcCluster cluster)
     {
-        terminal.Take(Page, "torc backup take", varies: Ids);
+        terminal.Take("backup.md", "torc backup take", varies: Ids);
 
         // The next backup sends little, and again what the place has lost.
         RespValue second = cluster[1].Await(cluster[1].Backup("TAKE").Text);
         second["sent_bytes"]!.Integer.ShouldBeLessThan(second["bytes"]!.Integer / 10);
-        terminal.Take(Page, "torc backup list", varies: Ids);
-        terminal.Take(Page, "torc backup verify", varies: Ids);
+        terminal.Take("backup.md", "torc backup list", varies: Ids);
+        terminal.Take("backup.md", "torc backup verify", varies: Ids);
         FileInfo piece = new DirectoryInfo(cluster[0].Status("place").Text).GetFiles("*", SearchOption.AllDirectories).MaxBy(static file => file.Length)!;
         File.WriteAllBytes(piece.FullName, new byte[piece.Length]);
         terminal.Run("torc backup verify", exitCode: 1).ShouldContain($"{piece.Name} is damaged");
@@ -117,12 +117,12 @@ public sealed class BackupTests
             node.Until("word of the damage", () => node.Status("problem").Text.Contains("was found damaged", StringComparison.Ordinal));
         cluster[0].Await(cluster[0].Backup("TAKE").Text)["sent_bytes"]!.Integer.ShouldBeGreaterThanOrEqualTo(piece.Length);
 
-        terminal.Take(Page, "torc backup schedule");
-        terminal.Take(Page, "torc backup keep");
-        terminal.Take(Page, "torc backup archive");
+        terminal.Take("backup.md", "torc backup schedule");
+        terminal.Take("backup.md", "torc backup keep");
+        terminal.Take("backup.md", "torc backup archive");
         foreach (TorcNode node in cluster.Nodes)
             Archived(node);
-        terminal.Take(Page, "torc backup status", until: "(?s)(moments of.*){3}", varies: Ids);
+        terminal.Take("backup.md", "torc backup status", until: "(?s)(moments of.*){3}", varies: Ids);
         cluster[0].Backup("ARCHIVE", "OFF");
         cluster[0].Backup("SCHEDULE", "OFF");
         foreach (TorcNode node in cluster.Nodes)
