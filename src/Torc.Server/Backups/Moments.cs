@@ -78,9 +78,17 @@ internal static class Moments
     }
 
     /// <summary>A stretch in which nothing happened is replaced by a longer one while the node stays idle.</summary>
-    private static async Task<Stretch> Read(BackupFolder folder, string node, ArchiveFile file) =>
-        await folder.Find<Stretch>(file.PathIn(node))
-        ?? await folder.Read<Stretch>((await ArchiveFile.List(folder, node)).LastOrDefault(longer => longer.FromMs == file.FromMs && !longer.IsBase, file).PathIn(node));
+    private static async Task<Stretch> Read(BackupFolder folder, string node, ArchiveFile file)
+    {
+        const int triesMax = 20;
+        for (int tries = 1; tries < triesMax; tries++)
+        {
+            if (await folder.Find<Stretch>(file.PathIn(node)) is { } stretch)
+                return stretch;
+            file = (await ArchiveFile.List(folder, node)).LastOrDefault(longer => longer.FromMs == file.FromMs && !longer.IsBase, file);
+        }
+        return await folder.Read<Stretch>(file.PathIn(node));
+    }
 
     private sealed class Log(ShardCopy start)
     {

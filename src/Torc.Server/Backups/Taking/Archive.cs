@@ -14,7 +14,7 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentSender sender, 
 {
     private readonly List<Look> _looks = [];
     private LogState[] _sent = start;
-    private ArchiveFile? _idle;
+    private ArchiveFile? _idle, _replaced;
     private long _toMs, _sentMicros = HostClock.MonotonicMicros;
 
     /// <summary>The end of the last stretch that the place has.</summary>
@@ -63,7 +63,7 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentSender sender, 
         TakenMap[] maps = [.. _looks[0].Maps.Select(static taken => new TakenMap(taken.AtMs, NodeLogs.Encode(taken.Map)))];
         bool isIdle = maps.Length == 0 && _looks.Zip(_sent).All(static both => both.First.Log.EndOffset == both.Second.EndOffset && both.First.Log.Whole.SequenceEqual(both.Second.Whole));
 
-        // A node that stays idle makes its last stretch longer.
+        // A node that stays idle makes its last stretch longer. The shorter one goes a step later, so that no listing misses both.
         ArchiveFile? shorter = isIdle ? _idle : null;
         var file = new ArchiveFile(shorter?.FromMs ?? SentMs, _toMs);
         await folder.Write(file.PathIn(node), new Stretch(file.FromMs, file.ToMs, maps, shards));
@@ -71,8 +71,9 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentSender sender, 
         _looks.Clear();
         foreach (LogState log in _sent)
             logs.Held.HoldFrom(log.Shard, log.EndOffset / logs.SegmentBytes);
-        if (shorter is { } replaced)
-            await folder.Delete(replaced.PathIn(node));
+        (ArchiveFile? needless, _replaced) = (_replaced, shorter);
+        if (needless is { } old)
+            await folder.Delete(old.PathIn(node));
     }
 
     private async Task<ShardStretch> Send(BackupFolder folder, Look look)
