@@ -134,6 +134,9 @@ public sealed class Request
     /// <summary>Its session has not held it behind earlier requests on its key: the shard has to (<see cref="KeyOrder"/>).</summary>
     internal bool IsAhead { get; set; }
 
+    /// <summary>Its session holds many others behind it on its key.</summary>
+    internal bool IsCrowded { get; set; }
+
     /// <summary>It is a sample that stands for so many requests; 0: it is none.</summary>
     internal ushort SampleWeight { get; set; }
 
@@ -205,7 +208,7 @@ public sealed class Request
         Call = null;
         Owner = null;
         Aside = null;
-        (Taker, IsForMany, IsAhead, SampleWeight) = (null, false, false, 0);
+        (Taker, IsForMany, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
         Ticket = 0;
         Part = 0;
         OriginNode = 0;

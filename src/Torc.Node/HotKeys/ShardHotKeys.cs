@@ -76,6 +76,8 @@ internal sealed class ShardHotKeys
 
     private void Run(Request request)
     {
+        if (request.IsCrowded)
+            Tamed.OnHot(request, Heat.Changes);
         if ((Tamed.IsEmpty && !request.IsAhead) || !Tamed.TryTake(request))
             _shard.Route(request);
     }

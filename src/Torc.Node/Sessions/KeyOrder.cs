@@ -25,6 +25,9 @@ namespace Torc.Node.Sessions;
 /// </remarks>
 internal sealed class KeyOrder
 {
+    /// <summary>So many held requests make their key hot. Its rate would never show that: they take a round trip each.</summary>
+    private const int CrowdMin = 32;
+
     /// <summary>What is under way on a key.</summary>
     private struct KeyUse
     {
@@ -118,7 +121,7 @@ internal sealed class KeyOrder
             if (MustWait(use, request, coordinator) && !TryGoAhead(request))
                 break;
             _held.RemoveAt(i);
-            use.Held--;
+            request.IsCrowded = --use.Held >= CrowdMin && !request.IsAhead;
             Enter(request, coordinator);
             use.Take(request);
             ready.Add(request);

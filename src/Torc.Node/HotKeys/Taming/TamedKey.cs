@@ -52,9 +52,9 @@ internal sealed class TamedKey
 
     public void OnHot(Heat heat, long untilMicros)
     {
-        if (heat.HasFlag(Heat.Reads))
+        if ((heat & Heat.Reads) != 0)
             _readsHotUntilMicros = untilMicros;
-        if (!heat.HasFlag(Heat.Changes))
+        if ((heat & Heat.Changes) == 0)
             return;
         _changesHotUntilMicros = untilMicros;
         _lane.Open();

@@ -41,6 +41,19 @@ public sealed class KeyLaneTests
     }
 
     [Fact]
+    public void A_pipeline_that_waits_for_itself_makes_its_key_hot_at_any_rate()
+    {
+        LoopCluster cluster = HotCluster.Make(new());
+        LoopNode node = cluster.NodeOf(isReplica: false);
+        int[] numbers = [.. Enumerable.Range(1, 40)];
+
+        node.SendAll(numbers.SelectMany(static _ => (string[])["INCR k", "GET k"]));
+
+        cluster.CountHops().ShouldBeLessThan(20);
+        node.TakeOutput().ShouldBe(string.Join(' ', numbers.Select(static number => $":{number} ${$"{number}".Length} {number}")));
+    }
+
+    [Fact]
     public void Only_the_increment_that_would_overflow_fails()
     {
         LoopNode node = Heated(isReplica: false, "INCR k");
