@@ -24,6 +24,7 @@ public sealed class NodePageTests
         terminal.Take("cli.md", "torc sql");
         terminal.Take("memcached.md", "torc cli");
         terminal.Take("memcached.md", "memccat");
+        terminal.Take("running.md", "torc bench", varies: Varying.Numbers);
         terminal.Take("cache.md", "torc cli config");
         terminal.Take("cache.md", "torc cli info", varies: "(?<=used_memory_human:).*");
 

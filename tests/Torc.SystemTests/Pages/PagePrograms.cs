@@ -19,7 +19,7 @@ internal static class PagePrograms
         var root = (Command)typeof(TorcCommands).GetMethod("Make", BindingFlags.NonPublic | BindingFlags.Static)!.Invoke(null, null)!;
         Write(folder, "torc", $"""
             case " $* " in
-                *" --node"[\ =]* | *" --at"[\ =]*) ;;
+                *" --node"[\ =]* | *" --at"[\ =]* | *" --targets"[\ =]*) ;;
                 " cli "*) shift; {Readable}; set -- cli -p "$PAGE_PORT" "$@" ;;
                 " sql "*) shift; set -- sql -p "$PAGE_PORT" "$@" ;;
                 " serve "*) set -- "$@" --stop-with-input ;;
@@ -36,7 +36,7 @@ internal static class PagePrograms
     /// <summary>Subcommands come before their command.</summary>
     private static IEnumerable<string> Cases(Command command, string words, string? inherited = null)
     {
-        Option? own = command.Options.FirstOrDefault(static option => option.Name is "--node" or "--at");
+        Option? own = command.Options.FirstOrDefault(static option => option.Name is "--node" or "--at" or "--targets");
         string? option = own?.Name ?? inherited;
         return command.Subcommands.SelectMany(sub => Cases(sub, $"{words}{sub.Name} ", own is { Recursive: true } ? option : inherited))
             .Append(option is null ? $"\"{words}\"*) ;;" : $"\"{words}\"*) set -- \"$@\" \"{option}=127.0.0.1:$PAGE_PORT\" ;;");
