@@ -1,6 +1,5 @@
 using Torc.Core.Cells;
 using Torc.Core.Maps;
-using Torc.Storage;
 
 namespace Torc.Node.Restoring;
 
@@ -25,16 +24,8 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
     public IReadOnlyList<(byte Keyspace, byte[] Key)> LostKeys => _lostKeys;
 
     /// <summary>What the fullest copy of each partition counts, without a look at the rows: keys that have expired or were flushed may be among them.</summary>
-    public (long Keys, long Bytes) Estimate(byte keyspace)
-    {
-        (long keys, long bytes) = (0, 0);
-        for (ushort partition = 0; partition < map.PartitionCount; partition++)
-        {
-            PartitionCounts fullest = logs.Select(log => log.Counts(map.Places.PlaceOf(keyspace), partition)).DefaultIfEmpty().MaxBy(static counts => counts.Live);
-            (keys, bytes) = (keys + fullest.Live, bytes + fullest.Bytes);
-        }
-        return (keys, bytes);
-    }
+    public long EstimateKeys(byte keyspace) =>
+        Enumerable.Range(0, map.PartitionCount).Sum(partition => logs.Select(log => log.Counts(map.Places.PlaceOf(keyspace), (ushort)partition).Live).DefaultIfEmpty().Max());
 
     /// <summary>The keys of a partition in one keyspace, each once. Those whose deadline is past are among them: see <see cref="HasEnded"/>.</summary>
     /// <param name="keyspace">As clients called it.</param>

@@ -27,7 +27,7 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
 
     private static Definition OfUser(User user) =>
-        new(Encoding.UTF8.GetString(Names.Bytes(user.Name)), [[.. Words($"ACL SETUSER {user.Name} reset resetchannels"), .. Words(user.Line)[2..]]]);
+        new(Encoding.UTF8.GetString(Names.Bytes(user.Name)), [[.. Words($"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors"), .. Words(user.Line)[2..]]]);
 
     private Definition[] ReadIndexes()
     {

@@ -103,12 +103,12 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
     {
         Console.Out.WriteLine($"Plan: restore {plan.Source}");
         Console.Out.WriteLine($"      into {Cluster}.");
-        Table table = Screen.Table("keyspace", "into", "keys, about", "size, about", "keys there now");
+        Table table = Screen.Table("keyspace", "into", "keys, about", "keys there now");
         foreach ((byte from, byte into) in _wish.Keyspaces)
         {
-            (long keys, long bytes) = plan.Content.Cluster.Estimate(from);
+            long keys = plan.Content.Cluster.EstimateKeys(from);
             if (keys + _keysThere[into] > 0 || !_wish.IsWhole)
-                table.AddRow($"{from}", $"{into}", Screen.Count(keys), Screen.Bytes(bytes), Screen.Count(_keysThere[into]));
+                table.AddRow($"{from}", $"{into}", Screen.Count(keys), Screen.Count(_keysThere[into]));
         }
         Screen.WriteWhole(table);
         string? beside = Listed((plan.Indexes.Count, "index or table", "indexes and tables"), (plan.Libraries.Count, "library of functions", "libraries of functions"),

@@ -19,7 +19,7 @@ internal sealed class Target : IDisposable
 
     private readonly RespValue _facts;
     private readonly long _askedMicros;
-    private bool _writesToAll = true;
+    private bool _writesToAll;
 
     internal Target(string address, NodeAccess access)
     {
@@ -67,7 +67,11 @@ internal sealed class Target : IDisposable
     internal string[] Denied(IEnumerable<string> commands) => [.. Node.Call(["TORC.RESTORE", "TARGET", .. commands])["denied"]!.Items.Select(static command => command.Text)];
 
     /// <summary>Writes wait for every replica, so that none falls behind, until one of them does not answer.</summary>
-    internal void BeginWrites() => Node.Call("TORC.CONSISTENCY", "WRITE", "ALL");
+    internal void BeginWrites()
+    {
+        Node.Call("TORC.CONSISTENCY", "WRITE", "ALL");
+        _writesToAll = true;
+    }
 
     internal RespValue Call(CancellationToken cancelled, params string[] words) => Call([.. words.Select(Encoding.UTF8.GetBytes)], cancelled);
 

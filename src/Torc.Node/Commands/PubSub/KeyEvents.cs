@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Core.Cells;
 using Torc.Node.Commands.HotKeys;
 using Torc.Node.Commands.Json;
+using Torc.Node.Commands.Restoring;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Subscriptions;
@@ -28,7 +29,7 @@ internal static class KeyEvents
         (KeyEventKinds.Generic, "rename_from", ""),
         (KeyEventKinds.Generic, "rename_to", ""),
         (KeyEventKinds.Generic, "copy_to", ""),
-        (KeyEventKinds.Generic, "restore", "restore"),
+        (KeyEventKinds.Generic, "restore", $"restore {RestoreCommands.Load}"),
         (KeyEventKinds.String, "set", $"set setnx setex psetex getset {LongSet.Name}"),
         (KeyEventKinds.String, "append", "append"),
         (KeyEventKinds.String, "setrange", "setrange"),

@@ -4,7 +4,7 @@ using Torc.Core.Cells.Parts;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 using Torc.Node.Jobs;
-using Torc.Node.Parts;
+using Torc.Node.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Restoring;
@@ -56,7 +56,7 @@ internal sealed class LongLoad : CommandPlan
     private IEnumerable<bool> Run(PlanContext context)
     {
         CommandBuffer arguments = context.Arguments;
-        PartedRows limits = context.Session.Node.Shards[0].Parted;
+        Shard limits = context.Session.Node.Shards[0];
         int length = Enumerable.Range(PiecesAt, arguments.Count - PiecesAt).Sum(at => arguments[at].Length);
         if (!ValueHead.TryRead(arguments[HeadAt], out _head))
         {
@@ -71,14 +71,14 @@ internal sealed class LongLoad : CommandPlan
             JobCommand.Pause(context);
             yield return true;
         }
-        bool fitsRecord = length + arguments[KeyAt].Length <= context.Session.Node.ShortCommandBytes;
-        bool isInParts = _head.MayBeInParts(_value) && (!fitsRecord || length >= limits.BytesMin) && length <= limits.BytesMaxOf(arguments[KeyAt]) - LongSet.HeadBytes;
-        if (!fitsRecord && !isInParts)
+        int partedBytesMax = Math.Min(limits.Parted.BytesMaxOf(arguments[KeyAt]), _head.Kind == RowKind.String ? RespLimits.RefusedBulkBytesMax : int.MaxValue);
+        bool isInParts = _head.MayBeInParts(_value) && length >= limits.Parted.BytesMin && length <= partedBytesMax && partedBytesMax > limits.RecordBytesMax;
+        if (!isInParts && length + arguments[KeyAt].Length > limits.RecordBytesMax)
         {
             context.Reply.Error($"ERR this value of {length} bytes is too long for this cluster's segment-bytes: restore into a cluster whose segments are as large as those of the backup");
             yield break;
         }
-        PartCutter? cutter = isInParts ? limits.Cutter : null;
+        PartCutter? cutter = isInParts ? limits.Parted.Cutter : null;
         JobCommand.Pause(context, () => CheckAndCut(cutter));
         yield return true;
         if (!_isRight)

@@ -1,0 +1,139 @@
+using System.Security.Cryptography;
+using System.Text;
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Backups;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Memcached;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Restores;
+
+/// <summary>Three encrypted nodes that hold every kind of thing, a backup of them, and a single node of another shape to restore into. Started when the first test asks.</summary>
+public sealed class BackedUpCluster : IDisposable
+{
+    private const int Nodes = 3, Users = 1_000, LargeElements = 9_000;
+    private const string Later = "4102444800000";
+
+    private static readonly string[] Writes =
+    [
+        "SET flushed 1", "FLUSHDB", "SET deleted 1", "DEL deleted", "SET expired 1 PX 1", $"SET ending value PXAT {Later}", "SET empty ", "INCRBY counter 41", "INCR counter", "SETBIT bits 200000 1",
+        "RPUSH list a b a", "SADD set a b c", "ZADD sorted 1 a 2.5 b -inf c", "GEOADD places 13.36 38.11 Palermo", "PFADD visitors a b c", "HSET fields a 1 b 2", $"HPEXPIREAT fields {Later} FIELDS 1 a",
+        "XADD stream 1-1 a 1", "XADD stream 2-1 a 2", "XADD stream 3-1 b 3", "XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader COUNT 2 STREAMS stream >", "XDEL stream 2-1",
+        "JSON.SET json $ {\"a\":[1,2.5,\"x\"]}", "FT.SUGADD words Torc 1 PAYLOAD p", "HSET book:1 title ocean year 1999", "HSET book:2 title river year 2005",
+        "FT.CREATE books PREFIX 1 book: SCHEMA title TEXT year NUMERIC", "FT.SYNUPDATE books water ocean sea", "FT.ALIASADD library books", "ACL SETUSER shop on >secret ~shop:* +@read (~cart:* +set)",
+        "TORC.CLUSTER KEYSPACE 3 READ ONE", "SELECT 3", "SET flushed 1", "FLUSHDB", "SET other 3", "SELECT 0",
+    ];
+
+    private static readonly string[] Reads =
+    [
+        "DBSIZE", "MGET flushed deleted expired ending empty counter item user:0 user:999", "PEXPIRETIME ending", "PEXPIRETIME counter", "BITPOS bits 1", "LRANGE list 0 -1", "SMEMBERS set",
+        "ZRANGE sorted 0 -1 WITHSCORES", "GEOPOS places Palermo", "PFCOUNT visitors", "HGETALL fields", "HPEXPIRETIME fields FIELDS 2 a b", "XINFO STREAM stream FULL", "JSON.GET json",
+        "FT.SUGGET words to WITHSCORES WITHPAYLOADS", "GET long", "HGETALL large", "PEXPIRETIME large", "FT.SEARCH library sea", "FCALL answer 0", $"EVALSHA {ScriptHash} 0",
+        "SELECT 3", "KEYS *", "TORC.CONSISTENCY GET", "SELECT 0",
+    ];
+
+    private readonly TemporaryDirectory _root = new();
+    private readonly int _memcachedPort = FreePorts.Take(Nodes + 1);
+    private TorcCluster? _source, _single;
+
+    internal string Place => _root.Sub("backups");
+
+    internal string KeyFile => _root.Sub("keys");
+
+    internal RestoreProgram Restore => ProgramFor(Place);
+
+    internal TorcCluster Source => _source ??= StartSource();
+
+    /// <summary>With half as many partitions, and one copy.</summary>
+    internal TorcNode Single => (_single ??= TorcCluster.Start(1, "--partitions=8", "--durability=os", $"--memcached-port={_memcachedPort + Nodes}"))[0];
+
+    /// <summary>What the source answered to <see cref="Look"/> when the backup was taken.</summary>
+    internal string[] Expected { get => Source is null ? [] : field; private set; } = [];
+
+    /// <summary>The same for <see cref="Item"/>.</summary>
+    internal string ExpectedItem { get; private set; } = "";
+
+    internal string ItemOfSingle => Item(_memcachedPort + Nodes);
+
+    /// <summary>Of <c>return 7</c>.</summary>
+    private static string ScriptHash => "59b6ab2fbe0ee4b25733de0f62e6cda4899ef8e9";
+
+    internal RestoreProgram ProgramFor(string place) => new(place, $"--encryption-key-file={KeyFile}");
+
+    /// <summary>The single node, holding nothing.</summary>
+    internal TorcNode Emptied()
+    {
+        using RespClient client = Single.Connect();
+        foreach (string index in client.Call("FT._LIST").Items.Select(static name => name.Text))
+            Call(client, "FT.DROPINDEX", index);
+        foreach (string command in (string[])["FLUSHALL", "FUNCTION FLUSH", "SCRIPT FLUSH", "TORC.RESTORE NOTE "])
+            Call(client, command.Split(' '));
+        return Single;
+    }
+
+    /// <summary>What a cluster answers to commands that look at everything. Long replies are their hash.</summary>
+    internal static string[] Look(TorcNode node)
+    {
+        using RespClient client = node.Connect();
+        IEnumerable<string[]> commands = Reads.Select(static read => read.Split(' ')).Append(["TORC.SQL", "SELECT id, shop FROM sales ORDER BY id"]);
+        return [.. commands.Select(command => $"{command[0]}: {(Answer(client, command).ToString() is var reply && reply.Length > 10_000 ? Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(reply))) : reply)}")];
+    }
+
+    public void Dispose()
+    {
+        _source?.Dispose();
+        _single?.Dispose();
+        _root.Dispose();
+    }
+
+    /// <summary>On a slow machine nodes may take each other for down for a moment.</summary>
+    private static RespValue Answer(RespClient client, string[] command)
+    {
+        RespValue reply = null!;
+        Wait.Until($"an answer to {command[0]}", () => (reply = client.Call(command)) is not { IsError: true } || reply.Text.Split(' ')[0] is not ("UNAVAILABLE" or "TIMEOUT" or "LOADING"), BackupClient.Patience);
+        return reply;
+    }
+
+    private static string Item(int port)
+    {
+        using var memcached = new MemcachedClient(MemcachedClient.Connect(port));
+        return memcached.Call("gets item");
+    }
+
+    private static void Call(RespClient client, params string[] command) => client.Call(command).ShouldSatisfyAllConditions(reply => reply.IsError.ShouldBeFalse($"{command[0]}: {reply}"));
+
+    private TorcCluster StartSource()
+    {
+        Directory.CreateDirectory(Place);
+        File.WriteAllText(KeyFile, RandomNumberGenerator.GetHexString(64));
+        _source = TorcCluster.Start(Nodes, node => [$"--memcached-port={_memcachedPort + node}"], "--partitions=16", "--durability=os", $"--backup-place={Place}", $"--encryption-key-file={KeyFile}");
+        Fill(_source[0]);
+        Wait.UntilHolds(() => Look(_source[1]).ShouldSatisfyAllConditions(
+            static look => look.ShouldAllBe(static reply => !reply.Contains("(error)", StringComparison.Ordinal)),
+            static look => look[0].ShouldBe($"DBSIZE: (integer) {Users + 20}"),
+            static look => look[^3].ShouldContain("ONE", Case.Sensitive)));
+        (Expected, ExpectedItem) = (Look(_source[1]), Item(_memcachedPort));
+        _source[0].Await(_source[0].Backup("TAKE").Text);
+        return _source;
+    }
+
+    private void Fill(TorcNode node)
+    {
+        using RespClient client = node.Connect();
+        foreach (string write in Writes)
+            Call(client, write.Split(' '));
+        new KnownKeys("user", Users, 100).Write(node);
+        Call(client, "SET", "long", RandomNumberGenerator.GetHexString(2_500_000));
+        foreach (int[] fields in Enumerable.Range(0, LargeElements).Chunk(1_000))
+            Call(client, ["HSET", "large", .. fields.SelectMany(static field => (string[])[$"field{field}", $"{field}".PadRight(250, 'x')])]);
+        Call(client, "HDEL", "large", "field7");
+        Call(client, "PEXPIREAT", "large", Later);
+        Call(client, "FUNCTION", "LOAD", "#!lua name=answers\nredis.register_function('answer', function() return 42 end)");
+        Call(client, "SCRIPT", "LOAD", "return 7");
+        Call(client, "TORC.SQL", "CREATE TABLE sales (id bigserial PRIMARY KEY, shop text)");
+        Call(client, "TORC.SQL", "INSERT INTO sales (shop) VALUES ('north')");
+        using var memcached = new MemcachedClient(MemcachedClient.Connect(_memcachedPort));
+        memcached.Call("set item 4711 0 5\r\nhello").ShouldContain("STORED");
+    }
+}

@@ -1,0 +1,132 @@
+using System.Text.RegularExpressions;
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Pages;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Restores;
+
+/// <summary><c>torc restore</c> of a backup that real nodes have taken.</summary>
+public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<BackedUpCluster>
+{
+    private const string Ids = @"\d{8}T\d{6}\.\d+Z";
+
+    private readonly string[] _expected = backedUp.Expected;
+
+    [SystemFact]
+    public void Three_nodes_go_into_one_as_the_page_shows()
+    {
+        TorcNode node = backedUp.Emptied();
+        using PageTerminal terminal = Terminal(node, backedUp.Place);
+        using RespClient client = node.Connect();
+
+        terminal.Take("restore.md#into-an-empty-cluster", "torc restore", varies: Ids + "|(?<=1 script).*");
+        BackedUpCluster.Look(node).ShouldBe(_expected);
+        backedUp.ItemOfSingle.ShouldBe(backedUp.ExpectedItem);
+        backedUp.ExpectedItem.ShouldContain("item 4711 5");
+        client.Call("ACL", "GETUSER", "shop").IsNull.ShouldBeTrue();
+
+        client.Call("SET", "user:7", "changed");
+        terminal.Take("restore.md#the-proof", "torc restore", exitCode: 1, varies: Ids);
+        terminal.Take("restore.md#one-keyspace", "torc restore", varies: Ids);
+        client.Text("GET", "user:7").ShouldBe("changed");
+        client.Call("SELECT", "9");
+        (client.Text("DBSIZE"), client.Text("GET", "other")).ShouldBe(("1", "3"));
+    }
+
+    [SystemFact]
+    public void Three_nodes_go_into_five_with_their_users()
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "SKIPPED, NOT TESTED: five more nodes run with TORC_NIGHTLY=1");
+        using TorcCluster five = TorcCluster.Start(5, "--partitions=64", "--replication-factor=2", "--durability=os", "--segment-bytes=16mb");
+
+        backedUp.Restore.Prove(five[3], "--users").ShouldContain("all 128 copies of 64 partitions");
+
+        BackedUpCluster.Look(five[0]).ShouldBe(_expected);
+        using RespClient restored = five[1].Connect(), source = backedUp.Source[0].Connect();
+        restored.Call("ACL", "LIST").ToString().ShouldBe(source.Call("ACL", "LIST").ToString());
+        restored.Text("AUTH", "shop", "secret").ShouldBe("OK");
+    }
+
+    [SystemFact]
+    public void The_same_cluster_is_replaced_only_when_that_is_asked_for_and_allowed()
+    {
+        TorcNode node = backedUp.Source[2];
+        using RespClient client = node.Connect();
+        string users = client.Call("ACL", "LIST").ToString();
+        foreach (string change in (string[])["DEL user:0 large", "SET deleted again", "SET user:999 changed", "FT.CREATE later SCHEMA a TEXT", "SELECT 3", "FLUSHDB", "SET later 1", "ACL SETUSER shop off (+del)", "ACL SETUSER careful on >word ~* +@all -flushall"])
+            client.Call(change.Split(' ')).IsError.ShouldBeFalse(change);
+
+        backedUp.Restore.Run(node, exitCode: 1).ShouldContain("Nothing was changed. --replace deletes that first");
+        backedUp.Restore.Run(node, exitCode: 1, "--replace", "--user=careful", "--password=word").ShouldContain("user careful may not run these on all keys: flushall");
+        client.Text("GET", "later").ShouldBe("1");
+        client.Call("ACL", "DELUSER", "careful");
+        backedUp.Restore.Prove(node, "--replace", "--users");
+
+        client.Call("ACL", "LIST").ToString().ShouldBe(users);
+        BackedUpCluster.Look(backedUp.Source[0]).ShouldBe(_expected);
+        client.Call("FT._LIST").Items.Select(static name => name.Text).ShouldBe(["books", "sales"], ignoreOrder: true);
+    }
+
+    [SystemFact]
+    public void Other_replicas_make_up_for_damage_as_long_as_they_suffice()
+    {
+        using var copy = new TemporaryDirectory();
+        DirectoryCopy.Make(backedUp.Place, copy.Sub("backups"));
+        string[] nodes = [.. Directory.GetDirectories(copy.Sub("backups"), "pieces", SearchOption.AllDirectories).Order()];
+        RestoreProgram restore = backedUp.ProgramFor(copy.Sub("backups"));
+        TorcNode node = backedUp.Emptied();
+        using PageTerminal terminal = Terminal(node, copy.Sub("backups"));
+
+        File.Delete(LargestIn(nodes[0]));
+        terminal.Take("restore.md#a-damaged-backup", "torc restore", exitCode: 1, varies: Ids + @"|shard .*");
+        restore.Prove(node).ShouldContain("The other replicas make up for that.");
+        BackedUpCluster.Look(node).ShouldBe(_expected);
+
+        foreach (string piece in Directory.GetFiles(nodes[1]))
+        {
+            byte[] bytes = File.ReadAllBytes(piece);
+            bytes[bytes.Length / 2] ^= 1;
+            File.WriteAllBytes(piece, bytes);
+        }
+        restore.Run(node, exitCode: 1, "--replace").ShouldMatch("(?s)is damaged.* partitions may lack acknowledged writes.*Nothing was changed");
+        restore.Prove(node, "--replace", "--accept-loss");
+        BackedUpCluster.Look(node).ShouldBe(_expected);
+    }
+
+    [SystemFact]
+    public void One_that_was_interrupted_goes_on()
+    {
+        TorcNode node = backedUp.Emptied();
+        using RespClient client = node.Connect();
+        client.Call("CONFIG", "SET", "proto-max-bulk-len", "1mb", "client-query-buffer-limit", "1mb").IsError.ShouldBeFalse();
+        string interrupted = backedUp.Restore.Run(node, exitCode: 1);
+        client.Call("CONFIG", "SET", "client-query-buffer-limit", "1gb", "proto-max-bulk-len", "0").IsError.ShouldBeFalse();
+        client.Call("DBSIZE").Integer.ShouldBeGreaterThan(0);
+        string[] options = Regex.Match(interrupted, "To go on, run torc restore with (.*) and without --replace").Groups[1].Value.Split(' ');
+
+        backedUp.Restore.Prove(node, options).ShouldContain("This restore was interrupted.");
+        BackedUpCluster.Look(node).ShouldBe(_expected);
+
+        // As if it had come half of the way.
+        client.Call("TORC.RESTORE", "NOTE", $"{string.Join(' ', options)}|8");
+        RespValue keys = client.Call("KEYS", "*");
+        client.Call(["DEL", .. keys.Items.Select(static key => key.Text).Where(key => client.Call("CLUSTER", "KEYSLOT", key).Integer >= 8192)]).Integer.ShouldBeGreaterThan(400);
+        backedUp.Restore.Prove(node).ShouldContain("It goes on after 8 of 16 partitions.");
+        client.Text("TORC.RESTORE", "NOTE").ShouldBe("");
+    }
+
+    [SystemFact]
+    public void Without_the_key_nothing_is_read() =>
+        new RestoreProgram(backedUp.Place).Run(backedUp.Single, exitCode: 3, "--replace").ShouldContain("the backup is encrypted with key");
+
+    private static string LargestIn(string folder) => new DirectoryInfo(folder).GetFiles().MaxBy(static file => file.Length)!.FullName;
+
+    private PageTerminal Terminal(TorcNode node, string place)
+    {
+        var terminal = new PageTerminal(node) { Variables = { ["TORC_ENCRYPTION_KEY_FILE"] = backedUp.KeyFile } };
+        terminal.Alias("/mnt/backups", place);
+        return terminal;
+    }
+}

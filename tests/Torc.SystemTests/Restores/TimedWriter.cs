@@ -1,0 +1,106 @@
+using System.Net.Sockets;
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Restores;
+
+/// <summary>When a write was sent and acknowledged, in Unix milliseconds; <see cref="long.MaxValue"/>: it never was.</summary>
+internal readonly record struct TimedWrite(long SentMs, long AcknowledgedMs);
+
+/// <summary>Keys that one client changes step by step. A step whose outcome is not known is the last.</summary>
+/// <param name="Step">The commands of a step, from 1.</param>
+/// <param name="Views">Each is a command, and its reply after so many steps.</param>
+internal sealed record Subject(Func<int, string[]> Step, params (string Read, Func<int, string> After)[] Views)
+{
+    internal List<TimedWrite> Writes { get; } = [];
+}
+
+/// <summary>A client that writes through one node as fast as it is answered, and notes when.</summary>
+internal sealed class TimedWriter
+{
+    /// <summary>All writers increment it.</summary>
+    internal const string Shared = "shared";
+
+    private readonly TorcNode _node;
+    private readonly string _name;
+    private readonly Task _running;
+    private volatile bool _isStopped;
+    private int _acknowledged;
+
+    internal TimedWriter(TorcNode node, string name)
+    {
+        (_node, _name) = (node, name);
+        _running = Task.Factory.StartNew(Run, TaskCreationOptions.LongRunning);
+    }
+
+    internal static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    internal int Acknowledged => Volatile.Read(ref _acknowledged);
+
+    /// <summary>To be looked at after <see cref="Stop"/>, as the next.</summary>
+    internal List<Subject> Subjects { get; } = [];
+
+    internal List<TimedWrite> Increments { get; } = [];
+
+    internal void Stop()
+    {
+        _isStopped = true;
+        _running.GetAwaiter().GetResult();
+    }
+
+    private static string Quoted(int steps) => steps == 0 ? "(nil)" : $"\"{steps}\"";
+
+    private static Subject Make(int kind, string key) => kind switch
+    {
+        0 => new(step => [step % 3 == 0 ? $"DEL {key}" : $"SET {key} {step}"], ($"GET {key}", static steps => Quoted(steps % 3 == 0 ? 0 : steps))),
+        1 => new(_ => [$"INCR {key}"], ($"GET {key}", Quoted)),
+        2 => Hash(key, fields: 20, valueBytes: 60),
+        3 => Hash(key, fields: 40, valueBytes: 1_000),
+        4 => new(step => ["MULTI", $"INCR {{{key}}}a", $"SET {{{key}}}b {step}", "EXEC"], ($"MGET {{{key}}}a {{{key}}}b", static steps => $"[{Quoted(steps)}, {Quoted(steps)}]")),
+        _ => new(step => ["MULTI", $"INCR {key}a", $"SET {key}b {step}", "EXEC"], ($"GET {key}a", Quoted), ($"GET {key}b", Quoted)),
+    };
+
+    /// <summary>The log has what differs of a short one, and a long one is kept in pages.</summary>
+    private static Subject Hash(string key, int fields, int valueBytes) => new(
+        step => [$"HSET {key} field{(step - 1) % fields} {$"{step}".PadRight(valueBytes, '.')}"],
+        ($"HVALS {key}", steps => $"[{string.Join(", ", Enumerable.Range(1, Math.Min(steps, fields)).Select(first => $"\"{$"{steps - ((steps - first) % fields)}".PadRight(valueBytes, '.')}\""))}]"));
+
+    private void Run()
+    {
+        var subjects = new Subject?[6];
+        using RespClient client = _node.Connect();
+        for (bool isConnected = true; isConnected && !_isStopped;)
+        {
+            for (int kind = 0; kind < subjects.Length && isConnected; kind++)
+            {
+                if (subjects[kind] is not { } subject)
+                    Subjects.Add(subjects[kind] = subject = Make(kind, $"{_name}:{Subjects.Count}"));
+                if (!TryWrite(client, subject.Step(subject.Writes.Count + 1), subject.Writes, ref isConnected))
+                    subjects[kind] = null;
+            }
+            if (isConnected)
+                TryWrite(client, [$"INCR {Shared}"], Increments, ref isConnected);
+        }
+    }
+
+    private bool TryWrite(RespClient client, string[] commands, List<TimedWrite> writes, ref bool isConnected)
+    {
+        writes.Add(new TimedWrite(NowMs, long.MaxValue));
+        try
+        {
+            Array.ForEach(commands, command => client.Append(command.Split(' ')));
+            client.Flush();
+            RespValue[] replies = [.. commands.Select(_ => client.ReadReply())];
+            if (replies.Concat(replies[^1].Items).Any(static reply => reply.IsError || reply.IsNull))
+                return false;
+        }
+        catch (Exception error) when (error is SocketException or IOException)
+        {
+            return isConnected = false;
+        }
+        writes[^1] = writes[^1] with { AcknowledgedMs = NowMs };
+        Interlocked.Increment(ref _acknowledged);
+        return true;
+    }
+}

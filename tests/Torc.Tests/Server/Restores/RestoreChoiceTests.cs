@@ -1,0 +1,47 @@
+using Torc.Core.Cells;
+using Torc.Node.Commands.Restoring;
+using Torc.Node.Restoring;
+using Torc.Server.Restores;
+using Torc.Server.Settings;
+
+namespace Torc.Tests.Server.Restores;
+
+/// <summary>Which moment a restore takes, and which keys its proof compares.</summary>
+public sealed class RestoreChoiceTests
+{
+    private const long MomentMs = 1_798_264_800_000;
+
+    [Theory]
+    [InlineData("2026-12-26T06:00:00.250Z", 250)]
+    [InlineData("2026-12-26T06:00:00Z", 0)]
+    [InlineData("2026-12-26 07:00+01:00", 0)]
+    [InlineData("2026-12-26T01:00:01-05:00", 1_000)]
+    [InlineData("20261226T060000.007Z", 7)]
+    [InlineData("1798264800001", 1)]
+    public void A_moment_is_a_time_with_its_zone(string text, int ms) => BackupChoice.Of(null, null, text).MomentMs.ShouldBe(MomentMs + ms);
+
+    [Theory]
+    [InlineData("2026-12-26T06:00:00")]
+    [InlineData("2026-12-26")]
+    [InlineData("1798264800")]
+    [InlineData("99999999999999999")]
+    [InlineData("yesterday")]
+    public void Anything_else_is_refused(string text) => Should.Throw<SettingException>(() => BackupChoice.Of(null, null, text)).Message.ShouldContain("Give one like");
+
+    [Fact]
+    public void At_each_horizon_the_keys_are_expected_that_last_beyond_it()
+    {
+        var expected = new ExpectedRoots(partitions: 1, MomentMs);
+        long[] deadlines = [MomentMs - 5, MomentMs + 1_000, MomentMs + 1_001, MomentMs + 8_000, MomentMs + 8_001, MomentMs + 86_400_000, long.MaxValue - 1, 0];
+        SavedValue[] values = [.. deadlines.Select(static (deadline, key) => new SavedValue([(byte)key], new ValueHead(RowKind.String, deadline), [1]))];
+        Array.ForEach(values, value => expected.Add(0, value));
+
+        foreach (long wallMs in (long[])[MomentMs, MomentMs + 1_001, MomentMs + 5_000, MomentMs + 8_001, MomentMs + 100_000_000])
+        {
+            long horizonMs = expected.HorizonFrom(wallMs);
+            IEnumerable<SavedValue> lasting = values.Where(value => value.Head.DeadlineMs == 0 || value.Head.DeadlineMs > horizonMs);
+            horizonMs.ShouldBeInRange(wallMs, wallMs + (wallMs - MomentMs) + 1_000);
+            expected.Of(0, 0, horizonMs).ShouldBe(lasting.Aggregate(default(ContentRoot), static (sum, value) => sum + ContentRoot.Of(value.Key, value.Head, value.Bytes)));
+        }
+    }
+}
