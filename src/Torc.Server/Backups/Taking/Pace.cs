@@ -3,14 +3,14 @@ using Torc.Server.Hosting;
 namespace Torc.Server.Backups.Taking;
 
 /// <summary>
-/// How fast a node writes to the place and reads from it, all its tasks together. Moving a megabyte and its checksum takes one or two milliseconds of a processor,
-/// so a busy node gives each processor some 1.5 % to do. Thread-safe.
+/// How fast a node writes to the place and reads from it, all its tasks together. Moving a megabyte and its checksum takes three or four milliseconds of a processor,
+/// so a busy node gives each processor some 2 % to do. Thread-safe.
 /// </summary>
 /// <param name="bytesPerSecondMax">The setting.</param>
 /// <param name="isBusy">The node has clients to serve, and no reason to hurry.</param>
 internal sealed class Pace(Func<long> bytesPerSecondMax, Func<bool> isBusy)
 {
-    private const long BusyBytesPerSecondAndProcessor = 8 << 20;
+    private const long BusyBytesPerSecondAndProcessor = 5 << 20;
     private const long MicrosPerSecond = 1_000_000, StepsPerSecond = 4;
 
     /// <summary>Time that went by unused counts this far: a small wait is none.</summary>
