@@ -257,6 +257,7 @@ public sealed class Shard
     {
         Hot.Tamed.OnTurnEnding();
         Eviction.OnTurnEnded();
+        Hot.Tamed.OnTurnEnding(); // what waited for memory may have been answered, and those that share its reply need this turn
         _completeness.Save(this);
         ReadsOfTurn.Clear();
     }

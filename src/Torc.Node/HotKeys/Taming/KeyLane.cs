@@ -5,6 +5,8 @@
 // turn from one to the other.
 //
 // For that every request on the key takes the lane while it is open, and it opens behind those that are under way.
+//
+// Connections take turns: those that found no place in a wave come first for the next.
 
 using System.Runtime.InteropServices;
 using Torc.Node.Commands;
@@ -35,9 +37,11 @@ internal sealed class KeyLane : IReplyTaker
     private readonly TamedKey _key;
     private readonly Wave _wave;
     private readonly List<Waiter> _waiting = [];
+    private readonly List<Waiter> _behind = []; // during a scan: of lines that have had their turn
     private readonly List<Request> _freed = [];
     private readonly Dictionary<Session, Line> _lines = [];
     private long _scans;
+    private long _movedMicros; // when a change last ended in time
     private bool _mayGo; // something that waits may have become free since the last scan
     private int _underWay; // changes
 
@@ -46,6 +50,9 @@ internal sealed class KeyLane : IReplyTaker
     public bool IsOpen { get; private set; }
 
     public bool HasChanges => _underWay > 0 || !_wave.IsEmpty || _waiting.Count > 0;
+
+    /// <summary>Sessions had better keep what they can hold back: there it takes no place.</summary>
+    public bool IsCrowded => _waiting.Count >= Shard.Options.WaitersPerKeyMax;
 
     /// <summary>It waits for no reply either.</summary>
     public bool IsUnused => !IsOpen && _lines.Count == 0;
@@ -84,7 +91,7 @@ internal sealed class KeyLane : IReplyTaker
         }
         _mayGo |= line is { Queued: 0, Reads: 0 };
         line.Queued++;
-        if (_waiting.Count >= Shard.Options.WaitersPerKeyMax)
+        if (_waiting.Count >= Shard.Options.OperationsMax)
             Refuse(request, CommandErrors.KeyBusy);
         else
             _waiting.Add(new Waiter(request, Shard.Now.MonotonicMicros));
@@ -106,6 +113,8 @@ internal sealed class KeyLane : IReplyTaker
         if (isRead)
             return;
         _wave.OnReply(request, reply, isReady);
+        if (!Wave.IsUnknown(reply))
+            _movedMicros = Shard.Now.MonotonicMicros;
         _mayGo = true;
         if (--_underWay == 0)
             _key.Wake();
@@ -156,10 +165,12 @@ internal sealed class KeyLane : IReplyTaker
         Shard.Replies.Error(request, error, refused: true);
     }
 
-    /// <summary>They have waited for longer than one wave can take.</summary>
+    /// <summary>They have waited for longer than one wave can take, and none has ended in time. A long pipeline that goes on is not late.</summary>
     private void RefuseLate()
     {
         long sinceMicros = Shard.Deadline((-2 * Shard.Options.ForwardTimeoutMs) - Shard.Options.OperationTimeoutMs);
+        if (_movedMicros >= sinceMicros)
+            return;
         int late = 0;
         while (late < _waiting.Count && _waiting[late].SinceMicros < sinceMicros)
             Refuse(_waiting[late++].Request, LateError);
@@ -179,9 +190,14 @@ internal sealed class KeyLane : IReplyTaker
             if (line.StaysIn != _scans && TryPlace(waiter, ref line))
                 continue;
             line.StaysIn = _scans;
-            _waiting[left++] = waiter;
+            if (line.GoesIn == _scans)
+                _behind.Add(waiter);
+            else
+                _waiting[left++] = waiter;
         }
         _waiting.RemoveRange(left, _waiting.Count - left);
+        _waiting.AddRange(_behind);
+        _behind.Clear();
     }
 
     private bool TryPlace(in Waiter waiter, ref Line line)

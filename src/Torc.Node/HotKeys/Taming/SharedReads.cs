@@ -23,6 +23,9 @@ internal sealed class SharedReads(TamedKey key)
     /// <summary>A row that was too large is taken to be so for this long.</summary>
     private const int LargeMs = 1_000;
 
+    /// <summary>So many reads run on the row of a round however long it is. A handler may look at all of it, and they take one turn.</summary>
+    private const int RunsAlways = 256;
+
     private readonly Queue<Request> _waiting = new();
     private readonly List<ReadRound> _rounds = [];
     private long _taken; // reads so far, of which the last ones wait
@@ -120,10 +123,10 @@ internal sealed class SharedReads(TamedKey key)
     private void Answer(ReadRound round)
     {
         bool isError = ReplyReader.IsError(round.Reply);
-        int count = (int)Math.Max(round.Covers - Answered, 0);
+        long done = 0, fullAt = (long)Shard.Outbox.ReplyBytes.Length + key.All.SharedBytesMax;
         if (isError || round.IsByCommand)
         {
-            for (int done = 0; done < count; done++)
+            for (; Answered < round.Covers && (isError || Shard.Outbox.ReplyBytes.Length <= fullAt); done++)
             {
                 if (done > 0 && !isError)
                     Shard.Keys.LookedUp(found: true);
@@ -132,16 +135,19 @@ internal sealed class SharedReads(TamedKey key)
         }
         else if (round.TryRow(out RowView row, out long wallMs))
         {
-            for (int done = 0; done < count; done++)
+            long doneMax = Math.Max(RunsAlways, key.All.SharedBytesMax / Math.Max(row.Length, 1));
+            for (; Answered < round.Covers && done < doneMax && Shard.Outbox.ReplyBytes.Length <= fullAt; done++)
                 Answer(_waiting.Dequeue(), row, Shard.Now with { WallMs = wallMs }, round.IsReady);
         }
         else
         {
             _largeUntilMicros = Shard.Deadline(LargeMs);
-            for (count = 0; _waiting.TryDequeue(out Request? read);)
+            while (_waiting.TryDequeue(out Request? read))
                 Spread(read, Shard.Turn);
         }
-        key.All.Spare(reads: Math.Max(count - 1, 0));
+        if (Answered < round.Covers)
+            _askedFor = Answered; // the others wait for no round now
+        key.All.Spare(reads: (int)Math.Max(done - 1, 0));
         round.End();
     }
 

@@ -38,7 +38,10 @@ internal sealed class TamedKey
     public bool HasChanges => _lane.HasChanges;
 
     /// <summary>Its lane is open, and is to stay so.</summary>
-    public bool WantsLane => Shard.Now.MonotonicMicros < _changesHotUntilMicros;
+    private bool WantsLane => Shard.Now.MonotonicMicros < _changesHotUntilMicros;
+
+    /// <summary>Sessions may leave the order of their requests to the lane.</summary>
+    public bool OffersLane => WantsLane && !_lane.IsCrowded;
 
     public void Become(Request request)
     {

@@ -22,6 +22,7 @@ public readonly record struct TamingCounts(int Keys, long Reads, long Writes, lo
 internal sealed class TamedKeys(Shard shard, KeyWatch watch)
 {
     private const uint LanesMax = 1_024;
+    private const int SharedOneIn = 16;
 
     private readonly Dictionary<ulong, TamedKey> _byId = [];
     private readonly List<TamedKey> _all = [];
@@ -33,6 +34,9 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
     private readonly ulong[] _lanes = new ulong[LanesMax];
 
     public bool IsEmpty => _byId.Count == 0;
+
+    /// <summary>Of the replies that one round or wave gives, all in one turn. Further reads take the next.</summary>
+    public int SharedBytesMax => shard.Options.ReplyBytesMax / SharedOneIn;
 
     /// <summary>Read from anywhere.</summary>
     public TamingCounts Counts => _spared with { Keys = _all.Count };
@@ -56,7 +60,7 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
             return;
         key.OnHot(heat, shard.Deadline(options.CoolingMs));
         watch.Sketch.Mark(key.Id, isTamed: true);
-        if (key.WantsLane)
+        if (key.OffersLane)
             Volatile.Write(ref _lanes[key.Id % LanesMax], key.Id);
     }
 
@@ -67,6 +71,7 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
         if (key is null || request.Session is null || !KeyLane.IsInOrder(request))
             return false;
         key.Take(request);
+        EndOfferIfOver(key);
         return true;
     }
 
@@ -95,8 +100,7 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
         for (int place = _all.Count - 1; place >= 0; place--)
         {
             TamedKey key = _all[place];
-            if (!key.WantsLane && HasLane(key.Id))
-                Volatile.Write(ref _lanes[key.Id % LanesMax], 0);
+            EndOfferIfOver(key);
             if (!key.TryEnd())
             {
                 Wake(key);
@@ -107,6 +111,12 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
             _all.RemoveAt(place);
             _free.Push(key);
         }
+    }
+
+    private void EndOfferIfOver(TamedKey key)
+    {
+        if (!key.OffersLane && HasLane(key.Id))
+            Volatile.Write(ref _lanes[key.Id % LanesMax], 0);
     }
 
     private TamedKey Add(Request request)

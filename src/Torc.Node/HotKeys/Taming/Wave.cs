@@ -25,6 +25,7 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
     private readonly ByteWriter _reply = new(0);
     private Request? _last; // change
     private Request? _leader; // travels for all
+    private long _shownBytes; // about what its reads are answered
     private bool _isMerged;
     private bool _isReady;
     private bool _isFought; // a write was outranked: other nodes stamp the key, too
@@ -44,6 +45,8 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
     public static bool IsWorthIt(Shard shard, Request request) => !IsListenedTo(shard) && shard.View.Map is { Nodes.Count: > 1 } map
         && (map.ReplicasPerPartition > 1 || !map.IsReplica(request.Partition, shard.View.Self));
 
+    public static bool IsUnknown(ReadOnlySpan<byte> reply) => reply.StartsWith("-TIMEOUT"u8);
+
     /// <summary>The lane opens anew.</summary>
     public void Forget() => _isFought = false;
 
@@ -52,12 +55,13 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
     {
         Request request = waiter.Request;
         bool isRead = request.Kind == CommandKind.Read;
-        bool mayMerge = !waiter.IsAlone && (isRead ? _last is not null && Shows(_last, request) : MayMerge(request)) && key.Is(request);
+        bool mayMerge = !waiter.IsAlone && (isRead ? _last is not null && _shownBytes < key.All.SharedBytesMax && Shows(_last, request) : MayMerge(request)) && key.Is(request);
         if (_last is null && !isRead)
             _isMerged = mayMerge && !IsListenedTo(Shard);
         else if (isRead ? !(_isMerged && mayMerge) : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
             return false;
         _members.Add(waiter);
+        _shownBytes += isRead ? _last!.Arguments.ArgumentBytes : 0;
         _last = isRead ? _last : request;
         return true;
     }
@@ -66,7 +70,7 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
     {
         if (_last is not { } last)
             return;
-        _last = null;
+        (_last, _shownBytes) = (null, 0);
         int coordinator = CoordinatorOf(last);
         if (_isMerged && _members.Count > 1)
         {
@@ -94,7 +98,7 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
         ReadOnlySpan<byte> reply = _reply.Written;
         if (!ReplyReader.IsError(reply))
             AnswerDone(reply);
-        else if (reply.StartsWith("-TIMEOUT"u8))
+        else if (IsUnknown(reply))
             AnswerUnknown(reply);
         else // nothing was applied, and the cause may be the leader's alone
             waiting.InsertRange(0, _members.Where(member => member.Request != _leader).Select(static member => member with { IsAlone = true }));
