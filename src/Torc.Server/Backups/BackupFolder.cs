@@ -57,7 +57,7 @@ internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationTo
 
     internal Task Delete(string name) => Place.Delete(PathOf(name), Cancelled);
 
-    /// <summary>Oldest first. One that cannot be read is told of and left out.</summary>
+    /// <summary>Oldest first. One that is damaged is told of and left out.</summary>
     internal async Task<List<Manifest>> Manifests(Action<string> tell)
     {
         var manifests = new List<Manifest>();
@@ -68,7 +68,7 @@ internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationTo
                 if (await Find<Manifest>(FileOf(Backups, id)) is { } manifest)
                     manifests.Add(manifest);
             }
-            catch (BackupException error)
+            catch (SpoiltFileException error)
             {
                 tell(error.Message);
             }

@@ -33,6 +33,7 @@ internal sealed class BackupHost : IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly HeldSegments _held;
     private readonly Troubles _troubles;
+    private readonly Absentees _absentees = new();
     private readonly long _startedMs = HostClock.Now.WallMs;
     private volatile CatalogueReader? _catalogue;
     private volatile NodeWork? _work;
@@ -71,7 +72,9 @@ internal sealed class BackupHost : IDisposable
             bool isOverdue = known.Policy.EveryMs > 0 && HostClock.Now.WallMs - (goodMs > 0 ? goodMs : _startedMs) > (2 * known.Policy.EveryMs) + OverdueMs;
             string problem = _troubles.Gravest ?? Stall ?? (known.Problem.Length > 0 ? known.Problem
                 : known.Backups is [.., Manifest last] && !known.IsGood(last) ? Verdict(last)
-                : isOverdue && known.Orders.Count == 0 ? "the scheduled backup is overdue" : "");
+                : known.DoubtedMs > goodMs ? "a backup was found damaged, and the last one may share its files: take another"
+                : known.FirstAhead(HostClock.Now.WallMs) is { } ahead ? $"backup {ahead.Id} is dated in the future, and no other is scheduled until then: mend the clocks, and remove it"
+                : isOverdue && known.Orders.Count == 0 ? "the scheduled backup is overdue" : _absentees.Problem);
             return new BackupState(known.Policy, known.Orders is [Order order, ..] ? order.Id : "", goodMs, _work?.Snapshots.Archive is { BaseMs: > 0 } archive ? archive.SentMs : 0, isOverdue, problem)
             {
                 HeldBytes = _held.Bytes,
@@ -163,7 +166,10 @@ internal sealed class BackupHost : IDisposable
                     return;
                 await work.TellProgress(known);
                 await steward.Step(known, View, PollMs, HostClock.Now.WallMs);
+                await _absentees.Step(catalogue.Folder, known.Policy, View);
             });
+            if (Self is not null && catalogue.Now is { } last)
+                await _troubles.Watch(Duty.Expiry, () => steward.RemoveExpired(last, View, HostClock.Now.WallMs));
         }
         while (await Pause(PollMs));
     }

@@ -1,7 +1,7 @@
 namespace Torc.Server.Backups;
 
 /// <summary>What can go wrong, the gravest first.</summary>
-internal enum Duty { Gap, Place, Backup, Archive, Removal }
+internal enum Duty { Gap, Place, Backup, Archive, Expiry, Removal }
 
 /// <summary>What is wrong with a node's backups now. Nothing that goes wrong there ends the node; the log tells when it begins and ends. Thread-safe.</summary>
 internal sealed class Troubles(ILogger log, CancellationToken stopping)
@@ -9,7 +9,7 @@ internal sealed class Troubles(ILogger log, CancellationToken stopping)
     /// <summary>After a failure its duty rests for so long.</summary>
     private const long RestMs = 1_000;
 
-    private static readonly string[] Names = ["the archive has a gap", "the place fails", "this node's part of a backup failed", "the archive is behind", "old files are not removed"];
+    private static readonly string[] Names = ["the archive has a gap", "the place fails", "this node's part of a backup failed", "the archive is behind", "old backups are not removed", "old files are not removed"];
     private readonly string?[] _now = new string?[Names.Length];
     private readonly long[] _restsUntilMs = new long[Names.Length];
     private long _failures, _gaps;

@@ -82,6 +82,8 @@ internal sealed class BackupDesk(BackupHost host, KeyRing keys) : IBackupDesk
         Catalogue known = await catalogue.Read();
         switch (words)
         {
+            case ["take"] when !host.View.ClockIsTrusted:
+                throw new BackupException("this node's clock is far from those of the others, and would give the backup a wrong date: ask another node");
             case ["take"]:
                 return known.Orders is [Order order, ..]
                     ? throw new BackupException($"backup {order.Id} is under way; ask again when it has ended")
@@ -91,25 +93,26 @@ internal sealed class BackupDesk(BackupHost host, KeyRing keys) : IBackupDesk
                 break;
             case ["remove", string id]:
                 bool isThere = (await catalogue.Folder.Ids(BackupFolder.Backups)).Contains(id); // also one whose manifest cannot be read
-                await catalogue.Remove([isThere ? id : Ended(known, id).Id]);
+                await catalogue.Remove([isThere ? id : Ended(known, id).Id], HostClock.Now.WallMs);
                 break;
             default:
-                await catalogue.Folder.Write(BackupFolder.PolicyFile, Changed(known.Policy, words[0], words[1].ToLowerInvariant()));
+                await catalogue.Folder.Write(BackupFolder.PolicyFile, Changed(known.Policy, words[0], words[1]));
                 await catalogue.Ring();
                 break;
         }
         return BackupReplies.Ok;
     }
 
-    private static Policy Changed(Policy policy, string subcommand, string word) => (subcommand, word) switch
+    private static Policy Changed(Policy policy, string subcommand, string word) => (subcommand, word.ToLowerInvariant()) switch
     {
-        ("archive", "on" or "off") => policy with { Archives = word == "on" },
+        ("archive", "on") => policy with { Archives = true },
+        ("archive", "off") => policy with { Archives = false },
         ("archive", _) => throw new BackupException("the archive is ON or OFF"),
         ("schedule", _) => policy with { EveryMs = Duration(word, "off") },
         _ => policy with { KeepMs = Duration(word, "forever") },
     };
 
-    private static long Duration(string word, string none) => word == none ? 0 : Times.TryReadDuration(word, out long ms) ? ms : throw new BackupException($"give {Times.DurationForm}, or {none}");
+    private static long Duration(string word, string none) => word.Equals(none, StringComparison.OrdinalIgnoreCase) ? 0 : Times.TryReadDuration(word, out long ms) ? ms : throw new BackupException($"give {Times.DurationForm}, or {none}");
 
     private static Manifest Ended(Catalogue known, string id) => known.Backups.FirstOrDefault(backup => backup.Id == id)
         ?? throw (known.Orders.Any(order => order.Id == id) ? new BackupException($"backup {id} is under way; ask again when it has ended") : NoSuchBackup());

@@ -12,6 +12,9 @@ internal sealed record Catalogue(Policy Policy, IReadOnlyList<Order> Orders, IRe
     /// <summary>A scheduled backup that is no good is followed by another after so long, at the latest.</summary>
     private const long RetryMs = 15 * 60_000;
 
+    /// <summary>A backup reads a segment back that no other has for so long.</summary>
+    internal const long VerifiedLifeMs = 7 * 86_400_000L;
+
     internal static Catalogue Empty { get; } = new(Policy.None, [], [], new Dictionary<string, Verification>(), "");
 
     internal Manifest? LastGood => Backups.LastOrDefault(IsGood);
@@ -25,6 +28,9 @@ internal sealed record Catalogue(Policy Policy, IReadOnlyList<Order> Orders, IRe
         : Math.Min(((last.AskedMs / Policy.EveryMs) + 1) * Policy.EveryMs, IsGood(last) ? long.MaxValue : last.EndedMs + RetryMs);
 
     internal bool IsGood(Manifest backup) => backup.IsComplete && Verifications.GetValueOrDefault(backup.Id) is not { Problems.Count: > 0 };
+
+    /// <summary>One whose date no clock has reached yet. Those after it get later dates still, and the schedule waits for them.</summary>
+    internal Manifest? FirstAhead(long nowMs) => Backups.FirstOrDefault(backup => backup.AskedMs > nowMs + RetryMs);
 
     /// <summary>The last good one stays whatever its age. So do the last that was complete once, and the last of all: most of them can be read.</summary>
     internal IEnumerable<Manifest> Expired(long nowMs) => Backups.Where(backup => Policy.KeepMs > 0 && backup.EndedMs < nowMs - Policy.KeepMs)
@@ -109,12 +115,16 @@ internal sealed class CatalogueReader(BackupFolder folder) : IDisposable
     }
 
     /// <summary>Each node removes its part, and the pieces that only it needed, when it hears the bell.</summary>
-    internal async Task Remove(IEnumerable<string> ids)
+    /// <remarks>Word of damage outlives its backup, because the next one would else take the same pieces unread.</remarks>
+    internal async Task Remove(IEnumerable<string> ids, long nowMs)
     {
         foreach (string id in ids)
-        {
             await folder.Delete(BackupFolder.FileOf(BackupFolder.Backups, id));
-            await folder.Delete(BackupFolder.FileOf(BackupFolder.Verifications, id));
+        Catalogue known = await Read();
+        foreach (string id in (await folder.Ids(BackupFolder.Verifications)).Except(known.Backups.Select(static backup => backup.Id)))
+        {
+            if (known.Verifications.GetValueOrDefault(id) is not { Problems.Count: > 0 } found || found.BegunMs < nowMs - Catalogue.VerifiedLifeMs)
+                await folder.Delete(BackupFolder.FileOf(BackupFolder.Verifications, id));
         }
         await Ring();
     }

@@ -12,7 +12,7 @@ internal sealed class Steward(CatalogueReader catalogue, Action<Manifest> ended)
     private const int PollsBehind = 5;
 
     private Judge? _judge;
-    private int _duePolls, _pollsSinceLook;
+    private int _duePolls, _expiredPolls, _pollsSinceLook;
 
     /// <summary>How many living members have a lower id.</summary>
     internal static int RankIn(ClusterView view) => view.Map!.Nodes.Count(member => member.Id < view.Self && view.IsAlive(member.Id));
@@ -23,15 +23,23 @@ internal sealed class Steward(CatalogueReader catalogue, Action<Manifest> ended)
         int patience = PollsBehind * RankIn(view);
         if (known.Orders is [Order order, ..] && ++_pollsSinceLook > patience)
             await Look(order, view, pollMs, nowMs);
-        _duePolls = view.ClockIsTrusted && (IsBackupDue(known, nowMs) || known.Expired(nowMs).Any()) ? _duePolls + 1 : 0;
+        _duePolls = view.ClockIsTrusted && IsBackupDue(known, nowMs) ? _duePolls + 1 : 0;
         if (_duePolls <= patience)
             return;
         _duePolls = 0;
         known = await catalogue.Read();
         if (IsBackupDue(known, nowMs))
             await catalogue.Order(known, nowMs, isScheduled: true);
-        if (known.Expired(nowMs).Any())
-            await catalogue.Remove(known.Expired(nowMs).Select(static backup => backup.Id));
+    }
+
+    /// <summary>Apart from <see cref="Step"/>, which has to write: this is what makes room in a place that is full.</summary>
+    internal async Task RemoveExpired(Catalogue known, ClusterView view, long nowMs)
+    {
+        _expiredPolls = view.ClockIsTrusted && known.Expired(nowMs).Any() ? _expiredPolls + 1 : 0;
+        if (_expiredPolls <= PollsBehind * RankIn(view))
+            return;
+        if ((await catalogue.Read()).Expired(nowMs).Select(static backup => backup.Id).ToArray() is [_, ..] expired)
+            await catalogue.Remove(expired, nowMs);
     }
 
     private static bool IsBackupDue(Catalogue known, long nowMs) => known.Orders.Count == 0 && known.NextMs <= nowMs;

@@ -26,7 +26,7 @@ internal sealed class Sweep(BackupFolder folder, string node, Func<Task> between
         foreach (string id in await folder.Ids(BackupFolder.PartsOf(node)))
         {
             string part = BackupFolder.FileOf(BackupFolder.PartsOf(node), id);
-            await (backups.Contains(id) ? Keep(part, needed) : Remove(part));
+            await (backups.Contains(id) || await Has(BackupFolder.Orders, id) || await Has(BackupFolder.Backups, id) ? Keep(part, needed) : Remove(part));
         }
         List<ArchiveFile> files = await ArchiveFile.List(folder, node);
         int first = FirstNeeded(files, oldestMs, isArchiving);
@@ -49,6 +49,9 @@ internal sealed class Sweep(BackupFolder folder, string node, Func<Task> between
         int last = files.FindLastIndex(file => file.IsBase && file.ToMs <= oldestMs), first = files.FindIndex(static file => file.IsBase);
         return last >= 0 ? last : first >= 0 ? first : files.Count;
     }
+
+    /// <summary>A listing may be behind, and a part that is removed is gone for ever.</summary>
+    private Task<bool> Has(string name, string id) => folder.Place.Read(folder.PathOf(BackupFolder.FileOf(name, id)), Stream.Null, folder.Cancelled);
 
     private async Task Keep(string snapshot, HashSet<string> needed) =>
         needed.UnionWith((await folder.Read<NodeCopy>(snapshot)).Segments.SelectMany(static segment => segment.Pieces).Select(static piece => piece.Name));

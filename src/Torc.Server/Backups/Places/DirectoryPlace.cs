@@ -17,29 +17,20 @@ internal sealed class DirectoryPlace(string root) : IPlace
 
     public string Address { get; } = Path.GetFullPath(root);
 
-    public Task<IReadOnlyList<PlacedFile>> List(string folder, CancellationToken cancelled) => Try<IReadOnlyList<PlacedFile>>(folder, static path =>
-        !Directory.Exists(path) ? [] : [.. new DirectoryInfo(path).EnumerateFiles()
-            .Where(static file => !file.Name.StartsWith('.') && file.Exists)
-            .Select(static file => new PlacedFile(file.Name, file.Length))
+    public Task<IReadOnlyList<PlacedFile>> List(string folder, CancellationToken cancelled) => TryIfThere<IReadOnlyList<PlacedFile>>(folder, [], static path =>
+        [.. new DirectoryInfo(path).EnumerateFiles()
+            .Where(static file => !file.Name.StartsWith('.'))
+            .Select(Placed).OfType<PlacedFile>()
             .OrderBy(static file => file.Name, StringComparer.Ordinal)]);
 
-    public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => Try<IReadOnlyList<string>>(folder, static path =>
-        !Directory.Exists(path) ? [] : [.. new DirectoryInfo(path).EnumerateDirectories().Select(static inner => inner.Name).Order(StringComparer.Ordinal)]);
+    public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => TryIfThere<IReadOnlyList<string>>(folder, [], static path =>
+        [.. new DirectoryInfo(path).EnumerateDirectories().Select(static inner => inner.Name).Order(StringComparer.Ordinal)]);
 
-    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => Try(name, path =>
+    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => TryIfThere(name, false, path =>
     {
-        if (!File.Exists(path))
-            return false;
-        try
-        {
-            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-            file.CopyTo(into);
-            return true;
-        }
-        catch (FileNotFoundException)
-        {
-            return false;
-        }
+        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+        file.CopyTo(into);
+        return true;
     });
 
     public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => Try(name, path =>
@@ -62,10 +53,9 @@ internal sealed class DirectoryPlace(string root) : IPlace
         return true;
     });
 
-    public Task Delete(string name, CancellationToken cancelled) => Try(name, static path =>
+    public Task Delete(string name, CancellationToken cancelled) => TryIfThere(name, true, static path =>
     {
-        if (File.Exists(path))
-            File.Delete(path);
+        File.Delete(path);
         return true;
     });
 
@@ -84,12 +74,44 @@ internal sealed class DirectoryPlace(string root) : IPlace
     {
     }
 
+    /// <summary>Null: it was removed since it was listed.</summary>
+    private static PlacedFile? Placed(FileInfo file)
+    {
+        try
+        {
+            return new PlacedFile(file.Name, file.Length);
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    private void RequireRoot()
+    {
+        if (!Directory.Exists(Address))
+            throw new BackupException($"there is no directory {Address}: make it, or mount it");
+    }
+
+    /// <summary>Not by way of Exists, which says no for every error too: a node removes its part of each backup that it does not find.</summary>
+    private Task<T> TryIfThere<T>(string name, T otherwise, Func<string, T> call) => Try(name, path =>
+    {
+        try
+        {
+            return call(path);
+        }
+        catch (IOException error) when (error is FileNotFoundException or DirectoryNotFoundException)
+        {
+            RequireRoot();
+            return otherwise;
+        }
+    });
+
     private Task<T> Try<T>(string name, Func<string, T> call)
     {
         if (name.Split('/').Contains("..") || Path.IsPathRooted(name) || name.Contains('\0', StringComparison.Ordinal))
             throw new BackupException($"'{name}' is no name of a file in {Address}");
-        if (!Directory.Exists(Address))
-            throw new BackupException($"there is no directory {Address}: make it, or mount it");
+        RequireRoot();
         try
         {
             return Task.FromResult(call(Path.Combine(Address, name)));

@@ -13,7 +13,7 @@ namespace Torc.Server.Backups.Taking;
 internal sealed class NodeWork(NodeInfo self, BackupFolder folder, Snapshots snapshots, NodeLogs logs, Ledger ledger, Troubles troubles) : IDisposable
 {
     private const int TriesMax = 3;
-    private const long BaseIntervalMsMax = 6 * 3_600_000L, IntervalMsMin = 1_000;
+    private const long BaseIntervalMsMax = 6 * 3_600_000L, IntervalMsMin = 1_000, SweepRetryMs = 60_000;
 
     /// <summary>This node's map may be behind: then a member that has come back with an empty disk looks like a former one.</summary>
     private const long ForeignPieceLifeMs = 86_400_000;
@@ -147,23 +147,25 @@ internal sealed class NodeWork(NodeInfo self, BackupFolder folder, Snapshots sna
 
     private static string IdsOf(Catalogue known) => $"{known.Backups.Count} {(known.Backups is [.., Manifest last] ? last.Id : "")}";
 
-    /// <summary>One that fails is tried again when the next is due.</summary>
+    /// <summary>One that fails is due again soon.</summary>
     private async Task Sweep(Catalogue known, ClusterView view)
     {
         long nowMs = HostClock.Now.WallMs, oldestMs = known.Policy.KeepMs == 0 ? 0 : nowMs - known.Policy.KeepMs;
-        _swept = (IdsOf(known), known.Policy.KeepMs, nowMs);
+        _swept = (IdsOf(known), known.Policy.KeepMs, Math.Min(nowMs, nowMs + SweepRetryMs - IntervalMs(known.Policy)));
         for (int shard = 0; snapshots.Archive is null && shard < logs.Count; shard++)
             ledger.Compare(await logs.Look(shard, meanwhile: null, folder.Cancelled));
         Task Between() => troubles.Watch(Duty.Archive, () => snapshots.KeepArchiving(folder));
 
         // Pieces of stretches that are sent meanwhile are not in the sweep's list.
         await new Sweep(folder, snapshots.Node, Between).Run(oldestMs, snapshots.Archive is not null, ledger.Pieces, snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
-        if (Steward.RankIn(view) > 0)
-            return;
-        foreach (string node in (await folder.NodeFolders()).Where(node => IsOfFormerMember(node, view.Map!)))
-            await new Sweep(folder, node, Between).Run(oldestMs, isArchiving: false, [], nowMs - ForeignPieceLifeMs);
-        if (folder.Place is DirectoryPlace directory)
-            await directory.RemoveUnfinished(folder.Cluster);
+        if (Steward.RankIn(view) == 0)
+        {
+            foreach (string node in (await folder.NodeFolders()).Where(node => IsOfFormerMember(node, view.Map!)))
+                await new Sweep(folder, node, Between).Run(oldestMs, isArchiving: false, [], nowMs - ForeignPieceLifeMs);
+            if (folder.Place is DirectoryPlace directory)
+                await directory.RemoveUnfinished(folder.Cluster);
+        }
+        _swept.AtMs = nowMs;
     }
 
     private static bool IsOfFormerMember(string node, ClusterMap map) =>

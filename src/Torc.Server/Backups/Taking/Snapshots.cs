@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Server.Backups.Keeping;
 using Torc.Server.Encryption;
 using Torc.Server.Hosting;
 using Torc.Storage;
@@ -14,9 +15,6 @@ internal sealed record SnapshotProgress(long Bytes, long DoneBytes, long SentByt
 /// </summary>
 internal sealed class Snapshots(NodeInfo self, NodeLogs logs, Ledger ledger, Pace pace, KeyRing keys, Func<int> archiveIntervalMs)
 {
-    /// <summary>A backup reads a segment back that no other has for so long.</summary>
-    private const long VerifiedLifeMs = 7 * 86_400_000L;
-
     private volatile Archive? _archive;
     private volatile SnapshotProgress _progress = new(0, 0, 0, "");
 
@@ -53,7 +51,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, Ledger ledger, Pac
             _progress = _progress with { Bytes = states.SelectMany(Needed).Sum(static segment => (long)segment.UsedBytes) };
             var shards = new List<ShardCopy>();
             foreach (LogState state in states)
-                shards.Add(await Send(folder, state, check, Math.Max(doubtedMs ?? 0, takenMs - VerifiedLifeMs)));
+                shards.Add(await Send(folder, state, check, Math.Max(doubtedMs ?? 0, takenMs - Catalogue.VerifiedLifeMs)));
             var copy = new NodeCopy(Node, self.Id, takenMs, logs.SegmentBytes, NodeLogs.Encode(states[0].Map), shards);
             if (Archive is { } archive)
             {
