@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Access;
+using Torc.Node.Commands.Restoring;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Indexes;
 
@@ -24,6 +25,9 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// <summary>None while the nodes went by their own settings.</summary>
     public IReadOnlyList<Definition> Users => field ??= cluster.Map.Users.IsEmpty ? [] : [.. UserTable.Decode(cluster.Map.Users.Span, TorcNode.MakeCommandTable()).All.Select(OfUser)];
 
+    /// <summary>Of a restore into it that had not ended; empty when there was none.</summary>
+    public string RestoreNote => Encoding.UTF8.GetString(SystemValue(RestoreCommands.NoteKey.ToArray())?.Bytes ?? []);
+
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
 
     private static Definition OfUser(User user) =>
@@ -38,9 +42,12 @@ public sealed class SavedDefinitions(SavedCluster cluster)
             .Select(byte[][] (alias) => [.. Words("FT.ALIASUPDATE"), Encoding.UTF8.GetBytes(alias.Key), Encoding.UTF8.GetBytes(index.Name)]);
     }
 
+    private SavedValue? SystemValue(byte[] key) =>
+        cluster.Values(KeyspaceSettings.SystemId, cluster.Map.PartitionOf(Slots.Of(key))).FirstOrDefault(value => value.Key.AsSpan().SequenceEqual(key));
+
     private List<Definition> ReadSources(byte[] key, byte[][] command)
     {
-        SavedValue? row = cluster.Values(KeyspaceSettings.SystemId, cluster.Map.PartitionOf(Slots.Of(key))).FirstOrDefault(value => value.Key.AsSpan().SequenceEqual(key));
+        SavedValue? row = SystemValue(key);
         List<Definition> found = [];
         for (var sources = new ElementReader(RowKind.Hash, row?.Bytes, 0); sources.MoveNext();)
             found.Add(new Definition(Encoding.UTF8.GetString(sources.Name), [[.. command, sources.Value.ToArray()]]));

@@ -9,6 +9,12 @@ namespace Torc.Server.Restores;
 /// <param name="Name">Its id, or its time.</param>
 internal sealed record ChosenBackup(BackupFolder Folder, RestorePoint Point, string Kind, string Name)
 {
+    /// <summary>False: it was taken for being the newest.</summary>
+    internal bool IsNamed { get; init; }
+
+    /// <summary>What is newer, and why it was not taken; empty when nothing is.</summary>
+    internal string PassedOver { get; init; } = "";
+
     /// <summary>The options that choose it for good.</summary>
     internal string Options => $"--cluster {Folder.Cluster} --{Kind} {Name}";
 }
@@ -71,7 +77,10 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
     {
         List<Manifest> manifests = await folder.Manifests(static problem => Console.Error.WriteLine($"torc: warning: {problem}"));
         if (manifests.FindLast(manifest => Backup is null ? manifest.IsComplete : manifest.Id == Backup) is { } chosen)
-            return new ChosenBackup(folder, await folder.Open(chosen), "backup", chosen.Id);
+        {
+            string newer = Backup is null && manifests[^1] != chosen ? $"backup {manifests[^1].Id}, which is newer and not complete" : "";
+            return new ChosenBackup(folder, await folder.Open(chosen), "backup", chosen.Id) { IsNamed = Backup is not null, PassedOver = newer };
+        }
         if (manifests.Count > 0)
             instead.Add($"The newest of cluster {folder.Cluster} is --backup {manifests[^1].Id}{(manifests[^1].IsComplete ? "" : ", which is not complete")}");
         return null;
@@ -86,8 +95,9 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
         foreach (long moment in moments)
         {
             RestorePoint point = await Moments.At(folder, moment);
+            string newer = moment < moments[0] ? $"later moments up to {TextOf(moments[0])}, of which the archive has too few copies" : "";
             if (MomentMs == moment || point.Uncovered.Count == 0)
-                return new ChosenBackup(folder, point, "moment", TextOf(moment));
+                return new ChosenBackup(folder, point, "moment", TextOf(moment)) { IsNamed = MomentMs == moment, PassedOver = newer };
         }
         if (periods.Length > 0)
             instead.Add($"The archive of cluster {folder.Cluster} begins after {TextOf(periods.Min(static period => period.FromMs))} and ends at {TextOf(periods.Max(static period => period.ToMs))}; it may have gaps");

@@ -39,6 +39,19 @@ internal sealed class RestorePlan(RestoreWish wish, ChosenBackup chosen, BackupC
     internal IEnumerable<(byte Into, SavedValue Value)> ValuesOf(int partition) =>
         wish.Keyspaces.SelectMany(keyspace => content.Cluster.Values(keyspace.From, partition).Select(value => (keyspace.Into, value)));
 
+    /// <summary>Tells why this may not be the backup that is wanted. A schedule goes on during a restore, so the newest may have a half of another: that one has to be named.</summary>
+    internal void TellDoubts()
+    {
+        if (chosen.PassedOver.Length > 0)
+            Console.Out.WriteLine($"Passed over: {chosen.PassedOver}.");
+        if (_definitions.RestoreNote.Split('|') is not [string options, _])
+            return;
+        string doubt = $"{chosen.Kind} {chosen.Name} is of a time when a restore into its cluster had not ended";
+        if (!chosen.IsNamed)
+            throw new RestoreException($"{doubt}. Nothing was changed. For that restore give {options}; for this one all the same, {Options}");
+        Console.Out.WriteLine($"Mind that {doubt}: {options}.");
+    }
+
     /// <summary>Tells what is wrong with the backup and was not told yet. True: it has every acknowledged write all the same.</summary>
     internal bool TellProblems()
     {

@@ -41,6 +41,9 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
         Look();
         (string notedOptions, int? written) = ReadNote();
         ShowPlan(written);
+        plan.TellDoubts();
+        if (_wish.Replaces && Held() is not null)
+            Rehearse();
         bool suffices = plan.TellProblems();
         if (written is null && !_wish.Replaces && Held() is { } held)
         {
@@ -67,6 +70,22 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
         ];
         if (target.Denied(needs.Where(static need => need.IsNeeded).SelectMany(static need => need.Commands.Split(' ')).Distinct()) is [_, ..] denied)
             throw new RestoreException($"user {target.User} may not run these on all keys: {string.Join(", ", denied)}. Nothing was changed. Give --user one who may");
+    }
+
+    /// <summary>Before anything is deleted every value is read: one may turn out to be lost, or too long.</summary>
+    private void Rehearse()
+    {
+        ValueLimits limits = target.Limits;
+        using var progress = new ProgressLine("reading", plan.Map.PartitionCount);
+        for (int partition = 0; partition < plan.Map.PartitionCount; partition++, progress.Add(1))
+        {
+            foreach ((_, SavedValue value) in plan.ValuesOf(partition))
+            {
+                cancelled.ThrowIfCancellationRequested();
+                if (!SavedCluster.HasEnded(value, target.NowMs) && limits.WhyRefused(value) is { } why)
+                    throw new RestoreException($"the cluster would refuse {Wording.Key(value.Key)}, of {Screen.Bytes(value.Bytes.Length)}: {why}. Nothing was changed");
+            }
+        }
     }
 
     private void Look()
@@ -125,10 +144,11 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
 
     private async Task<bool> Restore(int? written)
     {
+        target.RequireQuorums(cancelled);
         foreach (int keyspace in OtherLevels)
             await new ClusterChange(target.Node, cancelled).Set(["KEYSPACE", $"{keyspace}", .. plan.LevelsOf(keyspace).Split(' ')]);
         target.BeginWrites();
-        string advice = "Run the same again";
+        string advice = $"Run it again with {plan.Options}{(_wish.Replaces ? " --replace" : "")}";
         try
         {
             if (_wish.Replaces)

@@ -57,6 +57,8 @@ internal sealed class Target : IDisposable
     /// <summary>That key and value of a TORC.LOAD may have together.</summary>
     internal int ArgumentBytes => Figure("argument-bytes");
 
+    internal ValueLimits Limits => new(Figure("record-bytes"), Figure("parted-bytes"), Figure("command-bytes"));
+
     /// <summary>By the node's clock, which decides what has expired.</summary>
     internal long NowMs => _facts["time"]!.Integer + ((HostClock.MonotonicMicros - _askedMicros) / Instant.MicrosPerMs);
 
@@ -65,6 +67,18 @@ internal sealed class Target : IDisposable
 
     /// <summary>Those of some commands that this user may not run on all keys.</summary>
     internal string[] Denied(IEnumerable<string> commands) => [.. Node.Call(["TORC.RESTORE", "TARGET", .. commands])["denied"]!.Items.Select(static command => command.Text)];
+
+    /// <summary>Waits a while for every partition to have a majority of its replicas up.</summary>
+    internal void RequireQuorums(CancellationToken cancelled)
+    {
+        for (int attempt = 1; Node.Call("TORC.RESTORE", "TARGET")["partitions-down"]!.Integer is > 0 and long down; attempt++)
+        {
+            if (attempt == AttemptsMax)
+                throw new RestoreException($"too many nodes are down: {Screen.Count(down)} of {Wording.Of(Partitions, "partition")} cannot be written. Nothing was changed. Bring them back first");
+            cancelled.WaitHandle.WaitOne(PauseMs);
+            cancelled.ThrowIfCancellationRequested();
+        }
+    }
 
     /// <summary>Writes wait for every replica, so that none falls behind, until one of them does not answer.</summary>
     internal void BeginWrites()

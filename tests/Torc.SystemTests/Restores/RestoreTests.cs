@@ -101,8 +101,13 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         TorcNode node = backedUp.Emptied();
         using RespClient client = node.Connect();
         client.Call("CONFIG", "SET", "proto-max-bulk-len", "1mb", "client-query-buffer-limit", "1mb").IsError.ShouldBeFalse();
+        client.Call("SET", "precious", "1");
+        string refused = backedUp.Restore.Run(node, exitCode: 1, "--replace");
+        long kept = client.Call("DEL", "precious").Integer;
         string interrupted = backedUp.Restore.Run(node, exitCode: 1);
         client.Call("CONFIG", "SET", "client-query-buffer-limit", "1gb", "proto-max-bulk-len", "0").IsError.ShouldBeFalse();
+        refused.ShouldContain("client-query-buffer-limit. Raise that. Nothing was changed");
+        kept.ShouldBe(1);
         client.Call("DBSIZE").Integer.ShouldBeGreaterThan(0);
         string[] options = Regex.Match(interrupted, "To go on, run torc restore with (.*) and without --replace").Groups[1].Value.Split(' ');
 

@@ -5,6 +5,7 @@ using Torc.Node.Access;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Strings.Long;
+using Torc.Node.Control;
 using Torc.Node.Sessions;
 using Torc.Protocols.Resp;
 
@@ -31,6 +32,8 @@ internal static class RestoreCommands
         "ROOTS <partition> <ms> <keyspace> [<keyspace> ...]", "    What each replica holds of keys that last beyond a time: their number, and a hash of names and values.",
         "TARGET [<command> ...]", "    What a restore has to know of this cluster, and which of the commands this user may not run on all keys.",
     ];
+
+    public static ReadOnlySpan<byte> NoteKey => "restore"u8;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -108,6 +111,8 @@ internal static class RestoreCommands
         [
             ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount), ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
             ("argument-bytes", Math.Min(node.ShortCommandBytes - LongSet.HeadBytes, node.Limits.BulkBytesMax)), ("on-cluster-port", context.Session.IsOfCluster ? 1 : 0),
+            ("record-bytes", node.Shards[0].RecordBytesMax), ("parted-bytes", node.Shards[0].Parted.BytesMaxOf(default)), ("command-bytes", node.Limits.CommandBytesMax),
+            ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];
         ByteWriter reply = context.Reply;
         reply.MapHeader(figures.Length + 2, context.Request.Protocol);
@@ -128,6 +133,8 @@ internal static class RestoreCommands
             reply.Bulk(arguments[at]);
     }
 
+    private static bool IsDown(ushort[] replicas, ClusterView view) => replicas.Count(view.IsUp) < Levels.Required(ConsistencyLevel.Quorum, replicas.Length);
+
     /// <summary>A restore asks before it deletes anything.</summary>
     private static bool MayRunOnAllKeys(Session session, ReadOnlySpan<byte> command)
     {
@@ -143,18 +150,16 @@ internal static class RestoreCommands
     {
         private const int TextBytesMax = 1_024;
 
-        private static ReadOnlySpan<byte> Key => "restore"u8;
-
         public override void Start(PlanContext context)
         {
             CommandBuffer arguments = context.Arguments;
             if (arguments.Count == 2)
             {
-                ScriptStore.Issue(context, "get", Key);
+                ScriptStore.Issue(context, "get", NoteKey);
             }
             else if (arguments.Count == 3 && arguments[2].Length <= TextBytesMax)
             {
-                ScriptStore.Issue(context, "set", Key, arguments[2].ToArray());
+                ScriptStore.Issue(context, "set", NoteKey, arguments[2].ToArray());
             }
             else
             {

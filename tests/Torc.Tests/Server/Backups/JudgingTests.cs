@@ -3,6 +3,7 @@ using Torc.Core.Replication;
 using Torc.Node.Control;
 using Torc.Server.Backups;
 using Torc.Server.Backups.Keeping;
+using Torc.Server.Backups.Places;
 
 namespace Torc.Tests.Server.Backups;
 
@@ -100,6 +101,78 @@ public sealed class JudgingTests
         (known with { Policy = Policy.None }).Expired(100 * Hour).ShouldBeEmpty();
     }
 
+    [Fact]
+    public void Months_are_not_taken_for_minutes() => ((string[])["6M", "6m", "6H"]).Select(static text => Times.TryReadDuration(text, out _)).ShouldBe([false, true, true]);
+
+    [Fact]
+    public void A_backup_of_the_future_is_noticed()
+    {
+        Catalogue known = Catalogue.Empty with { Backups = [Backup(1), Backup(9)] };
+        (known.FirstAhead(2 * Hour)?.Id, known.FirstAhead((9 * Hour) - 1_000)?.Id).ShouldBe(("9", null));
+    }
+
+    [Fact]
+    public async Task Word_of_damage_outlives_its_backup()
+    {
+        using var directory = new TemporaryDirectory();
+        BackupFolder folder = Samples.FolderIn(directory);
+        using var catalogue = new CatalogueReader(folder);
+        foreach (Verification found in (Verification[])[new("1", 5, 0, ["damaged"]), new("2", 6, 0, [])])
+            await folder.Write(BackupFolder.FileOf(BackupFolder.Verifications, found.Id), found);
+
+        await catalogue.Remove(["1", "2"], Hour);
+        (catalogue.Now!.DoubtedMs, catalogue.Now.Verifications.Count).ShouldBe((5, 1));
+        await catalogue.Remove([], Catalogue.VerifiedLifeMs + Hour);
+        catalogue.Now.Verifications.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task Backups_expire_in_a_place_that_is_full()
+    {
+        using var directory = new TemporaryDirectory();
+        BackupFolder folder = Samples.FolderIn(directory);
+        await folder.Write(BackupFolder.PolicyFile, new Policy(Hour, Hour, false));
+        foreach (Manifest backup in (Manifest[])[Backup(1), Backup(2)])
+            await folder.Write(BackupFolder.FileOf(BackupFolder.Backups, backup.Id), backup);
+        using var full = new Faulty(folder.Place);
+        using var catalogue = new CatalogueReader(folder with { Place = full });
+        (var steward, Catalogue known, ClusterView view) = (new Steward(catalogue, static _ => { }), await catalogue.Read(), View(Samples.Map(1)));
+
+        await Should.ThrowAsync<BackupException>(() => steward.Step(known, view, 1_000, 9 * Hour));
+        await Should.ThrowAsync<BackupException>(() => steward.RemoveExpired(known, view, 9 * Hour));
+        catalogue.Now!.Backups.Select(static backup => backup.Id).ShouldBe(["2"]);
+    }
+
+    [Fact]
+    public async Task A_part_stays_when_a_listing_lacks_its_backup()
+    {
+        using var directory = new TemporaryDirectory();
+        (BackupFolder folder, ClusterMap map) = (Samples.FolderIn(directory), Samples.Map(1));
+        string node = BackupFolder.NameOf(map.Nodes[0]);
+        await GivePart(folder, map, 0);
+        await folder.Write(BackupFolder.FileOf(BackupFolder.Backups, Asked.Id), Backup(1));
+        using var behind = new Faulty(folder.Place, unlisted: folder.PathOf(BackupFolder.Backups));
+
+        await new Sweep(folder with { Place = behind }, node, static () => Task.CompletedTask).Run(0, isArchiving: false, [], long.MaxValue);
+        (await folder.Ids(BackupFolder.PartsOf(node))).ShouldBe([Asked.Id]);
+    }
+
+    [Fact]
+    public async Task A_living_node_that_archives_nothing_is_named()
+    {
+        using var directory = new TemporaryDirectory();
+        (BackupFolder folder, ClusterMap map, var absentees) = (Samples.FolderIn(directory), Samples.Map(3), new Absentees());
+        await GivePart(folder, map, 0);
+        for (int poll = 0; poll < 2 * Absentees.PollsPerLook; poll++)
+        {
+            absentees.Problem.ShouldBeEmpty();
+            await absentees.Step(folder, new Policy(0, 0, Archives: true), View(map, down: 1));
+        }
+        absentees.Problem.ShouldStartWith("node 2 has written nothing");
+        await absentees.Step(folder, Policy.None, View(map));
+        absentees.Problem.ShouldBeEmpty();
+    }
+
     private static Manifest Backup(int hour, bool isComplete = true) => new($"{hour}", hour * Hour, hour * Hour, true, [], isComplete ? [] : [0]);
 
     private static string OutcomeOf(ClusterMap map, int node) => BackupFolder.FileOf(BackupFolder.OutcomesOf(BackupFolder.NameOf(map.Nodes[node])), Asked.Id);
@@ -113,4 +186,24 @@ public sealed class JudgingTests
 
     private static ClusterView View(ClusterMap map, params int[] down) =>
         new(0, map, [.. map.Nodes.Select(node => new PeerState(node, !down.Contains(node.Id), [], 0, 0) { IsAlive = !down.Contains(node.Id) })], clockIsTrusted: true, Standing.Member);
+
+    /// <summary>It is full, and may list nothing in one folder.</summary>
+    private sealed class Faulty(IPlace place, string? unlisted = null) : IPlace
+    {
+        public string Address => place.Address;
+
+        public async Task<IReadOnlyList<PlacedFile>> List(string folder, CancellationToken cancelled) => folder == unlisted ? [] : await place.List(folder, cancelled);
+
+        public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => place.Folders(folder, cancelled);
+
+        public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => place.Read(name, into, cancelled);
+
+        public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => throw new BackupException("no space left");
+
+        public Task Delete(string name, CancellationToken cancelled) => place.Delete(name, cancelled);
+
+        public void Dispose()
+        {
+        }
+    }
 }

@@ -58,6 +58,18 @@ public sealed class PlaceTests
     }
 
     [Fact]
+    public async Task A_folder_that_cannot_be_read_is_not_taken_for_an_empty_one()
+    {
+        using var directory = new TemporaryDirectory();
+        using var place = new DirectoryPlace(directory.Path);
+        File.CreateSymbolicLink(directory.File("loop"), "loop");
+        await Should.ThrowAsync<BackupException>(() => place.List("loop", Token));
+        await Should.ThrowAsync<BackupException>(() => place.Folders("loop", Token));
+        await Should.ThrowAsync<BackupException>(() => place.Read("loop/a", Stream.Null, Token));
+        await place.Delete("none/a", Token);
+    }
+
+    [Fact]
     public async Task No_name_leads_out_of_a_directory()
     {
         using var directory = new TemporaryDirectory();

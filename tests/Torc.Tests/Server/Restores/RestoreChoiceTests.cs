@@ -28,6 +28,20 @@ public sealed class RestoreChoiceTests
     [InlineData("yesterday")]
     public void Anything_else_is_refused(string text) => Should.Throw<SettingException>(() => BackupChoice.Of(null, null, text)).Message.ShouldContain("Give one like");
 
+    [Theory]
+    [InlineData(RowKind.Json, 1_000, null)]
+    [InlineData(RowKind.Json, 5_000, "segment-bytes")]
+    [InlineData(RowKind.String, 5_000, null)]
+    [InlineData(RowKind.String, 30_000, "client-query-buffer-limit")]
+    [InlineData(RowKind.String, 50_000, "segment-bytes")]
+    [InlineData(RowKind.List, 1_000, "malformed")]
+    public void What_the_cluster_would_refuse_is_known_before(RowKind kind, int bytes, string? said)
+    {
+        var value = new SavedValue([1], new ValueHead(kind, 0), [(byte)'"', .. Enumerable.Repeat((byte)'x', bytes), (byte)'"']);
+        string? why = new ValueLimits(RecordBytes: 4_096, PartedBytes: 40_000, CommandBytes: 20_000).WhyRefused(value);
+        (said is null ? why is null : why?.Contains(said, StringComparison.Ordinal) == true).ShouldBeTrue(why);
+    }
+
     [Fact]
     public void At_each_horizon_the_keys_are_expected_that_last_beyond_it()
     {
