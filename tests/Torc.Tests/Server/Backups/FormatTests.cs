@@ -41,7 +41,9 @@ public sealed class FormatTests
 
     [Theory]
     [InlineData("90s", "90s")]
-    [InlineData("120M", "2h")]
+    [InlineData("120m", "2h")]
+    [InlineData("6H", "6h")]
+    [InlineData("6M", null)]
     [InlineData("7d", "7d")]
     [InlineData("0s", null)]
     [InlineData("-1h", null)]

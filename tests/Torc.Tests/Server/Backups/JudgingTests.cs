@@ -102,9 +102,6 @@ public sealed class JudgingTests
     }
 
     [Fact]
-    public void Months_are_not_taken_for_minutes() => ((string[])["6M", "6m", "6H"]).Select(static text => Times.TryReadDuration(text, out _)).ShouldBe([false, true, true]);
-
-    [Fact]
     public void A_backup_of_the_future_is_noticed()
     {
         Catalogue known = Catalogue.Empty with { Backups = [Backup(1), Backup(9)] };
