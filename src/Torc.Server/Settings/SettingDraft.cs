@@ -19,7 +19,7 @@ internal sealed class SettingDraft
         Setting setting = SettingTable.Find(name) ?? throw new SettingException(Unknown(name, place));
         string meant = setting.IsSecret ? MeantSecret(setting, text, place) : MeantText(setting, text, place);
         object value = setting.Parse(meant) ?? throw new SettingException(
-            $"{name} ({place}) is '{(setting.IsSecret ? "..." : meant)}'. Give {setting.Range}.");
+            $"{name} ({place}) is '{(setting.IsSecret ? "..." : WithoutLogin(meant))}'. Give {setting.Range}.");
         Written[setting.Name] = new WrittenValue(value, place, setting.WasReadWhole && meant != text.AsWritten ? text.AsWritten : null);
     }
 
@@ -43,6 +43,9 @@ internal sealed class SettingDraft
             Warnings.Add($"{setting.Name} ({place}) begins with #, which is taken as a part of it. Write \"#...\" if it is one, and \"\" in front of the comment for no {setting.Name}");
         return text.AsWritten;
     }
+
+    /// <summary>An address may have a name and a password in front of its host.</summary>
+    private static string WithoutLogin(string text) => text.Split("://", 2) is [string scheme, string rest] && rest.LastIndexOf('@') is >= 0 and int end ? $"{scheme}://...{rest[end..]}" : text;
 
     private static string Home(Setting setting, string place) => Environment.GetEnvironmentVariable("HOME") is { Length: > 0 } home
         ? home.TrimEnd('/')

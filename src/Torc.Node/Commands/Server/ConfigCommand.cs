@@ -17,7 +17,7 @@ internal static class ConfigCommand
         "REWRITE", "    Rewrite the configuration file.",
     ];
 
-    private static readonly string[] SecretMarks = ["pas", "secret", "auth", "encryption", "autoscale-command"];
+    private static readonly string[] SecretMarks = ["pas", "secret", "auth", "encryption", "autoscale-command", "access-key", "otlp-headers"];
 
     public static IEnumerable<CommandSpec> Specs =>
     [

@@ -45,6 +45,8 @@ public sealed class SlowLogTests
     [InlineData("CONFIG SET requirepas secret-1")]
     [InlineData("CONFIG SET maxclients requirepass secret-1 x")]
     [InlineData("CONFIG SET encryption-key-command secret-1")]
+    [InlineData("CONFIG SET otlp-headers key=secret-1")]
+    [InlineData("CONFIG SET backup-s3-access-key secret-1")]
     [InlineData("HELLO AUTH root secret-1")]
     [InlineData("HELLO 2 root secret-1")]
     [InlineData("ACL SETUSER >secret-1 nothing")]

@@ -42,6 +42,7 @@ public sealed class TelemetryPlanTests
 
     [Theory]
     [InlineData("otlp-endpoint=collector")]
+    [InlineData("otlp-endpoint=http://me:secret@collector:4318")]
     [InlineData("otlp-headers=secret")]
     [InlineData("otlp-headers=key=secret%0Aother")]
     public void A_setting_without_sense_is_refused(string given) => Should.Throw<SettingException>(() => Plan(given)).Message.ShouldNotContain("secret");
