@@ -23,6 +23,10 @@ public interface IProvisioner
 public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<string> GivenBack, IReadOnlyList<string> Members)
 {
     private volatile ProvisionerOutcome? _outcome;
+    private volatile bool _isRevoked;
+
+    /// <summary>Its controller may have a successor, who may order new nodes at the same addresses: it is to stop as soon as it can.</summary>
+    public bool IsRevoked => _isRevoked;
 
     /// <summary>Null while it runs.</summary>
     public ProvisionerOutcome? Outcome => _outcome;
@@ -31,6 +35,9 @@ public sealed record ProvisionerCall(string Order, int Wanted, IReadOnlyList<str
     public void Succeed(IReadOnlyList<string> started) => _outcome = new ProvisionerOutcome(started, null);
 
     public void Fail(string why) => _outcome = new ProvisionerOutcome([], why);
+
+    /// <summary>An order runs on: it harms no member, and its nodes would end with it.</summary>
+    public void Revoke() => _isRevoked = Wanted == 0;
 }
 
 public sealed record ProvisionerOutcome(IReadOnlyList<string> Started, string? Failure);

@@ -20,25 +20,37 @@ internal sealed class Provisioning(IProvisioner? provisioner)
     /// <summary>Nodes that ask wait for so long for the others of their order: joining together moves less.</summary>
     private const long StragglerMicros = 30_000_000;
 
-    private uint? _proposedCall;
+    private (uint Number, long Micros)? _proposed;
     private ProvisionerCall? _call;
-    private long? _failedMicros, _awaitsSinceMicros, _askedSinceMicros;
+    private long? _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _lacksSinceMicros;
     private string _failure = "";
 
-    /// <summary>The provisioner is left alone until then.</summary>
-    public long RestsUntilMicros { get; private set; }
+    /// <summary>The provisioner is left alone for a cool-down from then on.</summary>
+    public long? GaveUpMicros { get; private set; }
 
     /// <summary>There is no task, or it is another member's.</summary>
-    public void Forget() => (_proposedCall, _call, _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _failure) = (null, null, null, null, null, "");
+    public void Forget()
+    {
+        _call?.Revoke();
+        (_proposed, _call, _failedMicros, _awaitsSinceMicros, _askedSinceMicros, _lacksSinceMicros, _failure) = (null, null, null, null, null, null, "");
+    }
 
-    public ClusterMap Order(ClusterMap map, ScalingState state, int count) => AllowCall(map, state with { Task = ScalingTask.Ordering, Wanted = count });
+    /// <summary>An order that was given up is made again, and for no fewer nodes, since the provisioner may have started them. Where the bound forbids that, it is another order.</summary>
+    public ClusterMap Order(ClusterSight sight, ScalingState state, int count)
+    {
+        if (state.Wanted > state.Policy.NodesMax - sight.Map.Nodes.Count)
+            state = Closed(state);
+        if (state.Wanted == 0)
+            state = state with { FirstIdOfOrder = (ushort)sight.Map.NextNodeId() };
+        return AllowCall(sight, state with { Task = ScalingTask.Ordering, Wanted = Math.Max(count, state.Wanted) });
+    }
 
     public (ClusterMap? Next, string Reason) Continue(ClusterSight sight, ScalingState state)
     {
         ClusterMap map = sight.Map;
         switch (state.Task)
         {
-            case ScalingTask.Ordering or ScalingTask.GivingBack:
+            case ScalingTask.Ordering or ScalingTask.GivingBack or ScalingTask.Withdrawing:
                 return Call(sight, state);
             case ScalingTask.Awaiting:
                 return Await(sight, state);
@@ -49,40 +61,52 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         return (ScalingSteps.Set(map, next), "Its change has ended.");
     }
 
-    private ClusterMap AllowCall(ClusterMap map, ScalingState state)
+    private ClusterMap AllowCall(ClusterSight sight, ScalingState state)
     {
-        _proposedCall = state.Calls + 1;
-        return ScalingSteps.Set(map, state with { Calls = state.Calls + 1, Attempts = state.Attempts + 1 });
+        if (_proposed?.Number != state.Calls + 1)
+            _proposed = (state.Calls + 1, sight.Now.MonotonicMicros);
+        return ScalingSteps.Set(sight.Map, state with { Calls = state.Calls + 1, Attempts = state.Attempts + 1 });
     }
 
     private (ClusterMap? Next, string Reason) Call(ClusterSight sight, ScalingState state)
     {
         ClusterMap map = sight.Map;
+        long now = sight.Now.MonotonicMicros;
         bool isOrder = state.Task == ScalingTask.Ordering;
         string[] members = [.. map.Nodes.Select(static node => node.PeerAddress)], givenBack = [.. state.Addresses.Except(members)];
-        string asks = isOrder ? $"Asks the provisioner for {Count(state.Wanted)}." : $"Gives back {string.Join(", ", givenBack)}.";
+        string named = string.Join(", ", givenBack), asks = isOrder ? $"Asks the provisioner for {Count(state.Wanted)}." : $"Gives back {named}.";
+        string gaveUp = isOrder ? $"Gave up asking for {Count(state.Wanted)}." : $"Gave up giving back {named}: end that by hand.";
         if (!isOrder && givenBack.Length == 0)
             return (ScalingSteps.Set(map, state.Idle()), "Has nothing to give back.");
+        if (state.Task == ScalingTask.Withdrawing && LetInByOperator(map, state) is [_, ..] strangers)
+            return GiveUp(sight, state, $"Leaves {named} running: it may be {Named(strangers)}, which the operator let in under another address. If not, end it by hand.");
         if (provisioner is null)
-            return (null, $"{asks} That waits for a node with a provisioner.");
-        if (_proposedCall == state.Calls)
+            return now - (_lacksSinceMicros ??= now) < AwaitedMicrosMax ? (null, $"{asks} That waits for a node with a provisioner.") : GiveUp(sight, state, $"{gaveUp} No node has a provisioner.");
+        if (_proposed is var (number, proposedMicros) && number == state.Calls)
         {
-            (_proposedCall, _failedMicros) = (null, null);
-            _call = new ProvisionerCall($"{map.ClusterId:x16}-{state.Orders + 1}", state.Wanted, givenBack, members);
-            provisioner.Begin(_call);
+            (_proposed, _failedMicros) = (null, null);
+            if (isOrder || now - proposedMicros < ScalingController.SucceededAfterMicros) // Who has slept for longer may not know of a successor yet, and asks the voters again.
+                provisioner.Begin(_call = new ProvisionerCall($"{map.ClusterId:x16}-{state.Orders + 1}", isOrder ? state.Wanted : 0, givenBack, members));
         }
         if (_call is not null)
         {
+            if (sight.Members.Count(member => member.IsAlive && map.Voters.Contains(member.Id)) <= map.Voters.Count / 2)
+                _call.Revoke();
             if (_call.Outcome is not { } outcome)
                 return (null, asks + _failure);
             if ((outcome.Failure ?? (isOrder ? FindFault(outcome.Started, state.Wanted, members) : null)) is not { } failure)
-                return (ScalingSteps.Set(map, isOrder ? Filled(state, outcome.Started) : state.Idle().Noting(sight.Now.WallMs, $"Gave back {string.Join(", ", givenBack)}.")), asks);
-            (_call, _failedMicros, _failure) = (null, sight.Now.MonotonicMicros, $" The provisioner failed: {failure}");
+                return (ScalingSteps.Set(map, isOrder ? Filled(state, outcome.Started) : state.Idle().Noting(sight.Now.WallMs, $"Gave back {named}.")), asks);
+            _failure = $" The provisioner failed: {failure}";
+            if (state.Attempts >= AttemptsMax && outcome.Started.Intersect(members).Any()) // Under this number it would name them for ever.
+                return GiveUp(sight, Closed(state), gaveUp);
+            (_call, _failedMicros) = (null, now);
         }
         if (state.Attempts >= AttemptsMax)
-            return GiveUp(sight, state, isOrder ? $"Gave up asking for {Count(state.Wanted)}." : $"Gave up giving back {string.Join(", ", givenBack)}: end that by hand.");
-        return (sight.Now.MonotonicMicros - _failedMicros < RetryMicros ? null : AllowCall(map, state), asks + _failure);
+            return GiveUp(sight, state, gaveUp);
+        return (now - _failedMicros < RetryMicros ? null : AllowCall(sight, state), asks + _failure);
     }
+
+    private static ushort[] LetInByOperator(ClusterMap map, ScalingState state) => [.. map.Nodes.Select(static node => node.Id).Where(id => id >= state.FirstIdOfOrder).Except(state.Added)];
 
     private static string? FindFault(IReadOnlyList<string> started, int wanted, string[] members) =>
         started.Count == 0 || started.Count > wanted ? $"it named {Count(started.Count)}, and was asked for {wanted}."
@@ -90,11 +114,14 @@ internal sealed class Provisioning(IProvisioner? provisioner)
         : null;
 
     private static ScalingState Filled(ScalingState state, IReadOnlyList<string> started) =>
-        state.Idle() with { Task = ScalingTask.Awaiting, Orders = state.Orders + 1, Addresses = [.. started.Distinct()] };
+        Closed(state).Idle() with { Task = ScalingTask.Awaiting, Addresses = [.. started.Distinct()] };
+
+    /// <summary>The next order has another number.</summary>
+    private static ScalingState Closed(ScalingState state) => state with { Orders = state.Orders + 1, Wanted = 0 };
 
     private (ClusterMap? Next, string Reason) GiveUp(ClusterSight sight, ScalingState state, string words)
     {
-        RestsUntilMicros = sight.Now.MonotonicMicros + state.Policy.CoolDownMicros;
+        GaveUpMicros = sight.Now.MonotonicMicros;
         return (ScalingSteps.Set(sight.Map, state.Idle().Noting(sight.Now.WallMs, words + _failure)), words + _failure);
     }
 
@@ -120,10 +147,14 @@ internal sealed class Provisioning(IProvisioner? provisioner)
                 ? (ScalingSteps.Into(first, Joined(state, [.. first.Nodes.TakeLast(asking.Length)]) with { Task = ScalingTask.Joining }), "Lets the new nodes in.")
                 : Withdraw(sight, state, $"{addresses} cannot join: {plan.Refusal}");
         }
-        return now - _awaitsSinceMicros < AwaitedMicrosMax
-            ? (null, $"Waits for {addresses} to ask to be let in.")
+        return asking.Length > 0 || now - _awaitsSinceMicros < AwaitedMicrosMax
+            ? (null, $"Waits for {addresses} to ask to be let in.{Others(sight, state)}")
             : Withdraw(sight, state, $"{addresses} did not ask to be let in within {AwaitedMicrosMax / 60_000_000} minutes: look at its log, its seeds and the address that it advertises.");
     }
+
+    private static string Others(ClusterSight sight, ScalingState state) => sight.Candidates.Select(static node => node.PeerAddress).Except(state.Addresses).FirstOrDefault() is { } other
+        ? $" {other} asks: if that is meant, have the provisioner name it so."
+        : "";
 
     private static ScalingState Joined(ScalingState state, NodeInfo[] nodes) => state with
     {
@@ -133,7 +164,7 @@ internal sealed class Provisioning(IProvisioner? provisioner)
 
     private (ClusterMap? Next, string Reason) Withdraw(ClusterSight sight, ScalingState state, string words)
     {
-        RestsUntilMicros = sight.Now.MonotonicMicros + state.Policy.CoolDownMicros;
-        return (ScalingSteps.Set(sight.Map, state.Noting(sight.Now.WallMs, words) with { Task = ScalingTask.GivingBack }), words);
+        GaveUpMicros = sight.Now.MonotonicMicros;
+        return (ScalingSteps.Set(sight.Map, state.Noting(sight.Now.WallMs, words) with { Task = ScalingTask.Withdrawing }), words);
     }
 }

@@ -1,8 +1,8 @@
 // The controller: loads and the map in; the next map, calls of the provisioner and reasons in words out.
 //
 //   None ──► Ordering ──► Awaiting ◄──► Joining ──► None
-//     │                      └── never came ──┐
-//     ├────► Draining ──────────────────► GivingBack ──► None
+//     │                      └── never came ──► Withdrawing ──► None
+//     ├────► Draining ──► GivingBack ──► None
 //     └────► Weighing ──► None
 //
 // Every member runs one, and the map says whose counts. Each step is a map that the voters decide, so two that both think that they count
@@ -30,7 +30,7 @@ public sealed record ClusterSight(ClusterMap Map, IReadOnlyList<MemberSight> Mem
 public sealed class ScalingController(ushort self, IProvisioner? provisioner)
 {
     /// <summary>A controller that restarts, or is suspected for a moment, keeps its place.</summary>
-    private const long SucceededAfterMicros = 5_000_000;
+    internal const long SucceededAfterMicros = 5_000_000;
 
     private readonly LoadHistory _history = new();
     private readonly Provisioning _provisioning = new(provisioner);
@@ -39,7 +39,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     private bool _mayMoveWeight = true;
     private int _members;
     private long? _vacantSinceMicros;
-    private long _operatorRestsUntilMicros;
+    private long? _operatedMicros;
 
     /// <summary>What it does or waits for, and why. Empty while another member is the controller.</summary>
     public string Reason { get; private set; } = "";
@@ -65,7 +65,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     {
         ClusterMap map = sight.Map;
         if (map.IsChanging && state.Task is not (ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining))
-            _operatorRestsUntilMicros = sight.Now.MonotonicMicros + state.Policy.CoolDownMicros;
+            _operatedMicros = sight.Now.MonotonicMicros;
         if (map.IsChanging || map.Nodes.Count != _members || state.Task != ScalingTask.None || state.Policy.Mode == ScalingMode.Off)
         {
             _history.Clear();
@@ -114,7 +114,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         state = state.Noting(sight.Now.WallMs, words);
         return decision switch
         {
-            ScalingDecision.Add add => (_provisioning.Order(map, add.StrainedPercent == 0 ? state : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count }, add.Count), words),
+            ScalingDecision.Add add => (_provisioning.Order(sight, add.StrainedPercent == 0 ? state : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count }, add.Count), words),
             ScalingDecision.Drain drain => Drain(map, state, drain, words),
             _ => (MoveWeight(map, state, ((ScalingDecision.MoveWeight)decision).Request), words),
         };
@@ -129,13 +129,13 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
             return "";
         if (sight.Map.DataCentreCount > 1)
             return ", but only suggests in a cluster of several data centres";
-        if (sight.Now.MonotonicMicros < _operatorRestsUntilMicros)
+        if (sight.Now.MonotonicMicros - _operatedMicros < policy.CoolDownMicros)
             return ", but cools down after the operator's change";
         if (decision is ScalingDecision.MoveWeight)
             return null;
         if (provisioner is null)
             return ", but no node has a provisioner";
-        return sight.Now.MonotonicMicros < _provisioning.RestsUntilMicros ? ", but cools down after the provisioner has failed" : null;
+        return sight.Now.MonotonicMicros - _provisioning.GaveUpMicros < policy.CoolDownMicros ? ", but cools down after the provisioner has failed" : null;
     }
 
     private (ClusterMap? Next, string Reason) Drain(ClusterMap map, ScalingState state, ScalingDecision.Drain drain, string words)

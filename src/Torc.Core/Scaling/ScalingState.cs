@@ -22,8 +22,11 @@ public enum ScalingTask : byte
     /// <summary>The members at <see cref="ScalingState.Addresses"/> leave.</summary>
     Draining = 5,
 
-    /// <summary>The provisioner is asked to end the nodes at <see cref="ScalingState.Addresses"/>, which are no members.</summary>
+    /// <summary>The provisioner is asked to end the nodes at <see cref="ScalingState.Addresses"/>, which have left.</summary>
     GivingBack = 6,
+
+    /// <summary>The same for nodes that never joined. Only the provisioner has told their addresses, and a member may know itself by another.</summary>
+    Withdrawing = 7,
 }
 
 /// <summary>Something that the controller or the operator did, in words.</summary>
@@ -61,7 +64,11 @@ public sealed record ScalingState
     /// <summary>Those of them for the present task.</summary>
     public int Attempts { get; init; }
 
+    /// <summary>Nodes of the order that is not filled. It outlasts giving up: the provisioner may have started them.</summary>
     public int Wanted { get; init; }
+
+    /// <summary>Members from this id on came after the last order was first made.</summary>
+    public ushort FirstIdOfOrder { get; init; }
 
     /// <summary>Peer addresses; see <see cref="ScalingTask"/>.</summary>
     public ImmutableArray<string> Addresses { get; init; } = [];
@@ -85,5 +92,5 @@ public sealed record ScalingState
     public ScalingState Noting(long wallMs, string text) =>
         this with { Notes = [.. Notes.TakeLast(NotesMax - 1), new ScalingNote(wallMs, text[..Math.Min(text.Length, NoteLengthMax)])] };
 
-    internal ScalingState Idle() => this with { Task = ScalingTask.None, Attempts = 0, Wanted = 0, Addresses = [] };
+    internal ScalingState Idle() => this with { Task = ScalingTask.None, Attempts = 0, Addresses = [] };
 }

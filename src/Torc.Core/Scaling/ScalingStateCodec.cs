@@ -7,7 +7,7 @@ namespace Torc.Core.Scaling;
 /// The bytes of a <see cref="ScalingState"/> in the cluster map. Little-endian; a text is a 32-bit length and UTF-8, a list a count of 2 and its items.
 /// <code>
 ///  policy:  mode 1, paused 1, least nodes 2, most nodes 2, goal for p99 in ms 4, cool-down in s 4, processor percent 1
-///  then:    controller 2, task 1, orders 4, calls 4, attempts 1, wanted 2, strained percent 2, strained nodes 2
+///  then:    controller 2, task 1, orders 4, calls 4, attempts 1, wanted 2, first id of the order 2, strained percent 2, strained nodes 2
 ///  lists:   addresses (text), added (id 2), weights (id 2, weight 4), notes (wall clock in ms 8, text)
 /// </code>
 /// </summary>
@@ -33,6 +33,7 @@ internal static class ScalingStateCodec
         to.WriteUInt32(state.Calls);
         to.WriteByte((byte)state.Attempts);
         to.WriteUInt16((ushort)state.Wanted);
+        to.WriteUInt16(state.FirstIdOfOrder);
         to.WriteUInt16((ushort)state.StrainedPercent);
         to.WriteUInt16((ushort)state.StrainedNodes);
         WriteList(to, state.Addresses, address => to.WriteBlob(Encoding.UTF8.GetBytes(address)));
@@ -72,6 +73,7 @@ internal static class ScalingStateCodec
             Calls = from.ReadUInt32(),
             Attempts = from.ReadByte(),
             Wanted = from.ReadUInt16(),
+            FirstIdOfOrder = from.ReadUInt16(),
             StrainedPercent = from.ReadUInt16(),
             StrainedNodes = from.ReadUInt16(),
             Addresses = ReadList(ref from, static (ref ByteReader item) => Encoding.UTF8.GetString(item.ReadBlob())),

@@ -1,5 +1,6 @@
 using Torc.Core.Changes;
 using Torc.Core.Maps;
+using Torc.Core.Placement;
 
 namespace Torc.Core.Scaling;
 
@@ -19,14 +20,18 @@ public static class ScalingSteps
         return Set(map, policy.Mode == ScalingMode.Off ? state with { Weights = state.Weights.RemoveAll(static first => first.Weight == FirstWeight.Kept) } : state);
     }
 
-    /// <summary>The first map of an operator's change. A weight that is set while the controller is not off stays as it is.</summary>
-    public static ClusterMap OfOperator(ClusterMap first, ChangeRequest request)
+    /// <summary>Plans an operator's change. No node joins that the provisioner may be ending, and a weight that is set while the controller is not off stays as it is.</summary>
+    public static PlacementPlan PlanOfOperator(ClusterMap map, ChangeRequest request)
     {
-        if (first.Scaling.IsEmpty || request is not ChangeRequest.Weight weight)
-            return first;
-        ScalingState state = ScalingState.Of(first);
+        ScalingState state = ScalingState.Of(map);
+        IReadOnlyList<NodeInfo> coming = request switch { ChangeRequest.Join join => join.Nodes, ChangeRequest.Replace replace => [replace.New], _ => [] };
+        if (coming.Any(node => state.Task == ScalingTask.Withdrawing || (state.Task == ScalingTask.GivingBack && state.Addresses.Contains(node.PeerAddress))))
+            return PlacementPlan.Refused($"The controller is ending {string.Join(", ", state.Addresses)} and deleting the data there. Ask again when 'torc autoscale' says that it is done.");
+        PlacementPlan plan = ChangePlanner.Plan(map, request);
+        if (plan.First is not { Scaling.IsEmpty: false } first || request is not ChangeRequest.Weight weight)
+            return plan;
         state = state with { Weights = state.Weights.RemoveAll(known => known.Node == weight.Node) };
-        return Into(first, state.Policy.Mode == ScalingMode.Off ? state : state with { Weights = state.Weights.Add(new FirstWeight(weight.Node, FirstWeight.Kept)) });
+        return plan with { First = Into(first, state.Policy.Mode == ScalingMode.Off ? state : state with { Weights = state.Weights.Add(new FirstWeight(weight.Node, FirstWeight.Kept)) }) };
     }
 
     /// <summary>Ends the change under way early. If that is the controller's, it is paused, or it would begin the same again.</summary>
@@ -36,7 +41,7 @@ public static class ScalingSteps
         ScalingState state = ScalingState.Of(map);
         if (state.Task is not (ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining))
             return next;
-        ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.GivingBack } : state.Idle();
+        ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.Withdrawing } : state.Idle();
         return Into(next, stopped.Noting(wallMs, "Paused, because the operator cancelled the change.") with { Policy = state.Policy with { IsPaused = true } });
     }
 

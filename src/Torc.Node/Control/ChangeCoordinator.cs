@@ -139,9 +139,9 @@ public sealed class ChangeCoordinator
     {
         switch (request.Wish)
         {
-            case ClusterWish.Change change when ChangePlanner.Plan(map, change.Request) is var plan:
+            case ClusterWish.Change change when ScalingSteps.PlanOfOperator(map, change.Request) is var plan:
                 if (plan.Refusal is null)
-                    Submit(request, ScalingSteps.OfOperator(plan.First!, change.Request), now);
+                    Submit(request, plan.First!, now);
                 else
                     Report(request, ClusterRequestState.Refused, plan.Refusal);
                 break;

@@ -64,6 +64,10 @@ internal sealed class KubernetesProvisioner : Provisioner
             string last = call.Members.MaxBy(OrdinalOf)!;
             if (OrdinalOf(last) < 0)
                 throw new ProvisionerException($"no member is known by the name of a pod of {_set}. Start them with --advertise POD.SERVICE.NAMESPACE.svc.");
+            if (_pod.Match(last).Groups[2].Value.Split('.', ':') is ["", _, string space, "svc", ..] && space != api.Space)
+                throw new ProvisionerException($"{last} is in the namespace {space}, and the credentials are for {api.Space}, where {_set} may be another cluster.");
+            if (call.Wanted > 0 && OrdinalOf(last) + 1 < EndOf(set) && call.Members.Any(member => OrdinalOf(member) < 0))
+                throw new ProvisionerException($"pod {_set}-{OrdinalOf(last) + 1} runs already, and may be a member that is not known by its name. Start all pods with --advertise POD.SERVICE.NAMESPACE.svc.");
             return call.Wanted > 0 ? await Add(api, set, last, call.Wanted) : await Remove(api, set, OrdinalOf(last), [.. call.GivenBack.Select(OrdinalOf).Order()]);
         }
         catch (HttpOperationException error)

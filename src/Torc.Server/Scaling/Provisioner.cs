@@ -11,6 +11,7 @@ internal sealed class ProvisionerException(string message) : Exception(message);
 internal abstract class Provisioner : IProvisioner
 {
     private const int FailureLengthMax = 300;
+    private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
 
     public abstract string Name { get; }
 
@@ -42,11 +43,17 @@ internal abstract class Provisioner : IProvisioner
         {
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
             patience.CancelAfter(Patience);
-            call.Succeed(await Run(call, patience.Token));
+            Task<IReadOnlyList<string>> running = Run(call, patience.Token);
+            while (await Task.WhenAny(running, Task.Delay(LookPause)) != running)
+            {
+                if (call.IsRevoked)
+                    await patience.CancelAsync();
+            }
+            call.Succeed(await running);
         }
         catch (OperationCanceledException)
         {
-            call.Fail("it did not end in time.");
+            call.Fail(call.IsRevoked ? "it was stopped, because the voters were out of reach." : "it did not end in time.");
         }
         catch (Exception error)
         {

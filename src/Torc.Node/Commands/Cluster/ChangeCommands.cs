@@ -1,6 +1,7 @@
 using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
+using Torc.Core.Scaling;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
 
@@ -124,7 +125,7 @@ internal static class ChangeCommands
             return false;
         }
         change = request;
-        plan = ChangePlanner.Plan(map, request);
+        plan = ScalingSteps.PlanOfOperator(map, request);
         if (plan.Refusal is null)
             return true;
         context.Reply.Error($"ERR {plan.Refusal}");

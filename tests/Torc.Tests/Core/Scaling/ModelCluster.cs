@@ -67,7 +67,7 @@ internal sealed class ModelCluster : IProvisioner
 
     public void Say(Func<ScalingPolicy, ScalingPolicy> change) => Map = ScalingSteps.SetPolicy(Map, change(State.Policy), new ScalingNote(0, "said"));
 
-    public void Operate(ChangeRequest request) => Map = ScalingSteps.OfOperator(ChangePlanner.Plan(Map, request).First!, request);
+    public void Operate(ChangeRequest request) => Map = ScalingSteps.PlanOfOperator(Map, request).First!;
 
     /// <summary>All processes forget what they knew; the map comes from its bytes.</summary>
     public void RestartAll()
@@ -82,6 +82,9 @@ internal sealed class ModelCluster : IProvisioner
         for (int second = 0; second < seconds; second++)
             Step();
     }
+
+    /// <summary>Time passes in which no controller runs.</summary>
+    public void Sleep(int seconds) => _micros += seconds * 1_000_000L;
 
     public void RunUntil(Func<bool> condition)
     {

@@ -118,7 +118,9 @@ public sealed class ScalingControllerTests
         cluster.Run(CoolDown);
 
         cluster.Calls.Count.ShouldBe(6);
-        ShouldHaveDoneOnce(cluster, ScalingTask.Ordering);
+        cluster.Sizes.ShouldBe([3, 4]);
+        cluster.Calls.DistinctBy(static call => call.Order).Count().ShouldBe(why.Contains("member", StringComparison.Ordinal) ? 2 : 1);
+        cluster.Candidates.ShouldBeEmpty();
     }
 
     [Fact]
@@ -156,6 +158,115 @@ public sealed class ScalingControllerTests
     }
 
     [Fact]
+    public void A_node_that_the_operator_let_in_under_another_address_is_not_ended()
+    {
+        var cluster = new ModelCluster(3) { Demand = 2.7, Answer = static call => call.Succeed(["db4:7379"]) };
+        cluster.Candidates.Add(SampleCluster.Node(4, weight: 100, "dc0"));
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.Awaiting);
+        cluster.Run(1);
+        cluster.Reason.ShouldBe("Waits for db4:7379 to ask to be let in. 10.0.0.4:7379 asks: if that is meant, have the provisioner name it so.");
+        cluster.Operate(new ChangeRequest.Join([.. cluster.Candidates]));
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
+
+        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+        cluster.State.Notes[^1].Text.ShouldStartWith("Leaves db4:7379 running: it may be node 3,");
+    }
+
+    [Theory]
+    [InlineData(ScalingTask.GivingBack)]
+    [InlineData(ScalingTask.Withdrawing)]
+    public void No_node_is_let_in_that_the_provisioner_may_be_ending(ScalingTask task)
+    {
+        ModelCluster cluster = Busy(task == ScalingTask.GivingBack ? task : ScalingTask.Awaiting);
+        cluster.Answer = static _ => { };
+        cluster.Candidates.Clear();
+        cluster.RunUntil(() => cluster.Calls[^1].Wanted == 0);
+        NodeInfo other = SampleCluster.Node(50), late = other with { PeerAddress = cluster.State.Addresses.Single() };
+
+        Refusal(new ChangeRequest.Join([late]))!.ShouldStartWith("The controller is ending 10.0.0.100:7379");
+        Refusal(new ChangeRequest.Replace(2, late)).ShouldNotBeNull();
+        (Refusal(new ChangeRequest.Join([other])) is null).ShouldBe(task == ScalingTask.GivingBack);
+        cluster.Calls[^1].Succeed([]);
+        cluster.Run(1);
+        Refusal(new ChangeRequest.Join([late])).ShouldBeNull();
+
+        string? Refusal(ChangeRequest request) => ScalingSteps.PlanOfOperator(cluster.Map, request).Refusal;
+    }
+
+    [Fact]
+    public void A_controller_that_has_slept_asks_the_voters_again_before_it_ends_a_node()
+    {
+        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        cluster.RunUntil(() => cluster.State.Attempts == 1);
+        cluster.Sleep(600);
+        cluster.HasNoVoters = true;
+        cluster.Run(CoolDown);
+        cluster.Calls.ShouldAllBe(static call => call.Wanted > 0);
+        cluster.HasNoVoters = false;
+        cluster.Run(CoolDown);
+        ShouldHaveDoneOnce(cluster, ScalingTask.GivingBack);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void One_that_is_cut_off_or_succeeded_stops_the_call_that_ends_nodes(bool isCutOff)
+    {
+        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        cluster.Answer = static _ => { };
+        cluster.Run(CoolDown);
+        ProvisionerCall call = cluster.Calls[^1];
+        (call.Wanted, call.IsRevoked).ShouldBe((0, false));
+        if (isCutOff)
+            cluster.Down.UnionWith([1, 2]);
+        else
+            cluster.Map = ScalingSteps.Set(cluster.Map, cluster.State with { Controller = 1 });
+        cluster.Run(1);
+        call.IsRevoked.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(10, 5, 1)]
+    [InlineData(4, 4, 2)]
+    public void An_order_that_was_given_up_is_not_made_again_for_fewer_nodes(int bound, int nodes, int orders)
+    {
+        var cluster = new ModelCluster(3) { Demand = 3 };
+        cluster.Answer = call =>
+        {
+            cluster.Carry(call with { });
+            call.Fail("too late");
+        };
+        cluster.RunUntil(() => cluster.Calls.Count == 5);
+        (cluster.Answer, cluster.Demand) = (null, 2.7);
+        cluster.Say(policy => policy with { NodesMax = bound });
+        cluster.RunUntil(() => cluster.Nodes > 3);
+
+        (cluster.Nodes, cluster.Calls.DistinctBy(static call => call.Order).Count()).ShouldBe((nodes, orders));
+    }
+
+    [Fact]
+    public void A_task_whose_provisioner_was_taken_away_is_given_up()
+    {
+        ModelCluster cluster = Busy(ScalingTask.GivingBack);
+        cluster.HasProvisioner = static _ => false;
+        cluster.RestartAll();
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.None);
+        cluster.State.Notes[^1].Text.ShouldBe("Gave up giving back 10.0.0.100:7379: end that by hand. No node has a provisioner.");
+    }
+
+    [Fact]
+    public void A_cool_down_that_is_shortened_counts_at_once()
+    {
+        var cluster = new ModelCluster(4) { Demand = 2.7 };
+        cluster.Say(static policy => policy with { CoolDownSeconds = ScalingPolicy.CoolDownSecondsMax });
+        cluster.Operate(new ChangeRequest.Leave([3]));
+        cluster.Run(2);
+        cluster.Say(static policy => policy with { CoolDownSeconds = CoolDown });
+        cluster.Run(2 * CoolDown);
+        cluster.Nodes.ShouldBe(4);
+    }
+
+    [Fact]
     public void The_state_keeps_its_bytes()
     {
         var state = new ScalingState
@@ -167,6 +278,7 @@ public sealed class ScalingControllerTests
             Calls = 7,
             Attempts = 2,
             Wanted = 5,
+            FirstIdOfOrder = 8,
             StrainedPercent = 55,
             StrainedNodes = 6,
             Addresses = ["a:1"],
@@ -176,9 +288,9 @@ public sealed class ScalingControllerTests
         };
         ClusterMap.TryDecode(ScalingSteps.Set(new ModelCluster(3).Map, state).Bytes(), out ClusterMap? map).ShouldBeTrue();
 
-        Convert.ToHexString(map!.Scaling.Span).ShouldBe("020103000900140000003C00000046" + "010006040000000700000002050037000600" + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
+        Convert.ToHexString(map!.Scaling.Span).ShouldBe("020103000900140000003C00000046" + "0100060400000007000000020500080037000600" + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
         ScalingSteps.Set(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
-        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining", "6 GivingBack"]);
+        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining", "6 GivingBack", "7 Withdrawing"]);
     }
 
     /// <summary>Three nodes that have just begun a task on their way to four, or back.</summary>

@@ -55,6 +55,20 @@ public sealed class KubernetesProvisionerTests
         api.Replicas.ShouldBe(7);
     }
 
+    [Theory]
+    [InlineData("torc-2.torc-peers.bank.svc:7379", 0, "is in the namespace bank, and the credentials are for shop")]
+    [InlineData("torc-2.torc-peers.bank.svc.cluster.local:7379", 1, "is in the namespace bank")]
+    [InlineData("torc-2.torc-peers.shop.svc:7379,10.0.0.3:7379", 1, "pod torc-3 runs already, and may be a member")]
+    public async Task A_pod_that_may_be_a_member_here_or_elsewhere_is_not_taken_for_its_own(string members, int wanted, string why)
+    {
+        await using StandInApiServer api = await StandInApiServer.Start(replicas: 4);
+        var call = new ProvisionerCall("order-1", wanted, wanted == 0 ? ["torc-3.torc-peers.bank.svc:7379"] : [], members.Split(','));
+        await KubernetesProvisioner.Open("torc", api.Kubeconfig).Complete(call);
+
+        call.Outcome!.Failure.ShouldNotBeNull().ShouldContain(why);
+        (api.Replicas, api.Claims.Count).ShouldBe((4, 4));
+    }
+
     [Fact]
     public async Task Only_the_last_ordinal_can_go()
     {

@@ -36,6 +36,16 @@ public sealed class ProvisionerTests : IDisposable
         (await Call(new CommandProvisioner(Script("sleep 600")) { Patience = TimeSpan.FromMilliseconds(50) }, wanted: 1)).Failure.ShouldBe("it did not end in time.");
 
     [Fact]
+    public async Task So_is_one_that_ends_nodes_and_is_revoked()
+    {
+        var call = new ProvisionerCall("order-1", 0, ["db4:7379"], ["db1:7379"]);
+        Task running = new CommandProvisioner(Script("sleep 300")).Complete(call);
+        call.Revoke();
+        await running;
+        call.Outcome!.Failure.ShouldNotBeNull().ShouldStartWith("it was stopped");
+    }
+
+    [Fact]
     public async Task A_node_that_has_outlived_its_torc_dev_says_so() =>
         (await Call(new ProcessProvisioner(Said), wanted: 1)).Failure!.ShouldContain("does not run any more");
 
