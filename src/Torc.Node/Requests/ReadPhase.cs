@@ -160,7 +160,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
-        if (reply.HasData && _quorum.Decision == ReadDecision.FetchData)
+        // Waiting: the replica was taken for down after it was asked for its row. Its answer counts all the same, so its row has to be in the merge.
+        if (reply.HasData && _quorum.Decision is ReadDecision.FetchData or ReadDecision.Waiting)
             Join(reply.Row);
         if (RowChanges.TryFind(reply.Row.Changes, _change, out ReadOnlySpan<byte> answer))
             _answer = answer.ToArray();
