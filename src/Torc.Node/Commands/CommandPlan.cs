@@ -21,6 +21,9 @@ public abstract class CommandPlan
     /// <summary>It may run long, and changes nothing: a client that closes its side of the connection ends it.</summary>
     public virtual bool EndsWithClient => false;
 
+    /// <summary>It may wait without a request under way: the host works on it, and brings the answer.</summary>
+    public virtual bool IsAnsweredByHost => false;
+
     /// <summary>Issues the first requests, or finishes at once.</summary>
     public abstract void Start(PlanContext context);
 

@@ -1,7 +1,6 @@
 using Torc.Core.Cells.Parts;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
-using Torc.Node.Commands.Sql;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 
@@ -184,7 +183,7 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
     {
         if (!plan.Finished)
         {
-            Check.That(plan.Outstanding > 0 || plan.Plan is SqlPlan or Commands.Backups.BackupCommands.BackupPlan);
+            Check.That(plan.Outstanding > 0 || plan.Plan.IsAnsweredByHost);
             return;
         }
         if (plan.StandsAlone)

@@ -73,6 +73,8 @@ internal static class BackupCommands
         private PlanContext _context = null!;
         private BackupCall? _call;
 
+        public override bool IsAnsweredByHost => true;
+
         public override void Start(PlanContext context)
         {
             (_context, Session session, CommandBuffer arguments) = (context, context.Session, context.Arguments);

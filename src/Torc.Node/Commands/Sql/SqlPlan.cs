@@ -9,6 +9,8 @@ internal sealed class SqlPlan : CommandPlan, IUnblockable
     private PlanContext _context = null!;
     private SqlCall _call = null!;
 
+    public override bool IsAnsweredByHost => true;
+
     public override void Start(PlanContext context)
     {
         Session session = context.Session;

@@ -1,4 +1,5 @@
 using Torc.Core.Scaling;
+using Torc.Protocols.Resp;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Days;
 using Torc.Simulator.Loads;
@@ -45,8 +46,8 @@ public sealed class DayTests(ITestOutputHelper output)
         scaled.Cluster.Run(7_000_000);
 
         string[] names = ["mode", "nodes-min", "nodes-max", "p99-goal-ms", "processor-percent", "controller", "provisioner", "reason"];
-        Protocols.Resp.RespValue status = scaled.Autoscale("STATUS");
-        names.Select(name => status[name]!.Kind == Protocols.Resp.RespKind.Integer ? $"{status[name]!.Integer}" : status[name]!.Text)
+        RespValue status = scaled.Autoscale("STATUS");
+        names.Select(name => status[name]!.Kind == RespKind.Integer ? $"{status[name]!.Integer}" : status[name]!.Text)
             .ShouldBe(["paused", "4", "7", "20", "60", "0", "simulated", "The cluster has 3 nodes, and the lower bound is 4. Would add 1 node, but is paused."]);
         scaled.Autoscale("RESUME");
         scaled.State.Policy.Word.ShouldBe("suggest");
