@@ -5,6 +5,7 @@ keys are written anew, so that there is all of the data to send. The place is a 
 would spare. A window in which the backup ended early does not count. The continuous archive is measured in the same way; it sends all
 that the log gains, and has no goal.
 """
+import argparse
 import re
 import statistics
 import time
@@ -25,11 +26,17 @@ LOADED_RATE = 1_000
 POLL_S = 0.1
 PATIENCE_S = 600
 COST_MAX = 0.10
-CASES = ((1, "everysec", "set"), (1, "everysec", "get"), (1, "always", "set"), (3, "everysec", "mixed"))
+CASES = {"set": (1, "everysec", "set"), "get": (1, "everysec", "get"), "always": (1, "always", "set"), "three": (3, "everysec", "mixed")}
 
 
-def measure(settings: Settings) -> list[dict[str, Any]]:
-    return [measure_case(nodes, durability, loads.Load(command, 16, "torc-bench", KEYS), settings) for nodes, durability, command in CASES]
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--backup", nargs="+", choices=CASES, default=list(CASES), metavar="CASE", help=f"backup: {', '.join(CASES)} (default all)")
+
+
+def measure(settings: Settings, names: list[str]) -> list[dict[str, Any]]:
+    cases = (CASES[name] for name in names)
+    return [measure_case(nodes, durability, loads.Load(command, 16, "torc-bench", KEYS), settings) for nodes, durability, command in cases]
 
 
 def measure_case(nodes: int, durability: str, load: loads.Load, settings: Settings) -> dict[str, Any]:

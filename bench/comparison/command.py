@@ -66,6 +66,7 @@ def parse(arguments):
     parser.add_argument("--keys", type=int, default=5_000_000, help="size: how many keys (default 5000000)")
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
     parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
+    backups.add_options(parser)
     caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
                         help="where data directories are made, each gone afterwards (default: the temporary directory)")
@@ -121,7 +122,7 @@ def run(options):
             if not quiet:
                 report.print_join(facts["join"])
         elif name == scenarios.BACKUP:
-            facts["backup"] = backups.measure(settings)
+            facts["backup"] = backups.measure(settings, options.backup)
             if not quiet:
                 backups.print_figures(facts["backup"])
         elif name == scenarios.COLD:
