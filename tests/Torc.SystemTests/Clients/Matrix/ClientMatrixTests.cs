@@ -32,8 +32,8 @@ public sealed class ClientMatrixTests(ITestOutputHelper output)
         servers.KillOne();
         run.Do("a node was killed");
 
-        foreach (string answer in run.Slowest)
-            output.WriteLine(answer);
+        foreach (string line in run.Slowest.Concat(run.Crashed))
+            output.WriteLine(line);
         run.Problems.ShouldBeEmpty();
     }
 }

@@ -19,18 +19,26 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
     /// <summary>It did not answer, or ended, and is asked no more.</summary>
     internal bool IsLost { get; private set; }
 
+    /// <summary>How often it ended in the way that its library is known for.</summary>
+    internal int Crashes { get; private set; }
+
     internal Task<string> HelloAsync() => Task.Run(() => _client.AskAsync("start"));
 
     internal bool IsRight(MatrixAnswer answer) => list.IsRight(library, mode, answer);
 
     /// <summary>The answer to a check; with <paramref name="again"/> the first right one, or the last when none is right in time.</summary>
+    /// <remarks>
+    /// A check in which a library crashes as it is known to is asked once more in every situation. Masters change while all nodes are up, too: a node with a slow disk hands its slots on.
+    /// </remarks>
     internal async Task<MatrixAnswer> AskAsync(string check, bool again)
     {
         var elapsed = Stopwatch.StartNew();
-        while (true)
+        int crashesBefore = Crashes;
+        for (int attempt = 1; ; attempt++)
         {
             MatrixAnswer answer = new(check, await AnswerAsync(check, TimeLimit - elapsed.Elapsed), elapsed.Elapsed);
-            if (!again || IsLost || IsRight(answer) || elapsed.Elapsed + TimeSpan.FromMilliseconds(PauseMs) > TimeLimit)
+            bool mayRepeat = again || (attempt == 1 && Crashes > crashesBefore);
+            if (!mayRepeat || IsLost || IsRight(answer) || elapsed.Elapsed + TimeSpan.FromMilliseconds(PauseMs) > TimeLimit)
                 return answer;
             await Task.Delay(PauseMs);
         }
@@ -54,6 +62,7 @@ internal sealed class MatrixMember(ClientLibrary library, string mode, MatrixLis
             IsLost = library.Crashes is null;
             if (IsLost)
                 return ended.Message;
+            Crashes++;
             _client.Dispose();
             _client = start();
             return $"crashed and was started again: {await _client.AskAsync("connect")}";

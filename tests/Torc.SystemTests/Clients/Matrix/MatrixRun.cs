@@ -39,6 +39,9 @@ internal sealed class MatrixRun : IDisposable
     /// <summary>The answers that took longest, for people.</summary>
     internal IEnumerable<string> Slowest => _answers.OrderByDescending(static answer => answer.Time).Take(5).Select(static answer => answer.Line);
 
+    /// <summary>The clients that crashed as they are known to, for people.</summary>
+    internal IEnumerable<string> Crashed => _members.Where(static member => member.Crashes > 0).Select(static member => $"{member.Name}: known crashes: {member.Crashes}");
+
     internal void Do(string situation)
     {
         Situation checks = _list.Situations.Single(one => one.Name == situation);

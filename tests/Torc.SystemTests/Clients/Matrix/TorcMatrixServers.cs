@@ -12,6 +12,13 @@ internal sealed class TorcMatrixServers : IMatrixServers
     private readonly TorcCluster _cluster = TorcCluster.Start(3);
     private TorcNode? _joined;
 
+    /// <summary>A node is ready with a quorum, and may then not yet list the third.</summary>
+    public TorcMatrixServers() => Wait.Until("every node to list three masters", () => _cluster.Nodes.All(static node =>
+    {
+        using var client = new RespClient(node.ClusterPort);
+        return client.Call("CLUSTER", "SLOTS").Items.Select(static slots => slots.Items[2].Items[1].Integer).Distinct().Count() == 3;
+    }));
+
     public IEnumerable<int> PortsFor(string mode) => _cluster.Nodes.Select(node => mode == "plain" ? node.Port : node.ClusterPort);
 
     public void Join()
