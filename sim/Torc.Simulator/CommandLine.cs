@@ -19,7 +19,7 @@ public sealed record CommandLine
           --changes           change the cluster's members in every run, not only with some seeds
           --units             send units of commands, and wait for elements of lists, in every run
           --cache             give the nodes little memory, and fill them with keys that they evict
-          --indexes           keep indexes, and have clients query them while they change their documents
+          --indexes           keep indexes, and have clients query and watch them while they change their documents
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)

@@ -24,6 +24,7 @@ using Torc.Node.Indexes;
 using Torc.Node.Jobs;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Links;
+using Torc.Node.Rosters;
 using Torc.Node.Scaling;
 using Torc.Node.Sessions;
 using Torc.Node.Shards;
@@ -114,6 +115,8 @@ public sealed class TorcNode
 
     /// <summary>Whom this node asks for jobs.</summary>
     internal JobLayouts JobLayouts { get; } = new();
+
+    internal Sightings Sightings { get; } = new();
 
     /// <summary>Of the other nodes.</summary>
     public ClusterPorts ClusterPorts { get; } = new();

@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
+using Torc.Simulator.Watchers;
 
 namespace Torc.Simulator.Indexes;
 
@@ -25,7 +26,11 @@ internal sealed class IndexClients
             Array.ForEach(own, document => _documents.Add(document.Key, document));
             _clients.Add(new IndexClient(context, workload, client, random.Fork($"client {client}"), own, this));
         }
+        Watchers = [.. Enumerable.Range(FirstClient + workload.Clients, workload.Watchers)
+            .Select((client, place) => new WatchClient(context, client, place % 2 == 0 ? IndexClient.Prefix : "", random.Fork($"client {client}"), this))];
     }
+
+    public List<WatchClient> Watchers { get; }
 
     public long Answered { get; private set; }
 
@@ -34,7 +39,11 @@ internal sealed class IndexClients
 
     public bool IsQuiet => !_clients.Exists(static client => client.IsBusy);
 
-    public void Start() => _clients.ForEach(static client => client.Start());
+    public void Start()
+    {
+        _clients.ForEach(static client => client.Start());
+        Watchers.ForEach(static watcher => watcher.Start());
+    }
 
     public void Stop() => _clients.ForEach(static client => client.Stop());
 

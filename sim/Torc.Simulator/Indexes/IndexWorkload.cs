@@ -10,6 +10,9 @@ public sealed record IndexWorkload
 
     public int Clients { get; init; } = 3;
 
+    /// <summary>Clients that keep a copy by TORC.WATCH: by turns of the documents, and of all keys.</summary>
+    public int Watchers { get; init; }
+
     /// <summary>Of each client.</summary>
     public int Documents { get; init; } = 12;
 
@@ -22,7 +25,7 @@ public sealed record IndexWorkload
     /// <summary>Builds are slow in some runs, so that queries meet copies that are not built.</summary>
     public static RunSettings Into(RunSettings settings, SeededRandom random) => settings with
     {
-        Indexes = new IndexWorkload { Documents = (int)random.Between(4, 40), PaddingBytesMax = (int)random.Between(1, 400), PauseMeanMicros = random.Between(30_000, 200_000) },
+        Indexes = new IndexWorkload { Watchers = 3, Documents = (int)random.Between(4, 40), PaddingBytesMax = (int)random.Between(1, 400), PauseMeanMicros = random.Between(30_000, 200_000) },
         Node = settings.Node with { Search = new() { BuildRowsPerSecondMax = (int)random.Between(300, 10_000), TimeoutMs = (int)random.Between(500, 5_000) } },
     };
 }

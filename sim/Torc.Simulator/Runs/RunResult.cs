@@ -41,6 +41,9 @@ public sealed record RunResult(
     /// <summary>Keys that clients of a cache wrote, and found gone.</summary>
     public long FoundEvicted { get; init; }
 
+    /// <summary>Answers that watchers got, and those of them that began with all keys.</summary>
+    public (long Answers, long Resets) Watched { get; init; }
+
     /// <summary>Queries of indexes that were answered, and judged.</summary>
     public long Queries { get; init; }
 

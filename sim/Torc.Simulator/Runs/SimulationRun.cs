@@ -29,7 +29,7 @@ public sealed class SimulationRun
     private const long ConvergenceMicrosMax = 60_000_000;
     private const long StepMicros = 100_000;
     private const int ViolationsPerCheckerMax = 4;
-    private const int ConvergenceInvariant = 10;
+    private const int ConvergenceInvariant = 10, WatchInvariant = 19;
     private const int GroupsAtOnce = 50;
     private static readonly CommandTable Commands = TorcNode.MakeCommandTable();
 
@@ -197,6 +197,9 @@ public sealed class SimulationRun
     {
         if (Converge("indexes were not built", () => _indexes.IsQuiet && IsWhole() && _machines.Members.All(IndexChecker.IsAtRest)))
             _violations.AddRange(_machines.Members.SelectMany(IndexChecker.Check).Take(ViolationsPerCheckerMax));
+        _indexes.Watchers.ForEach(static watcher => watcher.Compare());
+        if (!Converge("watchers did not come to the store's values", () => _indexes.Watchers.TrueForAll(static watcher => watcher.Difference is null)))
+            _violations.AddRange(_indexes.Watchers.Select(static watcher => watcher.Difference).OfType<string>().Select(static how => new Violation(WatchInvariant, $"a watcher differs from the store: {how}")));
     }
 
     /// <summary>One after the other, as a unit may take a tenth of a second where the network or the disks are slow.</summary>
@@ -342,6 +345,7 @@ public sealed class SimulationRun
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,
         Queries = _indexes.Answered,
+        Watched = (_indexes.Watchers.Sum(static watcher => watcher.Answers), _indexes.Watchers.Sum(static watcher => watcher.Resets)),
         Tamed = _observer.Tamed,
         Flushes = _history.Flushes.Count(static flush => flush.Outcome == OperationOutcome.Done),
         BytesAcross = _network.BytesSent.Where(link => IsAcross(link.Key.From, link.Key.To)).Sum(link => link.Value),

@@ -7,7 +7,7 @@ namespace Torc.Core.Cells;
 /// Reads the elements of a collection in place, in their order. They are the value of one cell (<see cref="RowCodec"/>), packed:
 /// <code>
 ///  varint: twice the number of elements, and 1 if fields may end by themselves; then each element
-///  set, list     varint length | bytes                          suggestions are packed as a list
+///  set, list     varint length | bytes                          suggestions and series are packed as lists
 ///  hash          varint length | field | varint length | value | if fields may end: varint deadline in Unix ms, 0 for none
 ///  sorted set    score f64 | varint length | member             in the order of scores, then of members bytewise
 /// </code>
@@ -103,6 +103,9 @@ public ref struct ElementReader
     /// <summary>Whether some field has, or had, a deadline.</summary>
     public static bool HasDeadlines(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
 
+    /// <summary>Whether elements of a kind are found by their names, which all differ. Otherwise they have ranks only.</summary>
+    internal static bool HasNames(RowKind kind) => kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series);
+
     /// <summary>Whether any element has not ended.</summary>
     public static bool HasLive(ReadOnlySpan<byte> packed, long wallMs) => new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();
 
@@ -121,7 +124,7 @@ public ref struct ElementReader
     /// <summary>Goes on to the element of a name; false when there is none behind.</summary>
     public bool MoveTo(ReadOnlySpan<byte> name)
     {
-        if (_large is not null && _kind is not (RowKind.List or RowKind.Suggestions))
+        if (_large is not null && HasNames(_kind))
             return MoveToLarge(name);
         while (MoveNext())
         {
@@ -230,7 +233,7 @@ public ref struct ElementReader
         if (_next < _packed.Length && _packed[_next] < 0x80)
             return _packed[_next++];
         var rest = new ByteReader(_packed[_next..]);
-        ulong number = RowCodec.ReadVarint(ref rest);
+        ulong number = Varint.Read(ref rest);
         if (rest.Failed)
             throw Malformed();
         _next = _packed.Length - rest.Remaining;

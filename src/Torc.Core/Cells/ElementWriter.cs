@@ -6,12 +6,12 @@ namespace Torc.Core.Cells;
 public static class ElementWriter
 {
     /// <summary>What packed elements begin with.</summary>
-    public static void Header(ByteWriter to, int count, bool hasDeadlines = false) => RowCodec.WriteVarint(to, (ulong)count << 1 | (hasDeadlines ? 1UL : 0UL));
+    public static void Header(ByteWriter to, int count, bool hasDeadlines = false) => Varint.Write(to, (ulong)count << 1 | (hasDeadlines ? 1UL : 0UL));
 
     /// <summary>An element of a list or a set; the name or the value of a field.</summary>
     public static void Bytes(ByteWriter to, ReadOnlySpan<byte> bytes)
     {
-        RowCodec.WriteVarint(to, (ulong)bytes.Length);
+        Varint.Write(to, (ulong)bytes.Length);
         to.Write(bytes);
     }
 
@@ -23,5 +23,5 @@ public static class ElementWriter
         Bytes(to, member);
     }
 
-    internal static void Deadline(ByteWriter to, long deadlineMs) => RowCodec.WriteVarint(to, (ulong)deadlineMs);
+    internal static void Deadline(ByteWriter to, long deadlineMs) => Varint.Write(to, (ulong)deadlineMs);
 }

@@ -24,7 +24,7 @@ public static class PackedCheck
     private static bool AreElements(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         var header = new ByteReader(packed.Span);
-        ulong told = RowCodec.ReadVarint(ref header) >> 1;
+        ulong told = Varint.Read(ref header) >> 1;
         var elements = new ElementReader(kind, packed.Span, 0);
         List<(ulong Hash, int Start, int Length)> names = [];
         ElementReader before = default;
@@ -34,7 +34,7 @@ public static class PackedCheck
             bool isInOrder = kind != RowKind.SortedSet || count == 0 || before.Score < elements.Score || (before.Score == elements.Score && before.Name.SequenceCompareTo(elements.Name) < 0);
             if (!isInOrder || double.IsNaN(elements.Score))
                 return false;
-            if (kind is not (RowKind.List or RowKind.Suggestions))
+            if (ElementReader.HasNames(kind))
                 names.Add((StableHash.Hash64(elements.Name), elements.Places.NameStart, elements.Places.NameLength));
         }
         return count > 0 && count == told && elements.End == packed.Length && (kind == RowKind.Hash || !ElementReader.HasDeadlines(packed.Span)) && AreDistinct(names, packed);

@@ -48,7 +48,7 @@ public static class RowChanges
         to.WriteUInt64(change.Name.Number);
         if (!change.Name.HasTime)
             to.WriteInt64(change.WrittenMs);
-        RowCodec.WriteVarint(to, (ulong)change.Answer.Length);
+        Varint.Write(to, (ulong)change.Answer.Length);
         to.Write(change.Answer);
     }
 
@@ -58,7 +58,7 @@ public static class RowChanges
         var reader = new ByteReader(changes);
         var name = new ChangeName(reader.ReadUInt16(), reader.ReadUInt64());
         long writtenMs = name.HasTime ? (long)(name.Number >> Version.CounterBits) : reader.ReadInt64();
-        change = new RowChange(name, writtenMs, RowCodec.ReadBytes(ref reader));
+        change = new RowChange(name, writtenMs, Varint.ReadBytes(ref reader));
         if (reader.Failed || name.IsNone)
             return false;
         changes = reader.TakeRest();

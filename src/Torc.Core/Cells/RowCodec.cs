@@ -45,12 +45,11 @@ internal static class RowCodec
     public const int CellTagShift = 4;
     public const int CellAtMax = 0, CellAtBase = 1, CellExplicit = 2;
 
-    private const int VarintBytesMax = 9;
 
     /// <summary>In the place of a base's kind: the extension tells.</summary>
     private const int ExtendedKind = (int)RowKind.Counter;
 
-    private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Suggestions;
+    private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Series;
     private const byte CellOfLaterKind = 0x40;
 
     private const int MarkBits = 2;
@@ -76,12 +75,12 @@ internal static class RowCodec
         if (expiryTag == ExpiryExplicit)
             WriteVersion(to, head.Expiry);
         if (expiryTag != ExpiryNone)
-            WriteVarint(to, (ulong)head.DeadlineMs);
+            Varint.Write(to, (ulong)head.DeadlineMs);
         if (isLater)
-            WriteVarint(to, (ulong)head.Kind << 1 | 1);
+            Varint.Write(to, (ulong)head.Kind << 1 | 1);
         if (head.Item.IsNone)
             return;
-        WriteVarint(to, ((ulong)head.Item.Flags << MarkBits | (byte)head.Item.Marks) << 1);
+        Varint.Write(to, ((ulong)head.Item.Flags << MarkBits | (byte)head.Item.Marks) << 1);
         to.WriteUInt64(head.Item.Cas);
     }
 
@@ -91,11 +90,11 @@ internal static class RowCodec
         to.WriteByte((byte)(((int)cell.Kind & KindMask) | ((int)cell.Kind >= LaterKinds ? CellOfLaterKind : 0) | (cell.IsTombstone ? CellTombstone : 0) | tag << CellTagShift));
         if (tag == CellExplicit)
             WriteVersion(to, cell.Version);
-        WriteVarint(to, (ulong)cell.SubKey.Length);
+        Varint.Write(to, (ulong)cell.SubKey.Length);
         to.Write(cell.SubKey);
         if (cell.IsTombstone)
             return;
-        WriteVarint(to, (ulong)cell.Value.Length);
+        Varint.Write(to, (ulong)cell.Value.Length);
         to.Write(cell.Value);
     }
 
@@ -124,7 +123,7 @@ internal static class RowCodec
             ExpiryExplicit => ReadVersion(ref from),
             _ => Version.None,
         };
-        ulong deadlineMs = expiryTag == ExpiryNone ? 0 : ReadVarint(ref from);
+        ulong deadlineMs = expiryTag == ExpiryNone ? 0 : Varint.Read(ref from);
         ItemAttributes item = default;
         valid &= !IsExtended(flags) || TryReadExtension(ref from, out kind, out item);
         head = new RowHead(max, baseVersion, kind, expiry, (long)deadlineMs, item);
@@ -136,7 +135,7 @@ internal static class RowCodec
             _ => true,
         };
         if (baseTag == BaseAtMaxWithChanges)
-            changes = ReadBytes(ref from);
+            changes = Varint.ReadBytes(ref from);
         return valid && deadlineMs <= long.MaxValue && !from.Failed;
     }
 
@@ -177,8 +176,8 @@ internal static class RowCodec
             CellExplicit => IsExplicit(version, head.Max) && version != head.Base,
             _ => false,
         };
-        ReadOnlySpan<byte> subKey = ReadBytes(ref from);
-        ReadOnlySpan<byte> value = isTombstone ? default : ReadBytes(ref from);
+        ReadOnlySpan<byte> subKey = Varint.ReadBytes(ref from);
+        ReadOnlySpan<byte> value = isTombstone ? default : Varint.ReadBytes(ref from);
         cell = new RowCell(kind, subKey, version, isTombstone, value);
         valid &= !head.Covers(version) && (int)kind <= LastKind;
         valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowChanges.IsValid(value));
@@ -186,43 +185,12 @@ internal static class RowCodec
         return valid && !from.Failed;
     }
 
-    public static ulong ReadVarint(scoped ref ByteReader from)
-    {
-        ulong value = 0;
-        for (int index = 0; index < VarintBytesMax; index++)
-        {
-            byte part = from.ReadByte();
-            value |= (ulong)(part & 0x7F) << (7 * index);
-            if ((part & 0x80) != 0)
-                continue;
-            if (part == 0 && index > 0)
-                break;
-            return value;
-        }
-        from.Take(-1);
-        return 0;
-    }
-
-    public static void WriteVarint(ByteWriter to, ulong value)
-    {
-        Check.That(value <= long.MaxValue);
-        for (; value >= 0x80; value >>= 7)
-            to.WriteByte((byte)(value | 0x80));
-        to.WriteByte((byte)value);
-    }
-
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsExplicit(Version version, Version max) => !version.IsNone && version < max;
 
-    public static ReadOnlySpan<byte> ReadBytes(scoped ref ByteReader from)
-    {
-        ulong length = ReadVarint(ref from);
-        return from.Take(length > int.MaxValue ? -1 : (int)length);
-    }
-
     private static bool TryReadExtension(scoped ref ByteReader from, out RowKind kind, out ItemAttributes item)
     {
-        ulong first = ReadVarint(ref from), rest = first >> 1;
+        ulong first = Varint.Read(ref from), rest = first >> 1;
         if ((first & 1) != 0)
         {
             (kind, item) = ((RowKind)rest, default);

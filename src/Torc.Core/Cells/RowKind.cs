@@ -20,4 +20,7 @@ public enum RowKind : byte
 
     /// <summary>Words to complete what a user types, packed as a list.</summary>
     Suggestions = 9,
+
+    /// <summary>Samples in time, in blocks that are packed as a list.</summary>
+    Series = 10,
 }

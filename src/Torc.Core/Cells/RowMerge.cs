@@ -104,7 +104,7 @@ public static class RowMerge
         bool isShort = RowCodec.IsShort(head, survey.CellCount, survey.ValueVersion == head.Max);
         RowCodec.WriteHead(into, head, isShort);
         if (!isShort)
-            RowCodec.WriteVarint(into, (ulong)survey.CellCount);
+            Varint.Write(into, (ulong)survey.CellCount);
         var pairs = new CellPairs(left, right);
         while (pairs.MoveNext())
         {

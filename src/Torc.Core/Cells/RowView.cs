@@ -282,7 +282,7 @@ public ref struct RowView
 
     private static bool IsCanonicalGeneral(scoped ref ByteReader from, scoped in RowHead head, bool reachesMax)
     {
-        ulong count = RowCodec.ReadVarint(ref from);
+        ulong count = Varint.Read(ref from);
         if (from.Failed || count > (ulong)from.Remaining)
             return false;
         RowCell previous = default, value = default, changes = default;
@@ -371,7 +371,7 @@ public ref struct RowView
             row.Read(out _head, out _from, out _changes);
             _isShort = row.IsShort;
             _namesChanges = _head.Kind != RowKind.None && RowCodec.HasChanges(row._encoded[0]);
-            Left = _isShort ? (_head.Kind == RowKind.None ? 0 : 1) + (_namesChanges ? 1 : 0) : (int)RowCodec.ReadVarint(ref _from);
+            Left = _isShort ? (_head.Kind == RowKind.None ? 0 : 1) + (_namesChanges ? 1 : 0) : (int)Varint.Read(ref _from);
         }
 
         /// <summary>Cells not visited yet.</summary>

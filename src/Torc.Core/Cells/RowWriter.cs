@@ -54,7 +54,7 @@ public static class RowWriter
     {
         Check.That(version.IsValid && baseVersion.IsValid && baseVersion < version && deadlineMs >= 0 && kind != RowKind.None);
         RowCodec.WriteHead(to, new RowHead(version, baseVersion, kind, version, deadlineMs), isShort: false);
-        RowCodec.WriteVarint(to, 0);
+        Varint.Write(to, 0);
         return version;
     }
 
@@ -69,7 +69,7 @@ public static class RowWriter
         var head = new RowHead(version, content, row.Kind, version, deadlineMs, row.Attributes);
         bool namesChanges = row.NamesChanges;
         RowCodec.WriteHead(to, head, isShort: false);
-        RowCodec.WriteVarint(to, namesChanges ? 2UL : 1UL);
+        Varint.Write(to, namesChanges ? 2UL : 1UL);
         if (namesChanges)
             RowCodec.WriteCell(to, head, new RowCell(RowKind.None, default, content, false, row.Changes));
         RowCodec.WriteCell(to, head, new RowCell(row.Kind, default, content, false, row.Value));
@@ -113,7 +113,7 @@ public static class RowWriter
         ReadOnlySpan<byte> head = row.Encoded[..^rest.Remaining];
         to.WriteByte((byte)(head[0] | RowCodec.BaseAtMaxWithChanges << RowCodec.BaseTagShift));
         to.Write(head[1..]);
-        RowCodec.WriteVarint(to, (ulong)changes.Length);
+        Varint.Write(to, (ulong)changes.Length);
         to.Write(changes);
         to.Write(rest.TakeRest());
     }
@@ -153,7 +153,7 @@ public static class RowWriter
         RowCodec.WriteHead(to, head, isShort);
         if (isShort)
             return row.MaxVersion;
-        RowCodec.WriteVarint(to, (ulong)count);
+        Varint.Write(to, (ulong)count);
         foreach (RowCell cell in row.WithoutElements.Cells)
         {
             if (IsListed(cell, head))

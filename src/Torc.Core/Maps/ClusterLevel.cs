@@ -64,5 +64,8 @@ public static class ClusterLevel
     /// <summary>From this level on requests on a hot key share their way, and nodes tell each other their hot keys.</summary>
     public const byte HotKeys = 5;
 
+    /// <summary>Replicas keep rosters for watchers.</summary>
+    public const byte Rosters = 5;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

@@ -32,7 +32,7 @@ internal sealed class CommandRights
 
     /// <summary>In the order of Redis.</summary>
     public static IReadOnlyList<string> Categories { get; } =
-        "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting json search".Split(' ');
+        "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting json search timeseries".Split(' ');
 
     /// <summary>Begin with all or nothing; none that a later one overrules by name.</summary>
     public IReadOnlyList<string> Rules => _rules;

@@ -122,6 +122,9 @@ internal sealed class User
     /// <summary>Whether a command may read keys whose names it makes as it goes: <c>SORT … BY</c>.</summary>
     public bool MayReadAllKeysWith(CommandSpec spec, CommandBuffer arguments) => _selectors.Exists(selector => selector.ReadsAllKeys && selector.Judge(spec, arguments, 0).IsNone);
 
+    /// <summary>Whether a command may read a key that it has found by itself.</summary>
+    public bool MayReadWith(CommandSpec spec, CommandBuffer arguments, byte[] key) => _selectors.Exists(selector => selector.AllowsKey(key, KeyRights.Read) && selector.Judge(spec, arguments, 0).IsNone);
+
     /// <summary>Whether a command may use all keys that begin so.</summary>
     public bool MayUsePrefixWith(CommandSpec spec, CommandBuffer arguments, ReadOnlySpan<byte> prefix, KeyRights needed)
     {

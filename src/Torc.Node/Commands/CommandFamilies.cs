@@ -16,6 +16,7 @@ using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Restoring;
 using Torc.Node.Commands.Scripts;
 using Torc.Node.Commands.Search;
+using Torc.Node.Commands.Series;
 using Torc.Node.Commands.Server;
 using Torc.Node.Commands.Sets;
 using Torc.Node.Commands.SortedSets;
@@ -27,6 +28,7 @@ using Torc.Node.Commands.Strings.Bits;
 using Torc.Node.Commands.Suggestions;
 using Torc.Node.Commands.Units;
 using Torc.Node.Commands.Users;
+using Torc.Node.Commands.Watching;
 using Torc.Node.Jobs;
 
 namespace Torc.Node.Commands;
@@ -87,6 +89,8 @@ public static class CommandFamilies
         .. JsonArrayCommands.Specs,
         .. JsonManyCommands.Specs,
         .. SuggestionCommands.Specs,
+        .. SeriesCommands.Specs,
+        WatchCommand.Spec,
         .. SortCommand.Specs,
         .. SearchCommands.Specs,
         .. ExistenceCommands.Specs,

@@ -49,12 +49,12 @@ public static class InternalCommands
     /// <summary><c>torc.set</c>: SET for a value that moves here, of which its command tells subscribers.</summary>
     public const string Set = "torc.set";
 
-    /// <summary><c>torc.tick</c>: a plan looks again with the next tick of this node.</summary>
+    /// <summary><c>torc.tick [ms]</c>: a plan looks again with the next tick of this node, or with the first after so long.</summary>
     public const string Tick = "torc.tick";
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        new() { Name = Tick, Arity = 1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Is answered with the next tick." },
+        new() { Name = Tick, Arity = -1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Is answered with the next tick." },
         PartCommand.Spec,
         LongSet.Spec,
         SetCommands.Specs.First() with { Name = Set, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory },

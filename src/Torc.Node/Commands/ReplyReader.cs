@@ -41,6 +41,14 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply)
         return value;
     }
 
+    /// <summary>The text of an error.</summary>
+    public ReadOnlySpan<byte> Error()
+    {
+        ReadOnlySpan<byte> text = ErrorText(_rest);
+        _rest = _rest[(1 + text.Length + 2)..];
+        return text;
+    }
+
     /// <summary>A string that holds an integer.</summary>
     public ulong BulkNumber()
     {

@@ -3,7 +3,7 @@
 // Invariant: what a caller sees of a (keyspace, partition) is every row joined with the partition's floor (a delete of
 // everything older; see Floors), so that a FLUSHDB needs no visit to each key. Rows that the floor covers are never stored.
 //
-// Invariant: the row, its hash in the Merkle tree and its entries in indexes change in one step. Nothing else writes replicated rows.
+// Invariant: the row, its hash in the Merkle tree and its entries in indexes and rosters change in one step. Nothing else writes replicated rows.
 //
 // Invariant: a change of a key without a record is joined with a delete at the partition's garbage floor: so the tombstones that were collected below it go on
 // covering what they covered. Reads see no record there, which to them is the same.
@@ -13,7 +13,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
-using Torc.Node.Indexes;
 using Torc.Node.Parts;
 using Torc.Node.Repair;
 using Torc.Storage;
@@ -38,7 +37,7 @@ internal sealed class LocalRows(
     /// <summary>Hears of each tombstone of users.</summary>
     public required YoungTombstones Young { private get; init; }
 
-    public required ShardIndexes Indexes { get; init; }
+    public required RowFollowers Followers { get; init; }
 
     /// <summary>The client of this node whose change is being stored; 0: another one's.</summary>
     public long Author { get; set; }
@@ -66,7 +65,7 @@ internal sealed class LocalRows(
             if (store.DropPartition(keyspace, partition) != PutOutcome.Done)
                 return false;
             trees.OnDropped(keyspace, partition);
-            Indexes.OnEmptied(keyspace, partition);
+            Followers.OnEmptied(keyspace, partition);
         }
         parted.OnEmptied(partition);
         return true;
@@ -269,7 +268,7 @@ internal sealed class LocalRows(
             return false;
         outbox.Observe(store.AppendedOffset);
         trees.Removed(key, before);
-        Indexes.OnForgotten(key);
+        Followers.OnForgotten(key);
         return true;
     }
 
@@ -380,7 +379,7 @@ internal sealed class LocalRows(
     public void OnComplete(ushort partition)
     {
         _damaged.OnComplete(partition);
-        Indexes.OnComplete(partition);
+        Followers.OnComplete(partition);
     }
 
     /// <summary>A scan reads a record. False: it is no row. Then, as when the record could not be read at all, see <see cref="OnUnreadable"/>.</summary>
@@ -402,7 +401,7 @@ internal sealed class LocalRows(
         if (!_damaged.OnRead(key, record.Offset))
             return;
         trees.OnReadable(key.Keyspace, key.Partition);
-        Indexes.OnReadable(key.Keyspace, key.Partition);
+        Followers.OnReadable(key.Keyspace, key.Partition);
     }
 
     private FindOutcome OnDamaged(in RecordKey key)
@@ -422,7 +421,7 @@ internal sealed class LocalRows(
         if (floors.Of(keyspace, partition).Version == before)
             return;
         trees.OnFloorRaised(keyspace, partition);
-        Indexes.OnEmptied(keyspace, partition);
+        Followers.OnEmptied(keyspace, partition);
         parted.OnEmptied(partition);
     }
 
@@ -431,7 +430,7 @@ internal sealed class LocalRows(
         (ulong before, ulong after) = trees.HashesOf(key, current, row);
         bool isOfUsers = IsOfUsers(key.Keyspace), isTombstone = IsTombstone(row);
         bool forgets = _isOnlyCopy || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
-        bool hasSameContent = Indexes.Follow(key.Keyspace) && current.ContentVersion == row.ContentVersion;
+        bool hasSameContent = Followers.Indexes.Follow(key.Keyspace) && current.ContentVersion == row.ContentVersion;
         if (current.NamesChanges && !row.NamesChanges)
             replaced.Add(key, current.Changes);
         if (forgets)
@@ -441,7 +440,7 @@ internal sealed class LocalRows(
         if (outcome == ApplyOutcome.Applied)
         {
             trees.Changed(key, before, after);
-            Indexes.OnStored(key, row, hasSameContent);
+            Followers.OnStored(key, row, hasSameContent);
             if (row.Large is not LargeEdit)
                 parted.OnReplaced(key);
             promises.OnWritten(key, row.MaxVersion);

@@ -101,8 +101,6 @@ public sealed class ShardIndexes
             Take(key.Key, key.Partition, row, defers: row.Large is not null, hasSameContent && !Stale.Has(key.Key));
     }
 
-    internal void OnForgotten(in RecordKey key) => OnStored(key, RowView.Absent, hasSameContent: false);
-
     /// <summary>A floor was raised, or the partition dropped.</summary>
     internal void OnEmptied(byte keyspace, ushort partition)
     {

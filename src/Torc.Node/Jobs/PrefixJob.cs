@@ -99,7 +99,4 @@ internal abstract class PrefixJob : ShardJob
         }
         return null;
     }
-
-    /// <summary>The client hears of it only where there is no other copy: otherwise this one has stopped counting, and the job goes there.</summary>
-    private void FailForDamage() => Fail("DAMAGED a record cannot be read from disk and no other replica has it; torc inspect says what is wrong, writing the key again replaces it");
 }

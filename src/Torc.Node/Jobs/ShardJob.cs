@@ -64,6 +64,9 @@ internal abstract class ShardJob
 
     protected void Fail(string error) => Error ??= error;
 
+    /// <summary>The client hears of it only where there is no other copy: otherwise this one has stopped counting, and the job goes there.</summary>
+    protected void FailForDamage() => Fail("DAMAGED a record cannot be read from disk and no other replica has it; torc inspect says what is wrong, writing the key again replaces it");
+
     /// <summary>Lists all live rows of a prefix.</summary>
     protected IEnumerable<Wait> ListRows(byte[] prefix, KeyListing keys)
     {

@@ -22,6 +22,7 @@ using Torc.Node.Peers.Links;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Repair;
 using Torc.Node.Requests;
+using Torc.Node.Rosters;
 using Torc.Node.Subscriptions;
 using Torc.Storage;
 using Torc.Storage.Disk;
@@ -60,7 +61,7 @@ public sealed class Shard
         Promises = new Promises(store, disk, node.Options);
         Clock.Observe(Promises.Floor);
         Replaced = new ReplacedChanges(node.Options.ChangeLifeMs * Instant.MicrosPerMs, UnsettledChanges.ClientsLifeMs * Instant.MicrosPerMs);
-        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this)) { Young = Tombstones.Young, Indexes = new ShardIndexes(this) };
+        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this)) { Young = Tombstones.Young, Followers = new(new ShardIndexes(this), new ShardRosters(this)) };
         Eviction = new ShardEviction(this);
         _told = new ToldKeys(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);
@@ -150,7 +151,9 @@ public sealed class Shard
 
     public ShardEviction Eviction { get; }
 
-    public ShardIndexes Indexes => Rows.Indexes;
+    public ShardIndexes Indexes => Rows.Followers.Indexes;
+
+    internal ShardRosters Rosters => Rows.Followers.Rosters;
 
     /// <summary>What happened to keys whose requests this shard coordinated. Read from anywhere.</summary>
     public KeyCounters Keys { get; } = new();
@@ -341,7 +344,7 @@ public sealed class Shard
         _former.Run();
         Sets.OnTick();
         Parted.OnTick();
-        Indexes.OnTick();
+        Rows.Followers.OnTick();
         HintReplay.Run();
         Relays.Run();
         if (!RemoteWrites.IsEmpty)
@@ -428,7 +431,7 @@ public sealed class Shard
             return;
         SetComplete(partition, false);
         Garbage.OnUnknown(partition);
-        Indexes.OnDamaged(partition);
+        Rows.Followers.OnDamaged(partition);
         _repair.CatchUp.OnDamaged(partition);
     }
 

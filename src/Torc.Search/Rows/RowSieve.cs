@@ -58,20 +58,20 @@ public sealed class RowSieve
         return isBeyond;
     }
 
-    /// <summary>Forgets a row that was begun and not ended.</summary>
-    internal void BeginRow()
+    /// <summary>For a row that is given cell by cell. It forgets one that was begun and not ended.</summary>
+    public void BeginRow()
     {
         _row.Clear();
         _cells = 0;
     }
 
-    internal void Add(in Cell cell)
+    public void Add(in Cell cell)
     {
         cell.Write(_row);
         _starts[++_cells] = _row.Length;
     }
 
-    internal void EndRow()
+    public void EndRow()
     {
         RowsRead++;
         ReadOnlySpan<byte> row = _row.Written;

@@ -48,7 +48,7 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
                 return (Lent(rows, alias, isKept), Derived("", alias, named.Alias ?? new Alias(named.Table.Name), catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}")), source.At).Item2);
             default:
                 var table = (NamedSource)source;
-                return Of(translation.Session.NewReader(translation.Session.FindTable(table.Table)), table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
+                return Of(translation.Session.NewReader(translation.Session.FindSource(table.Table)), table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
         }
     }
 

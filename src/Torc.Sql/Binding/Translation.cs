@@ -17,7 +17,7 @@ internal interface IBindingSession : ISessionFacts
     Database Database { get; }
 
     /// <exception cref="SqlException">There is none.</exception>
-    Table FindTable(Syntax.TableName name);
+    Table FindSource(Syntax.TableName name);
 
     TableReader NewReader(Table table);
 }

@@ -109,7 +109,11 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         };
     }
 
-    public Table FindTable(TableName name) => (name.Schema is null or "public" ? _schema.Find(name.Name, Budget) : null)
+    /// <summary>One that is to be changed.</summary>
+    public Table FindTable(TableName name) => FindSource(name) is { Series: SeriesScope.None } table ? table
+        : throw SqlException.NotSupported("a change of a series (use TS.ADD and TS.DEL)");
+
+    public Table FindSource(TableName name) => (name.Schema is null or "public" ? _schema.Find(name.Name, Budget) : null)
         ?? throw new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(name.Schema is null ? name.Name : $"{name.Schema}.{name.Name}")} does not exist", name.At)
         {
             Hint = "A table is one of CREATE TABLE, an index of FT.CREATE, or a prefix that has keys: user and \"user:\" both are the keys user:*.",

@@ -36,7 +36,7 @@ internal sealed class Schema(ISqlHost host, Store store)
 
     public Table? FindIndexed(string name) => Tables.FirstOrDefault(table => table.Name == name);
 
-    /// <summary>An index of that name; or the prefix that the name is, with a colon behind it if it ends with a letter or a digit.</summary>
+    /// <summary>An index of that name; or the prefix that the name is, with a colon behind it if it ends with a letter or a digit; or else series.</summary>
     public Table? Find(string name, Budget budget)
     {
         if (FindIndexed(name) is { } indexed)
@@ -44,7 +44,7 @@ internal sealed class Schema(ISqlHost host, Store store)
         if (_looks.TryGetValue(name, out (Table Table, long AtMicros) look) && host.MonotonicMicros - look.AtMicros < LookLifeMicros)
             return look.Table;
         byte[] prefix = Store.Word(name[^1] == '*' ? name[..^1] : char.IsLetterOrDigit(name[^1]) ? name + ":" : name);
-        if (Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { })) is not { } table)
+        if ((Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { })) ?? SeriesRows.Look(name, prefix, store)) is not { } table)
             return null;
         if (_looks.Count == LooksMax)
             _looks.Clear();

@@ -32,6 +32,14 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     }, path));
 }
 
+/// <summary>Which series a table has the samples of.</summary>
+internal enum SeriesScope
+{
+    None,
+    One,
+    Prefix,
+}
+
 /// <summary>The keys of a prefix that are of one kind, and the columns by which SQL sees them.</summary>
 internal sealed class Table
 {
@@ -56,7 +64,12 @@ internal sealed class Table
         (Columns, Key) = (columns, columns.First(static column => column.IsKey));
     }
 
+    private Table(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) => (Name, Prefix, Kind, Series, Columns, Key) = (name, prefix, DocumentKind.Hash, series, columns, columns[0]);
+
     public string Name { get; }
+
+    /// <summary>Not none: its rows are samples, and no keys (<see cref="SeriesRows"/>).</summary>
+    public SeriesScope Series { get; }
 
     public byte[] Prefix { get; }
 
@@ -85,6 +98,8 @@ internal sealed class Table
             Index = index,
             Oid = FirstOid + (birth * OidsOfTable),
         };
+
+    public static Table OfSeries(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) => new(name, prefix, series, columns);
 
     public TableColumn Find(string column, int at) => Columns.FirstOrDefault(own => own.Name == column)
         ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(column)} of relation {SqlException.Quote(Name)} does not exist", at);

@@ -13,7 +13,7 @@ internal sealed record Condition(TableColumn Column, Comparison Comparison, IRea
 /// </summary>
 internal sealed class TableReader(Table table, Schema schema, Store store, Transaction transaction, Budget budget) : IRowSource
 {
-    private const int KeysAtOnce = 500, BytesOfEntry = 100;
+    private const int KeysAtOnce = 500, BytesOfEntry = 100, SamplesAssumed = 1_000_000;
 
     /// <summary>So many times more partitions than are counted for an estimate.</summary>
     private const int EstimateDivisor = 32;
@@ -74,6 +74,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         if (Given is not null)
             return [Sift(scan, Given)];
         Ways.Add(WayOf(conditions));
+        if (table.Series != SeriesScope.None)
+            return new SeriesRows(table, scan, store, budget).Read(read => RowsRead += read);
         if (KeysOf(conditions) is { } keys)
             return Fetch(scan, keys);
         PendingRow[] pending = [.. transaction.Rows.Where(row => table.Covers(row.Key))];
@@ -93,6 +95,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     });
 
     public string WayOf(List<Condition> conditions) => conditions.Exists(IsByKey) ? "by key"
+        : table.Series != SeriesScope.None ? "a range of time in each series that key and labels choose"
         : table.Index is null ? $"all keys of the prefix {System.Text.Encoding.UTF8.GetString(table.Prefix)}"
         : conditions.FindAll(IsIndexed) is { Count: > 0 } served ? $"index {table.Index.Name} on {string.Join(", ", served.Select(static condition => condition.Column.Name).Distinct())}"
         : $"all rows of index {table.Index.Name}";
@@ -169,6 +172,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     {
         if (Given is not null || KeysOf(Conditions) is not null)
             return Given?.Count() ?? KeysOf(Conditions)!.Count();
+        if (table.Series != SeriesScope.None)
+            return Math.Min(SamplesAssumed, Limit);
         int partitions = Math.Max(schema.Partitions / EstimateDivisor, 1);
         RowScan counting = ScanOf([], Conditions, isWhole: false) with { Sums = [new RowSum(Summing.Rows, 0)] };
         long counted = store.Scan(table.Index, table.Prefix, counting, 0, partitions, budget)?.Sum(static partial => Cell.At(partial.Rows.Span).Integer) ?? 0;

@@ -51,7 +51,7 @@ public sealed class UserTwinTests
         using RespClient right = redis.Connect(), own = cluster[0].Connect();
 
         own.Text(["ACL", "SETUSER", "ada", .. CommandsOf(right).Select(static command => "-" + command.Name)]).ShouldBe("OK");
-        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe([.. right.Call("ACL", "CAT").Items.Select(static item => item.Text), "json", "search"]);
+        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe([.. right.Call("ACL", "CAT").Items.Select(static item => item.Text), "json", "search", "timeseries"]);
     }
 
     /// <summary>After a login the connection is <c>default</c> again.</summary>

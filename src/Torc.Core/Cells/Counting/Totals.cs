@@ -32,7 +32,7 @@ public static class Totals
         var head = new RowHead(stamp, isLive ? row.BaseVersion : BeginAbove(row, above, stamp), RowKind.String, Version.None, 0);
         Check.That(head.Base < stamp);
         RowCodec.WriteHead(to, head, isShort: false);
-        RowCodec.WriteVarint(to, 2);
+        Varint.Write(to, 2);
         ulong began = stamp.Stamp;
         if (isLive)
         {

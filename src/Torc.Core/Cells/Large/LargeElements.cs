@@ -43,7 +43,7 @@ internal sealed class LargeElements : LargeContent
     {
         Kind = kind;
         _tree = new PageTree(kind);
-        _names = kind is RowKind.List or RowKind.Suggestions ? null : new NameIndex(count);
+        _names = ElementReader.HasNames(kind) ? new NameIndex(count) : null;
     }
 
     public override RowKind Kind { get; }

@@ -337,7 +337,7 @@ public sealed class LargeRow : LargeValue
             return rest.Complete;
         if (isRight && head.Kind == RowKind.Stream)
             return StreamHeader.IsAll(rest.TakeRest());
-        ulong header = RowCodec.ReadVarint(ref rest);
+        ulong header = Varint.Read(ref rest);
         count = (int)(header >> 1);
         return isRight && (header & 1) == 0 && rest.Complete;
     }

@@ -58,7 +58,7 @@ internal struct PackedElement
             return length <= packed.Length - at;
         }
         var rest = new ByteReader(packed[at..]);
-        ulong number = RowCodec.ReadVarint(ref rest);
+        ulong number = Varint.Read(ref rest);
         at = packed.Length - rest.Remaining;
         if (rest.Failed || number > (ulong)rest.Remaining)
             return false;

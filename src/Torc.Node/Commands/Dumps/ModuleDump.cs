@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Node.Commands.Suggestions;
+using Torc.Node.Series;
 using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Dumps;
@@ -9,18 +10,19 @@ namespace Torc.Node.Commands.Dumps;
 /// <code>
 ///  JSON document  text
 ///  suggestions    count | for each: text and a zero byte | score | payload and a zero byte
+///  series         its value as it is stored, under a type of Torc's own
 /// </code>
 /// </summary>
 internal static class ModuleDump
 {
     private const ulong End = 0, NumberPart = 2, DoublePart = 4, TextPart = 5;
 
-    private static readonly ulong JsonType = NumberOf("ReJSON-RL", version: 3), SuggestionsType = NumberOf("trietype0", version: 1);
+    private static readonly ulong JsonType = NumberOf("ReJSON-RL", version: 3), SuggestionsType = NumberOf("trietype0", version: 1), SeriesType = NumberOf("torc-tser", version: 1);
 
     public static void Write(ByteWriter to, RowKind kind, ReadOnlySpan<byte> value)
     {
-        DumpWriter.Number(to, kind == RowKind.Json ? JsonType : SuggestionsType);
-        if (kind == RowKind.Json)
+        DumpWriter.Number(to, kind switch { RowKind.Json => JsonType, RowKind.Series => SeriesType, _ => SuggestionsType });
+        if (kind != RowKind.Suggestions)
             WriteText(to, value);
         else
             WriteSuggestions(to, new ElementReader(kind, value, 0));
@@ -30,8 +32,8 @@ internal static class ModuleDump
     public static bool TryRead(ref DumpReader parts, ByteWriter value, out RowKind kind)
     {
         ulong type = parts.Number();
-        kind = type == JsonType ? RowKind.Json : RowKind.Suggestions;
-        bool isRead = type == JsonType ? TryReadDocument(ref parts, value) : type == SuggestionsType && TryReadSuggestions(ref parts, value);
+        kind = type == JsonType ? RowKind.Json : type == SeriesType ? RowKind.Series : RowKind.Suggestions;
+        bool isRead = type == JsonType ? TryReadDocument(ref parts, value) : type == SeriesType ? TryReadSeries(ref parts, value) : type == SuggestionsType && TryReadSuggestions(ref parts, value);
         return isRead && parts.Number() == End && parts.IsComplete;
     }
 
@@ -72,6 +74,13 @@ internal static class ModuleDump
         {
             return false;
         }
+    }
+
+    private static bool TryReadSeries(ref DumpReader parts, ByteWriter value)
+    {
+        byte[] packed = ReadText(ref parts);
+        value.Write(packed);
+        return SeriesRow.IsRight(packed);
     }
 
     private static bool TryReadSuggestions(ref DumpReader parts, ByteWriter value)

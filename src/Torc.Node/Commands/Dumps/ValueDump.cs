@@ -51,7 +51,7 @@ internal static class ValueDump
         RowKind.Hash => DumpType.Hash,
         RowKind.SortedSet => DumpType.SortedSet,
         RowKind.Stream => DumpType.Stream,
-        RowKind.Json or RowKind.Suggestions => DumpType.Module,
+        RowKind.Json or RowKind.Suggestions or RowKind.Series => DumpType.Module,
         _ => throw new InvariantException($"no dump of {kind}"),
     };
 

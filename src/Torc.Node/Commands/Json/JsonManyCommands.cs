@@ -36,7 +36,7 @@ internal static class JsonManyCommands
         }
     }
 
-    private static bool CheckTriples(Request request, ByteWriter reply)
+    public static bool CheckTriples(Request request, ByteWriter reply)
     {
         if (request.Arguments.Count % 3 != 1)
             reply.Error(CommandErrors.WrongArgumentCount(request.Spec));

@@ -10,7 +10,7 @@ internal static class CollectionEncoding
     public static ReadOnlySpan<byte> Of(scoped in RowView row, long wallMs)
     {
         RowKind kind = row.Kind;
-        if (kind is RowKind.Json or RowKind.Suggestions)
+        if (kind is RowKind.Json or RowKind.Suggestions or RowKind.Series)
             return "raw"u8;
         if (kind == RowKind.Stream)
             return "stream"u8;

@@ -23,7 +23,7 @@ internal static class ExistenceCommands
     ];
 
     /// <summary>Names of kinds as TYPE answers and SCAN TYPE takes them; by the kind's number.</summary>
-    public static readonly IReadOnlyList<string> KindNames = ["none", "string", "hash", "set", "zset", "list", "counter", "stream", "ReJSON-RL", "trietype0"];
+    public static readonly IReadOnlyList<string> KindNames = ["none", "string", "hash", "set", "zset", "list", "counter", "stream", "ReJSON-RL", "trietype0", "TSDB-TYPE"];
 
     private static CommandSpec Deleting(string name, string since, IReadOnlyList<string> categories, CommandFlags flags, string summary) => new()
     {

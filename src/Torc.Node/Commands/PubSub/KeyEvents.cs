@@ -3,6 +3,7 @@ using Torc.Core.Cells;
 using Torc.Node.Commands.HotKeys;
 using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Restoring;
+using Torc.Node.Commands.Series;
 using Torc.Node.Commands.Strings;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Subscriptions;
@@ -97,6 +98,17 @@ internal static class KeyEvents
         (KeyEventKinds.Module, "json.mset", JsonManyCommands.SetOne),
         (KeyEventKinds.Module, "ft.sugadd", "ft.sugadd"),
         (KeyEventKinds.Module, "ft.sugdel", "ft.sugdel"),
+        (KeyEventKinds.Module, "ts.create", "ts.create"),
+        (KeyEventKinds.Module, "ts.alter", "ts.alter"),
+        (KeyEventKinds.Module, "ts.add", $"{SampleWrites.Add} {SampleWrites.AddMany}"),
+        (KeyEventKinds.Module, "ts.incrby", SampleWrites.Increase),
+        (KeyEventKinds.Module, "ts.decrby", SampleWrites.Decrease),
+        (KeyEventKinds.Module, "ts.del", SampleWrites.Delete),
+        (KeyEventKinds.Module, "ts.add:dest", RollUpCommands.Take),
+        (KeyEventKinds.Module, "ts.createrule:src", ""),
+        (KeyEventKinds.Module, "ts.createrule:dest", ""),
+        (KeyEventKinds.Module, "ts.deleterule:src", ""),
+        (KeyEventKinds.Module, "ts.deleterule:dest", ""),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];

@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Node.Commands.Dumps;
 using Torc.Node.Commands.Suggestions;
+using Torc.Node.Series;
 using Torc.Search.Json;
 
 namespace Torc.Node.Commands.Restoring;
@@ -56,6 +57,7 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
         RowKind.String => true,
         RowKind.Json => IsDocument(value.Span),
         RowKind.Suggestions => PackedCheck.IsRight(Kind, value) && AreSuggestions(new ElementReader(Kind, value.Span, 0)),
+        RowKind.Series => SeriesRow.IsRight(value),
         _ => PackedCheck.IsRight(Kind, value),
     };
 

@@ -32,7 +32,7 @@ internal static class AdministrationCommands
             Syntax = "<subcommand>", Summary = "A container for module commands.",
             Subcommands =
             [
-                Make("module|list", "4.0.0", static (in context) => Modules.Write(context.Reply, context.Session.Protocol), "Returns ReJSON and search, whose commands are built in.") with { Arity = 2, Tips = CommandTips.AnyOrder },
+                Make("module|list", "4.0.0", static (in context) => Modules.Write(context.Reply, context.Session.Protocol), "Returns ReJSON, search and timeseries, whose commands are built in.") with { Arity = 2, Tips = CommandTips.AnyOrder },
                 HelpCommand.Make("module", "5.0.0", CategoryNames.Slow, ModuleHelp, "server"),
             ],
         },

@@ -8,7 +8,7 @@ internal static class Modules
     /// <summary>8.2.0, whose commands and replies are followed.</summary>
     private const int Version = 80200;
 
-    private static readonly (string Name, string Category)[] All = [("ReJSON", "json"), ("search", "search")];
+    private static readonly (string Name, string Category)[] All = [("ReJSON", "json"), ("search", "search"), ("timeseries", "timeseries")];
 
     /// <summary>The ACL category of a module's commands; null: there is no such module.</summary>
     public static string? CategoryOf(string name) => Array.Find(All, module => module.Name == name).Category;

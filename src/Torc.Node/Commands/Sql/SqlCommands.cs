@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Node.Access;
 using Torc.Node.Commands.Search;
+using Torc.Node.Commands.Series;
 using Torc.Node.Indexes;
 using Torc.Protocols.Resp;
 using Torc.Search.Rows;
@@ -20,6 +21,7 @@ internal static class SqlCommands
         "INDEXES", "    Return the number of partitions, and the definition of each index that this user may read.",
         "INDEX <index> <scan> <first-partition> <count> <timeout-ms>", "    Scan the documents of an index in some partitions.",
         "PREFIX <prefix> <scan> <first-partition> <count> <timeout-ms>", "    Scan the keys of a prefix in some partitions.",
+        "SERIES <prefix>", "    Return the series of a prefix, with their labels.",
     ];
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -54,6 +56,11 @@ internal static class SqlCommands
                 {
                     MakePlan = static () => new RowsPlan(isOfIndex: false),
                     MakeJob = static () => new PrefixRowsJob(),
+                },
+                Make(Rows + "|series", 3, "prefix", "Returns the series of a prefix, with their labels.") with
+                {
+                    MakePlan = static () => new SeriesReadPlan(SeriesAnswer.Labels),
+                    MakeJob = static () => new SeriesListJob(isOfPrefix: true),
                 },
                 HelpCommand.Make(Rows, "", CategoryNames.Slow, Help, SearchCommands.Group),
             ],

@@ -73,7 +73,7 @@ public sealed class RowDecodeHostileTests
     [InlineData("0E00010000", "attributes that are cut off")]
     [InlineData("0E1131", "valid: a JSON document", true)]
     [InlineData("0E0F31", "an early kind in the extension")]
-    [InlineData("0E1531", "a kind that nobody knows")]
+    [InlineData("0E1731", "a kind that nobody knows")]
     [InlineData("8A010001610000", "changes with a sub-key")]
     public void Shapes_that_are_refused(string hex, string why, bool valid = false) =>
         RowView.TryDecode(new Version(7, 3), Convert.FromHexString(hex), out _).ShouldBe(valid, why);

@@ -20,7 +20,7 @@ public sealed class EveryCommandTests
         "user none on nopass ~* &* -@all",
         "user no-keys on nopass ~other:* &* +@all",
         "user no-channels on nopass ~* &other:* +@all",
-        .. Commands.Select(static spec => $"user only-{spec.Name} on nopass ~{Secret} &{Secret} +{spec.Name}"),
+        .. Commands.Select(static spec => $"user only-{spec.Name} on nopass ~{Secret}* &{Secret} +{spec.Name}"),
         .. Commands.Select(static spec => $"user but-{spec.Name} on nopass ~* &* +@all -{spec.Name}"),
     ]))).ShouldBeNull();
 

@@ -6,7 +6,7 @@ using Torc.Simulator.Runs;
 
 namespace Torc.Tests.Simulator.Runs;
 
-/// <summary>Clients query while nodes fail and partitions move: answers are right, and afterwards indexes agree with their rows.</summary>
+/// <summary>Clients query and watch while nodes fail and partitions move: answers are right, and afterwards indexes agree with their rows and watchers with the store.</summary>
 public sealed class IndexTests
 {
     private const long DurationMicros = 15_000_000;
@@ -21,5 +21,6 @@ public sealed class IndexTests
         RunResult result = SimulationRun.Run(RunPlan.Of(seed, IndexWorkload.Into(settings, new SeededRandom(seed)), DurationMicros));
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
         result.Queries.ShouldBeGreaterThan(20);
+        (result.Watched.Answers - result.Watched.Resets).ShouldBeGreaterThan(20);
     }
 }

@@ -1,0 +1,40 @@
+namespace Torc.Base;
+
+/// <summary>Numbers of up to 63 bits, seven in each byte, the lowest first. A set high bit says that more follow. Each number has one spelling.</summary>
+public static class Varint
+{
+    private const int BytesMax = 9;
+
+    /// <summary>Any other spelling fails the reader.</summary>
+    public static ulong Read(scoped ref ByteReader from)
+    {
+        ulong value = 0;
+        for (int index = 0; index < BytesMax; index++)
+        {
+            byte part = from.ReadByte();
+            value |= (ulong)(part & 0x7F) << (7 * index);
+            if ((part & 0x80) != 0)
+                continue;
+            if (part == 0 && index > 0)
+                break;
+            return value;
+        }
+        from.Take(-1);
+        return 0;
+    }
+
+    public static void Write(ByteWriter to, ulong value)
+    {
+        Check.That(value <= long.MaxValue);
+        for (; value >= 0x80; value >>= 7)
+            to.WriteByte((byte)(value | 0x80));
+        to.WriteByte((byte)value);
+    }
+
+    /// <summary>Bytes that have their length in front.</summary>
+    public static ReadOnlySpan<byte> ReadBytes(scoped ref ByteReader from)
+    {
+        ulong length = Read(ref from);
+        return from.Take(length > int.MaxValue ? -1 : (int)length);
+    }
+}
