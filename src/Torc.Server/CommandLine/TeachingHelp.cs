@@ -64,6 +64,7 @@ internal sealed class TeachingHelp : SynchronousCommandLineAction
             "torc ring                         each node's share of the ring",
             "torc ring --json | jq '.partitions[] | select(.firstSlot <= 866 and .lastSlot >= 866)'",
         ],
+        ["config"] = Configuration.ConfigurationCommand.Examples,
         ["hotkeys"] = HotKeys.HotKeysCommand.Examples,
         ["backup"] = Backups.Asking.BackupCommand.Examples,
         ["restore"] = Restores.RestoreCommand.Examples,

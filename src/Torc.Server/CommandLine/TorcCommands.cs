@@ -72,6 +72,7 @@ public static class TorcCommands
             CertificatesCommand.Make(),
             CliCommand.Make(),
             SqlCommand.Make(),
+            Configuration.ConfigurationCommand.Make(),
             StatusCommand.Make(),
             RingCommand.Make(),
             Backups.Asking.BackupCommand.Make(),

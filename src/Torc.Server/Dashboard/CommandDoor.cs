@@ -1,10 +1,7 @@
-using System.Net;
 using System.Text.Json;
 using Torc.Node.Access;
 using Torc.Server.Hosting;
 using Torc.Server.Http;
-using Torc.Server.Sql;
-using Torc.Server.Tls;
 using Torc.Sql;
 
 namespace Torc.Server.Dashboard;
@@ -20,7 +17,6 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
 
     private const int BodyBytesMax = 64 * 1024;
 
-    /// <summary>Each has a thread of the pool while it waits.</summary>
     private const int SessionsMax = 4;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
@@ -57,11 +53,11 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
         context.Response.Headers.XContentTypeOptions = "nosniff";
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         patience.CancelAfter(Patience);
-        Caller caller = CallerOf(context);
+        var caller = Caller.Of(context, host);
         IResult result;
         try
         {
-            result = VisitOf(caller).Refusal(host.Settings.Now, Access.IsOpen) is { } refusal ? Refused(StatusCodes.Status403Forbidden, refusal)
+            result = caller.Visit.Refusal(host.Settings.Now, Access.IsOpen) is { } refusal ? Refused(StatusCodes.Status403Forbidden, refusal)
                 : host is not { IsServing: true, IsStopping: false } ? Refused(StatusCodes.Status503ServiceUnavailable, "The node starts or stops.")
                 : await answer(caller, patience.Token);
         }
@@ -73,7 +69,7 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
     }
 
     private async Task<IResult> Introduce(Caller caller, CancellationToken cancelled) =>
-        await As(caller, session => new Visitor(session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null, [.. Commands.Keys.Where(session.Login.May)]), cancelled) is { } visitor
+        await As(caller, session => Task.FromResult(new Visitor(session.Login.UserText, caller.IsGuest && caller.Certificate?.User is null, [.. Commands.Keys.Where(session.Login.May)])), cancelled) is { } visitor
             ? TypedResults.Json(visitor, DashboardJson.Default.Visitor)
             : Unknown(caller);
 
@@ -105,46 +101,19 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
     }
 
     /// <summary>Null: the visitor could not log in.</summary>
-    private async Task<T?> As<T>(Caller caller, Func<VisitorSession, T> use, CancellationToken cancelled)
+    private async Task<T?> As<T>(Caller caller, Func<VisitorSession, Task<T>> use, CancellationToken cancelled)
         where T : class
     {
         await _places.WaitAsync(cancelled);
         try
         {
-            ConnectionInfo ends = caller.Context.Connection;
-            var connection = new InnerConnection(host.OpenClient, host.Parts.Clients, caller.Login.Address, $"{new IPEndPoint(ends.LocalIpAddress ?? IPAddress.None, ends.LocalPort)}", caller.Certificate);
-            using var session = new VisitorSession(connection, cancelled);
-            return session.TryLogIn(caller.Login) ? use(session) : null;
+            using VisitorSession session = caller.Open(host, "dashboard", cancelled);
+            return await session.TryLogIn(caller.Login) ? await use(session) : null;
         }
         finally
         {
             _places.Release();
         }
-    }
-
-    private Caller CallerOf(HttpContext context)
-    {
-        HttpCaller login = HttpGate.CallerOf(context);
-        CertifiedVisitor? certificate = context.Features.Get<CertifiedVisitor>();
-
-        // A node shows its certificate when it passes on a visitor's command, who is not to become the user that it names.
-        return new Caller(context, login, certificate is { IsNode: true } ? certificate with { User = null } : certificate, Access.NeedsNoPassword(login.Password is null ? "default" : login.User!));
-    }
-
-    private static Visit VisitOf(Caller caller)
-    {
-        IHeaderDictionary headers = caller.Context.Request.Headers;
-        return new Visit
-        {
-            HasMark = headers.ContainsKey(Visit.Mark),
-            Origin = headers.Origin.ToString(),
-            FetchSite = headers["Sec-Fetch-Site"].ToString(),
-            Host = caller.Context.Request.Host,
-            IsLocal = caller.Context.Connection.RemoteIpAddress is { } address && Exposure.IsLoopback(address)
-                && !headers.ContainsKey("Forwarded") && !headers.ContainsKey("X-Forwarded-For") && !headers.ContainsKey("X-Real-IP"),
-            HasCertificate = caller.Certificate is not null,
-            IsGuest = caller.IsGuest,
-        };
     }
 
     private static async Task<CommandWish?> Read(HttpContext context, CancellationToken cancelled)
@@ -162,7 +131,4 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
     private static IResult Unknown(Caller caller) => Refused(StatusCodes.Status401Unauthorized, caller.Login.Password is null ? "Log in first." : "The name or the password is wrong, or the user is off.");
 
     private static IResult Refused(int code, string why) => TypedResults.Text(why + "\n", statusCode: code);
-
-    /// <param name="IsGuest">See <see cref="Visit.IsGuest"/>.</param>
-    private sealed record Caller(HttpContext Context, HttpCaller Login, CertifiedVisitor? Certificate, bool IsGuest);
 }

@@ -36,24 +36,29 @@ internal sealed record Visit
 
     /// <summary>Why no command is run, as a sentence; null when it is up to the user's rights.</summary>
     /// <param name="isOpen">The node asks for no password.</param>
-    internal string? Refusal(SettingValues settings, bool isOpen)
+    internal string? Refusal(SettingValues settings, bool isOpen) => IsFromOtherSite ? "Commands are run for the dashboard's own page only."
+        : settings.Get(DashboardSettings.Commands) == GuestChoice.Off ? "This node runs no commands for the dashboard: dashboard-commands is off."
+        : HasCertificate ? null
+        : GuestRefusal(settings, isOpen, DashboardSettings.Commands);
+
+    /// <summary>The same for a watcher. It needs no mark, which a browser's EventSource cannot send: it changes nothing, and another site cannot read the answer.</summary>
+    internal string? WatchRefusal(SettingValues settings, bool isOpen) => settings.Get(DashboardSettings.Watch) == GuestChoice.Off ? "This node tells no keys over HTTP: http-watch is off."
+        : !IsLocal && TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required && TlsSettings.ModeOf(settings, TlsSettings.Http) != TlsMode.Required
+            ? $"Clients of this node have to use TLS, and the HTTP port does not ask for it: see {TlsSettings.Http.Name}."
+        : HasCertificate ? null
+        : GuestRefusal(settings, isOpen, DashboardSettings.Watch);
+
+    private string? GuestRefusal(SettingValues settings, bool isOpen, Setting<GuestChoice> guests)
     {
-        GuestChoice choice = settings.Get(DashboardSettings.Commands);
-        if (IsFromOtherSite)
-            return "Commands are run for the dashboard's own page only.";
-        if (choice == GuestChoice.Off)
-            return "This node runs no commands for the dashboard: dashboard-commands is off.";
-        if (HasCertificate)
-            return null;
         if (TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required && settings.Get(TlsSettings.ClientCertificates) == CertificateDemand.Yes)
             return "Clients of this node have to show a certificate, and this browser has shown none. The HTTP port asks for one with tls-auth-http = optional.";
         if (isOpen && !IsLocal && settings.Get(TlsSettings.ProtectedMode) == SwitchChoice.On)
             return $"{Exposure.Denial}.";
         if (!IsGuest)
             return null;
-        if (!IsLocal && choice != GuestChoice.Any)
-            return "Without a password, commands are run for visitors from the node's own machine only. Give the cluster a password, or set dashboard-commands = any.";
-        return IsOwnName(settings) ? null : "Without a password, commands are not run under a name that the node does not know as its own. Open the dashboard by the node's address, or give the cluster a password.";
+        if (!IsLocal && settings.Get(guests) != GuestChoice.Any)
+            return $"Without a password, commands are run for visitors from the node's own machine only. Give the cluster a password, or set {guests.Name} = any.";
+        return IsOwnName(settings) ? null : "Without a password, commands are not run under a name that the node does not know as its own. Use the node's address, or give the cluster a password.";
     }
 
     /// <summary>Whoever owns any other name can point it at this node, and his page is then of the same site (DNS rebinding).</summary>

@@ -7,24 +7,24 @@ using Torc.Server.Sql;
 
 namespace Torc.Server.Dashboard;
 
-/// <summary>A visitor as a client of the node, for one request: it logs in, is judged and is audited as any other. Its calls wait.</summary>
+/// <summary>A visitor as a client of the node, for one request: it logs in, is judged and is audited as any other.</summary>
 internal sealed class VisitorSession : IDisposable
 {
     private readonly InnerConnection _connection;
     private readonly CancellationTokenRegistration _ending;
 
-    /// <param name="ended">Ends a call that waits, with the exception of <see cref="InnerConnection.Call"/>.</param>
-    internal VisitorSession(InnerConnection connection, CancellationToken ended)
+    /// <param name="ended">Ends a call that waits, with the exception of <see cref="InnerConnection.CallAsync"/>.</param>
+    internal VisitorSession(InnerConnection connection, string door, CancellationToken ended)
     {
         _connection = connection;
-        connection.Client.Session.LibraryName = "dashboard";
-        _ending = ended.Register(() => connection.Client.End("the dashboard waits no longer"));
+        connection.Client.Session.LibraryName = door;
+        _ending = ended.Register(() => connection.Client.End("the visitor waits no longer"));
     }
 
     internal Login Login => _connection.Client.Session.Login;
 
     /// <summary>False: a password is missing or wrong.</summary>
-    internal bool TryLogIn(HttpCaller caller)
+    internal async Task<bool> TryLogIn(HttpCaller caller)
     {
         if (caller.Password is null && !Login.IsIn)
             return false;
@@ -38,16 +38,19 @@ internal sealed class VisitorSession : IDisposable
             hello.Bulk(caller.User!);
             hello.Bulk(caller.Password);
         }
-        return !Call(hello).IsError;
+        return !(await _connection.CallAsync(hello.WrittenMemory)).IsError;
     }
 
-    internal NodeAnswer Run(int node, IReadOnlyList<string> words)
+    internal async Task<RespValue> Call(string[] words)
     {
         using var command = new ByteWriter();
-        command.ArrayHeader(words.Count);
-        foreach (string word in words)
-            command.Bulk(word);
-        RespValue reply = Call(command);
+        command.Command(words);
+        return await _connection.CallAsync(command.WrittenMemory);
+    }
+
+    internal async Task<NodeAnswer> Run(int node, string[] words)
+    {
+        RespValue reply = await Call(words);
         if (reply.IsError)
             return new NodeAnswer(node, null, reply.Text);
         using var json = new ByteWriter();
@@ -60,6 +63,4 @@ internal sealed class VisitorSession : IDisposable
         _ending.Dispose();
         _connection.Client.End("it left");
     }
-
-    private RespValue Call(ByteWriter command) => _connection.Call(command.Written, 1, static () => false)[0];
 }

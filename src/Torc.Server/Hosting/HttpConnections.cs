@@ -14,7 +14,7 @@ internal sealed class HttpEndPoint(IPEndPoint at, Socket listening) : IPEndPoint
 
 /// <summary>
 /// The connections of the HTTP port, on Kestrel's own transport. One more than there are places for ends the oldest: a request takes milliseconds here, so the
-/// oldest is idle, and a probe always gets in.
+/// oldest is idle or a watcher that will come back, and a probe always gets in.
 /// </summary>
 internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
@@ -24,6 +24,8 @@ internal sealed class HttpConnections(int placesMax, ILogger log) : IConnectionL
 
     /// <summary>Twice the places: those that were ended need a moment.</summary>
     internal Door Door { get; } = new(2 * placesMax, Busy);
+
+    internal int PlacesMax => placesMax;
 
     public bool CanBind(EndPoint endpoint) => endpoint is HttpEndPoint;
 

@@ -170,6 +170,7 @@ internal static class ServerProcess
         web.Use(new HttpGate(host.Parts.Node.Access, host.Settings).Guard);
         HttpEndpoints.Map(web, report, survey);
         new CommandDoor(host, report, survey).Map(web);
+        new Configuration.WatchDoor(host, http.PlacesMax / 2).Map(web);
         return web;
     }
 

@@ -23,6 +23,7 @@ public static class HttpEndpoints
         ("/v1/node", "this node, as JSON"),
         ("/v1/status", "all nodes, as JSON"),
         ("/v1/ring", "partitions and who holds them, as JSON"),
+        (Configuration.WatchDoor.Path, "?prefix=P: the keys of a prefix as they change, as server-sent events"),
     ];
 
     private static string Listing { get; } = string.Concat(Routes.Select(static route => $"  {route.Path,-12}{route.Meaning}\n"));

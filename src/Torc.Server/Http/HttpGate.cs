@@ -15,6 +15,8 @@ public sealed record TellsAs(string Command);
 /// <summary>Users over HTTP: Basic authentication (RFC 7617) with the names and passwords of Redis clients, else the user whom a certificate names.</summary>
 internal sealed class HttpGate(AccessControl access, LiveSettings live)
 {
+    internal const string Challenge = "Basic realm=\"torc\", charset=\"UTF-8\"";
+
     /// <summary>To be used between routing and the routes.</summary>
     internal Task Guard(HttpContext context, RequestDelegate next)
     {
@@ -33,7 +35,7 @@ internal sealed class HttpGate(AccessControl access, LiveSettings live)
             default:
                 // The dashboard has a form of its own, and the browser is not to ask.
                 if (!context.Request.Headers.ContainsKey(Visit.Mark))
-                    context.Response.Headers.WWWAuthenticate = "Basic realm=\"torc\", charset=\"UTF-8\"";
+                    context.Response.Headers.WWWAuthenticate = Challenge;
                 return HttpEndpoints.Refuse(context, StatusCodes.Status401Unauthorized, $"give the name and password of a user who may run '{route.Command}'\n");
         }
     }

@@ -119,6 +119,7 @@ public static class SettingTable
         .. UserSettings.All,
         HotKeys.HotKeySettings.Taming,
         Dashboard.DashboardSettings.Commands,
+        Dashboard.DashboardSettings.Watch,
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,

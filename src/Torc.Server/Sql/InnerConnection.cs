@@ -9,7 +9,7 @@ using Torc.Sql;
 
 namespace Torc.Server.Sql;
 
-/// <summary>A client within the process, by which SQL reads and writes. It is listed, judged and killed as any client is. One thread at a time calls.</summary>
+/// <summary>A client within the process, by which SQL and visitors over HTTP read and write. It is listed, judged and killed as any client is. One thread at a time calls.</summary>
 internal sealed class InnerConnection
 {
     /// <summary>How soon a thread that waits notices a cancel.</summary>
@@ -40,10 +40,7 @@ internal sealed class InnerConnection
     /// <summary>See <see cref="ISqlHost.Call"/>.</summary>
     internal RespValue[] Call(ReadOnlySpan<byte> commands, int count, Func<bool> isCancelled)
     {
-        if (Client.IsClosed)
-            throw Over();
-        _commands.Writer.Write(commands);
-        _scheduler.Flush(_commands.Writer);
+        Send(commands);
         var replies = new RespValue[count];
         for (int taken = 0; taken < count;)
         {
@@ -54,18 +51,46 @@ internal sealed class InnerConnection
                 if (isCancelled())
                     Client.Act(static session => session.Unblock(withError: true, HostClock.Now));
             }
-            ReadOnlySequence<byte> bytes = read.Result.Buffer;
-            ReplyOutcome outcome = ReplyOutcome.Reply;
-            while (taken < count && (outcome = _reader.Read(ref bytes, out RespValue? reply, out _)) == ReplyOutcome.Reply)
-                replies[taken++] = reply!;
-            _replies.Reader.AdvanceTo(bytes.Start);
-            bool isRefused = outcome is not (ReplyOutcome.Reply or ReplyOutcome.NeedMore);
-            if (isRefused)
-                Client.End("a reply is too large for SQL");
-            if (taken < count && (read.Result.IsCanceled || isRefused))
-                throw Over();
+            taken += Take(read.Result, replies.AsSpan(taken));
         }
         return replies;
+    }
+
+    /// <summary>One command, without a thread that waits for it.</summary>
+    internal async Task<RespValue> CallAsync(ReadOnlyMemory<byte> command)
+    {
+        Send(command.Span);
+        var replies = new RespValue[1];
+        for (int taken = 0; taken == 0;)
+        {
+            ReadResult read = await _replies.Reader.ReadAsync();
+            await Task.Yield(); // a reply comes on an event loop, under the client's lock
+            taken = Take(read, replies);
+        }
+        return replies[0];
+    }
+
+    private void Send(ReadOnlySpan<byte> commands)
+    {
+        if (Client.IsClosed)
+            throw Over();
+        _commands.Writer.Write(commands);
+        _scheduler.Flush(_commands.Writer);
+    }
+
+    /// <summary>How many of the replies were in what has come.</summary>
+    private int Take(ReadResult read, Span<RespValue> replies)
+    {
+        ReadOnlySequence<byte> bytes = read.Buffer;
+        ReplyOutcome outcome = ReplyOutcome.Reply;
+        int taken = 0;
+        while (taken < replies.Length && (outcome = _reader.Read(ref bytes, out RespValue? reply, out _)) == ReplyOutcome.Reply)
+            replies[taken++] = reply!;
+        _replies.Reader.AdvanceTo(bytes.Start);
+        bool isRefused = outcome is not (ReplyOutcome.Reply or ReplyOutcome.NeedMore);
+        if (isRefused)
+            Client.End("a reply is too large for SQL");
+        return taken < replies.Length && (read.IsCanceled || isRefused) ? throw Over() : taken;
     }
 
     private SqlException Over() => new(SqlState.ConnectionFailure, $"the connection of SQL to the store has ended: {(Client.EndReason.Length > 0 ? Client.EndReason : "it was closed")}");

@@ -1,0 +1,36 @@
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Configuration;
+
+[Collection(SharedClusterTests.Name)]
+public sealed class ConfigCommandTests(SharedCluster shared)
+{
+    [SystemFact]
+    public void A_key_is_set_compared_and_rolled_back()
+    {
+        using RespClient client = shared.Cluster[1].Connect();
+        client.Call("SET", "cli:prod:Page", "size 10\nsort name");
+
+        Tool.RunWithInput("size 25\nsort name", "dotnet", Words("set", "cli:prod:Page", "-", "--note", "fewer [requests]")).ShouldSucceed().Output.ShouldBe("cli:prod:Page is at version 2.\n");
+        Config("diff", "cli:prod:Page").ShouldBe("- size 10\n+ size 25\n");
+        Config("delete", "cli:prod:Page").ShouldContain("version 3");
+        Config("rollback", "cli:prod:Page", "1").ShouldContain("version 4");
+        client.Text("GET", "cli:prod:Page").ShouldBe("size 10\nsort name");
+        Config("history", "cli:prod:Page").ShouldMatch(@"(?s)written by another program.*fewer \[requests\].*\(deleted\).*back to version 1");
+
+        client.Call("HSET", "cli:test:Mail", "Host", "hub");
+        Config("diff", "cli:test:", "cli:prod:").ShouldBe("- cli:test:Mail = (hash) \"Host\" \"hub\"\n+ cli:prod:Page = \"size 10\\nsort name\"\n");
+        Refusal("set", "cli:test:Mail", "x").ShouldContain("holds no string");
+        Refusal("rollback", "cli:prod:Page", "9").ShouldContain("has no version 9");
+        Refusal("get", "cli:none").ShouldContain("there is no key");
+        client.Call("DEL", "cli:prod:Page", "cli:test:Mail", "torc:history:{cli:prod:Page}").Integer.ShouldBe(3);
+    }
+
+    private string[] Words(params string[] words) => [TorcProcess.Executable, "config", .. words, $"--node=127.0.0.1:{shared.Cluster[0].Port}"];
+
+    private string Config(params string[] words) => Tool.Run("dotnet", Words(words)).ShouldSucceed().Output;
+
+    private string Refusal(params string[] words) => Tool.Run("dotnet", Words(words)) is { ExitCode: 1 } failed ? failed.Errors : "it was not refused";
+}
