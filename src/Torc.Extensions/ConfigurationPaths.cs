@@ -1,0 +1,46 @@
+using System.Text.Json;
+using Microsoft.Extensions.Configuration;
+
+namespace Torc.Extensions;
+
+/// <summary>What a key is in configuration: a string its text, JSON its members as in appsettings.json, a hash its fields, a list or a set an array.</summary>
+internal static class ConfigurationPaths
+{
+    private static readonly JsonDocumentOptions AsPeopleWrite = new() { AllowTrailingCommas = true, CommentHandling = JsonCommentHandling.Skip };
+
+    public static string Join(string path, string name) => path.Length == 0 ? name : name.Length == 0 ? path : ConfigurationPath.Combine(path, name);
+
+    /// <summary>None for a key that is gone, too long, or of another type.</summary>
+    public static KeyValuePair<string, string?>[] Of(string path, KeyChange change) => change switch
+    {
+        { Type: "string", Texts: [var text] } => text.AsSpan().TrimStart("\uFEFF \t\r\n") is ['{' or '[', ..] ? OfJson(path, text) : [new(path, text)],
+        { Type: "ReJSON-RL", Texts: [var json] } => OfJson(path, json),
+        { Type: "hash" or "zset" } => [.. change.Texts.Chunk(2).Select(pair => new KeyValuePair<string, string?>(Join(path, pair[0]), pair[1]))],
+        { Type: "list" } => OfItems(path, change.Texts),
+        { Type: "set" } => OfItems(path, change.Texts.Order(StringComparer.Ordinal)),
+        _ => [],
+    };
+
+    private static KeyValuePair<string, string?>[] OfItems(string path, IEnumerable<string> items) => [.. items.Select((item, place) => new KeyValuePair<string, string?>(Join(path, $"{place}"), item))];
+
+    /// <summary>What only begins as JSON does is a text, such as <c>{Level} {Message}</c>.</summary>
+    private static KeyValuePair<string, string?>[] OfJson(string path, string text)
+    {
+        try
+        {
+            using JsonDocument document = JsonDocument.Parse(text.TrimStart('\uFEFF'), AsPeopleWrite);
+            return [.. OfElement(path, document.RootElement)];
+        }
+        catch (Exception error) when (error is JsonException or InvalidOperationException)
+        {
+            return [new(path, text)];
+        }
+    }
+
+    private static IEnumerable<KeyValuePair<string, string?>> OfElement(string path, JsonElement element) => element.ValueKind switch
+    {
+        JsonValueKind.Object => element.EnumerateObject().SelectMany(member => OfElement(Join(path, member.Name), member.Value)),
+        JsonValueKind.Array => element.EnumerateArray().SelectMany((item, place) => OfElement(Join(path, $"{place}"), item)),
+        _ => [new(path, element.ValueKind == JsonValueKind.Null ? null : element.ToString())],
+    };
+}

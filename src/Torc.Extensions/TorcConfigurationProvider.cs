@@ -1,0 +1,104 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Configuration;
+
+namespace Torc.Extensions;
+
+/// <summary>Follows a prefix with TORC.WATCH, at one node after the other. Readers see whole answers only: never a part of all keys.</summary>
+public sealed class TorcConfigurationProvider(TorcConfigurationSource source) : ConfigurationProvider, IDisposable
+{
+    private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(20), PauseMax = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Without an answer for so long, values count as old. To go to another node takes less.</summary>
+    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
+
+    private readonly CancellationTokenSource _ended = new();
+    private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SortedDictionary<string, KeyValuePair<string, string?>[]> _pathsByKey = new(StringComparer.Ordinal);
+    private Task? _following;
+    private long _answeredAt;
+
+    /// <summary>All keys have come once.</summary>
+    public bool HasValues => _loaded.Task.IsCompleted;
+
+    /// <summary>A node has answered in the last seconds.</summary>
+    public bool IsCurrent => HasValues && Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < Silence;
+
+    /// <summary>Why the last node was left, or what a listener for reloads has thrown.</summary>
+    public Exception? LastError { get; private set; }
+
+    /// <summary>The first call waits for the values. They are current from then on, so a later one has nothing to do.</summary>
+    public override void Load()
+    {
+        if (_following is not null)
+            return;
+        _following = Task.Run(Follow);
+        if (_loaded.Task.Wait(source.StartTimeout) || source.Optional)
+            return;
+        Dispose();
+        throw new InvalidOperationException(
+            $"{this}: no values within {source.StartTimeout.TotalSeconds} s from {string.Join(", ", source.Connection.EndPoints)}. Start a node, or set Optional. {LastError?.Message}", LastError);
+    }
+
+    public void Dispose() => _ended.Cancel();
+
+    public override string ToString() => $"Torc prefix '{source.Prefix}'";
+
+    private async Task Follow()
+    {
+        using var nodes = new WatchedNodes(source.Connection);
+        (string revision, bool hasNews, TimeSpan pause) = ("0", false, PauseMin);
+        while (!_ended.IsCancellationRequested)
+        {
+            try
+            {
+                WatchAnswer answer = await nodes.Watch(source.Prefix, revision, _ended.Token).ConfigureAwait(false);
+                Take(answer);
+                (revision, hasNews, pause) = (answer.Revision, hasNews || answer.IsReset || answer.Changes.Length > 0, PauseMin);
+                Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
+                if (hasNews && !answer.HasMore)
+                    Publish();
+                hasNews &= answer.HasMore;
+            }
+            catch (Exception error) // whatever it is, the program goes on with its last values
+            {
+                LastError = error;
+                revision = error.Message.Contains("no revision", StringComparison.Ordinal) ? "0" : revision; // another cluster has these addresses now
+                await Task.Delay(pause, _ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                pause = pause * 2 < PauseMax ? pause * 2 : PauseMax;
+            }
+        }
+    }
+
+    private void Take(WatchAnswer answer)
+    {
+        if (answer.IsReset)
+            _pathsByKey.Clear();
+        foreach (KeyChange change in answer.Changes)
+        {
+            if (ConfigurationPaths.Of(ConfigurationPaths.Join(source.Section, change.Key[source.Prefix.Length..]), change) is { Length: > 0 } paths)
+                _pathsByKey[change.Key] = paths;
+            else
+                _pathsByKey.Remove(change.Key);
+        }
+    }
+
+    /// <summary>In order of keys, so that <c>Page:Size</c> counts over the member <c>Size</c> of <c>Page</c>.</summary>
+    private void Publish()
+    {
+        var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        foreach ((string path, string? value) in _pathsByKey.Values.SelectMany(static paths => paths))
+            data[path] = value;
+        bool differs = data.Count != Data.Count || data.Any(pair => !Data.TryGetValue(pair.Key, out string? old) || old != pair.Value);
+        Data = data;
+        _loaded.TrySetResult();
+        try
+        {
+            if (differs)
+                OnReload();
+        }
+        catch (AggregateException ofListeners)
+        {
+            LastError = ofListeners;
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using StackExchange.Redis;
+
+namespace Torc.Extensions;
+
+/// <param name="Texts">The value, or its elements.</param>
+internal sealed record KeyChange(string Key, string Type, string[] Texts);
+
+internal sealed record WatchAnswer(string Revision, bool IsReset, bool HasMore, KeyChange[] Changes);
+
+/// <summary>One connection of its own to one of some nodes, since a watcher waits. After any failure it takes the next node that answers.</summary>
+internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
+{
+    /// <summary>A node answers after this at the latest, so that its silence tells something.</summary>
+    private const int WaitMs = 1_000;
+
+    /// <summary>A node has so long to answer before the next one is dialled too.</summary>
+    private const int HeadStartMs = 150;
+
+    private ConnectionMultiplexer? _connection;
+    private int _next = Random.Shared.Next(Math.Max(options.EndPoints.Count, 1));
+
+    public async Task<WatchAnswer> Watch(string prefix, string revision, CancellationToken cancelled)
+    {
+        try
+        {
+            _connection ??= await Connect(cancelled).ConfigureAwait(false);
+            RedisResult reply = await _connection.GetDatabase().ExecuteAsync("TORC.WATCH", prefix, "FROM", revision, "WAIT", WaitMs).WaitAsync(cancelled).ConfigureAwait(false);
+            Dictionary<string, RedisResult> answer = reply.ToDictionary();
+            return new WatchAnswer((string)answer["revision"]!, (int)answer["reset"] == 1, (int)answer["more"] == 1, Array.ConvertAll((RedisResult[])answer["changes"]!, ChangeOf));
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_connection is { } connection)
+            _ = Close(Task.FromResult(connection));
+        _connection = null;
+    }
+
+    private static KeyChange ChangeOf(RedisResult change) =>
+        new((string)change[0]!, (string)change[1]!, change[2].IsNull ? [] : change[2].Resp2Type == ResultType.Array ? Array.ConvertAll((RedisResult[])change[2]!, static item => item.ToString()) : [(string)change[2]!]);
+
+    /// <summary>Aside, since that may wait for a dead node.</summary>
+    private static Task Close(Task<ConnectionMultiplexer> dialled) => dialled.ContinueWith(
+        static done => (done.Exception is null ? done.Result : null)?.Dispose(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);
+
+    private async Task<ConnectionMultiplexer> Connect(CancellationToken cancelled)
+    {
+        List<(Task<ConnectionMultiplexer> Task, int Node)> dialled = [];
+        try
+        {
+            for (int count = options.EndPoints.Count, begun = 0; ;)
+            {
+                if (begun < count)
+                    dialled.Add((Dial((_next + begun) % count), (_next + begun++) % count));
+                await Task.WhenAny([.. dialled.Select(static one => one.Task), Task.Delay(HeadStartMs, cancelled)]).ConfigureAwait(false);
+                cancelled.ThrowIfCancellationRequested();
+                if (dialled.Find(static one => one.Task.IsCompleted) is not { Task: not null } done)
+                    continue;
+                dialled.Remove(done);
+                if (!done.Task.IsCompletedSuccessfully && (begun < count || dialled.Count > 0) && done.Task.Exception is not null)
+                    continue;
+                _next = done.Node + 1;
+                return await done.Task.ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            dialled.ForEach(static other => _ = Close(other.Task));
+        }
+    }
+
+    private Task<ConnectionMultiplexer> Dial(int node)
+    {
+        ConfigurationOptions own = options.Clone();
+        own.EndPoints.Clear();
+        own.EndPoints.Add(options.EndPoints[node]);
+        (own.AbortOnConnectFail, own.ConnectRetry, own.BacklogPolicy, own.AsyncTimeout) = (true, 1, BacklogPolicy.FailFast, Math.Max(options.AsyncTimeout, 2 * WaitMs));
+        (own.TieBreaker, own.ConfigurationChannel, own.ClientName) = ("", "", options.ClientName ?? "torc-configuration");
+        own.CommandMap = CommandMap.Create(["SUBSCRIBE", "CONFIG", "CLUSTER"], available: false); // no second connection, and no rights beyond the watch
+        return ConnectionMultiplexer.ConnectAsync(own);
+    }
+}

@@ -1,0 +1,82 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Primitives;
+using Torc.Base;
+using Torc.Extensions;
+using Torc.SystemTests.Configuration;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Kills;
+
+/// <summary>The node that a program takes its configuration from is killed, again and again, while keys change through another.</summary>
+public sealed class WatcherKillTests(ITestOutputHelper output)
+{
+    private const int Keys = 50;
+
+    [SystemFact]
+    public void A_program_misses_no_latest_value_and_never_loses_a_key()
+    {
+        using TorcCluster cluster = TorcCluster.Start(3, "--durability=os");
+        var random = new SeededRandom(1);
+        Dictionary<string, string?> written = [];
+        List<double> quietMs = [], afterKillMs = [];
+        ConcurrentQueue<string> gaps = [];
+        Write(cluster[0], "Steady", "there");
+        using var configuration = (ConfigurationRoot)new ConfigurationBuilder().AddTorc(cluster.HostsAndPorts.Replace(' ', ','), "shop:", ProviderTests.Patient).Build();
+        using IDisposable reloads = ChangeToken.OnChange(configuration.GetReloadToken, () =>
+        {
+            if (configuration["Steady"] is null)
+                gaps.Enqueue("a reload lacked a key that was there all the time");
+        });
+
+        for (int kill = 0; kill < KillScale.Chosen.KillsOfWatched; kill++)
+        {
+            TorcNode? watched = null;
+            Wait.Until("the program has one node", () => (watched = cluster.Nodes.Where(HasWatcher).ToArray() is [var only] ? only : null) is not null);
+            TorcNode other = cluster[(watched!.Id + 1 + random.Below(2)) % 3];
+            quietMs.Add(TimeOfFlag(other, $"before {kill}"));
+            Change(other);
+            watched.Kill();
+            Change(other);
+            afterKillMs.Add(TimeOfFlag(other, $"after {kill}"));
+            watched.Restart();
+            cluster.WaitUntilReady();
+        }
+
+        gaps.ShouldBeEmpty();
+        Figures.Report(output, $"a changed flag reaches a program, median and most: {Told(quietMs)}; right after each of {afterKillMs.Count} kills of its node: {Told(afterKillMs)}");
+
+        void Write(TorcNode node, string name, string? value)
+        {
+            using RespClient client = node.Connect();
+            Wait.Until("a write is taken", () => !client.Call(value is null ? ["DEL", $"shop:{name}"] : ["SET", $"shop:{name}", value]).IsError);
+            written[name] = value;
+        }
+
+        void Change(TorcNode node)
+        {
+            for (int change = 0; change < 5; change++)
+                Write(node, $"Key{random.Below(Keys)}", random.Chance(0.3) ? null : $"{random.Below(1_000_000)}");
+        }
+
+        // One look of a watcher is no single moment: a key that was written just before the flag may come with the next.
+        double TimeOfFlag(TorcNode node, string value)
+        {
+            Write(node, "Flag", value);
+            var since = Stopwatch.StartNew();
+            Wait.Until("the program has all values", () => written.All(pair => configuration[pair.Key] == pair.Value));
+            return since.Elapsed.TotalMilliseconds;
+        }
+    }
+
+    private static bool HasWatcher(TorcNode node)
+    {
+        using RespClient client = node.Connect();
+        return client.Text("CLIENT", "LIST")!.Contains("cmd=torc.watch", StringComparison.Ordinal);
+    }
+
+    private static string Told(List<double> ms) => $"{ms.Order().ElementAt(ms.Count / 2):0} and {ms.Max():0} ms";
+}
