@@ -27,6 +27,7 @@ scenarios:
   large       hashes, sets, sorted sets, lists and streams of a million elements, and a string of 12 MB
   hot         a counter, a queue and a leaderboard that all clients change at once, on three nodes
   units       a rate limiter in Lua, transactions, streams, and messages to fifty subscribers
+  series      samples of a thousand devices on three nodes, against XADD on one redis-server
   etcd        three synced nodes each
   memcached   one node in memory, through each one's own protocol
   size        memory for each key, and the time to come back with millions of keys

@@ -10,8 +10,8 @@ import socket
 import subprocess
 from dataclasses import dataclass
 
-from comparison import larges, units
-from comparison.contenders import torc_command
+from comparison import devices, larges, units
+from comparison.contenders import Torc, torc_command
 from comparison.processes import Trouble
 
 CONNECTIONS = 50
@@ -23,7 +23,7 @@ CLIENT_WARM_UP_S = 1.0  # `torc bench` is compiled while it runs; what it does i
 
 @dataclass(frozen=True)
 class Load:
-    """What to send: `command` is set, get or, of redis-benchmark, incr; `tool` is redis-benchmark, torc-bench, units, or large:
+    """What to send: `command` is set, get or, of redis-benchmark, incr; `tool` is redis-benchmark, torc-bench, units, devices, or large:
     redis-benchmark with collections of a million elements.
 
     With `arguments` redis-benchmark sends them behind the command, a number below `keys` in the place of each __rand_int__.
@@ -110,6 +110,12 @@ def run_units(load: Load, contender, requests: int, _) -> Run:
     return Run(requests, requests / seconds, 0, 0, 0)
 
 
+def run_devices(load: Load, contender, requests: int, _) -> Run:
+    """`pipeline` counts samples, and of `madd` 64 are of one device. Latencies are not taken."""
+    samples, seconds = devices.run(contender.ports, isinstance(contender, Torc), load.pipeline, 64 if load.command == "madd" else 1, requests)
+    return Run(samples, samples / seconds, 0, 0, 0)
+
+
 def fill_with_torc_bench(load, contender, torc):
     """Writes each key that the loads of `torc bench` use."""
     checked(torc_command(torc) + [
@@ -154,7 +160,8 @@ def checked(command):
     return done.stdout
 
 
-TOOLS = {"redis-benchmark": redis_benchmark, "large": redis_benchmark, "torc-bench": torc_bench, "units": run_units}
+TOOLS = {"redis-benchmark": redis_benchmark, "large": redis_benchmark, "torc-bench": torc_bench, "units": run_units, "devices": run_devices}
 FILLS = {
     "redis-benchmark": fill_with_redis_benchmark_keys, "torc-bench": fill_with_torc_bench, "units": lambda *_: None,
+    "devices": lambda _, contender, __: devices.fill(contender.ports, isinstance(contender, Torc)),
     "large": lambda _, contender, __: larges.fill(contender.ports[0])}

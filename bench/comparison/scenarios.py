@@ -131,6 +131,14 @@ def units():
          Load("publish", 16, "units")))]
 
 
+def series() -> list[Contest]:
+    """Each device reports each sample by itself, or 64 together. Redis gets an XADD for each sample either way."""
+    loads = (Load("add", 100, "devices"), Load("madd", 256, "devices"))
+    return [Contest(
+        "series", "samples of a thousand devices, each made once on two of three nodes; Redis: XADD on one node, which asks nobody",
+        torc("torc 3 nodes everysec", "--durability=everysec", nodes=3), redis("redis everysec", "everysec"), loads)]
+
+
 def etcd():
     return [Contest(
         "etcd", "three nodes each, each write synced on two; reads linearizable (etcd) and at quorum (Torc); etcd over gRPC",
@@ -157,6 +165,7 @@ SCENARIOS = {
     "hot": hot,
     "taming": taming,
     "units": units,
+    "series": series,
     "etcd": etcd,
     "memcached": memcached,
 }
