@@ -45,7 +45,6 @@ internal static class RowCodec
     public const int CellTagShift = 4;
     public const int CellAtMax = 0, CellAtBase = 1, CellExplicit = 2;
 
-
     /// <summary>In the place of a base's kind: the extension tells.</summary>
     private const int ExtendedKind = (int)RowKind.Counter;
 
