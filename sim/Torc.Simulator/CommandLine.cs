@@ -20,6 +20,7 @@ public sealed record CommandLine
           --units             send units of commands, and wait for elements of lists, in every run
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query and watch them while they change their documents
+          --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
@@ -60,6 +61,9 @@ public sealed record CommandLine
     /// <summary>Every run has indexes, and clients that query them.</summary>
     public bool Indexes { get; init; }
 
+    /// <summary>Every run is one of <see cref="Simulator.Policies.PolicyRuns"/>.</summary>
+    public bool Policies { get; init; }
+
     /// <summary>What clients send for keys that are held to one order.</summary>
     public OrderedCommands? Ordered { get; init; }
 
@@ -95,6 +99,7 @@ public sealed record CommandLine
         "--changes" => this with { Changes = true },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
+        "--policies" => this with { Policies = true },
         "--units" => this with { Units = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },
         _ => null,

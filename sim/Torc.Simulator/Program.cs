@@ -61,6 +61,6 @@ return failures == 0 ? 0 : 1;
 (RunResult Result, double Seconds) Run(ulong seed)
 {
     var watch = Stopwatch.StartNew();
-    RunResult result = SimulationRun.Run(RunPlan.Draw(seed, (long)(line.Minutes * MicrosPerMinute), line.Provoked, line.Changes, line.Ordered, line.Units, line.Cache, line.Indexes) with { Defect = line.Defect });
+    RunResult result = SimulationRun.Run(RunPlan.Draw(seed, (long)(line.Minutes * MicrosPerMinute), line.Provoked, line.Changes, line.Ordered, line.Units, line.Cache, line.Indexes, line.Policies) with { Defect = line.Defect });
     return (result, watch.Elapsed.TotalSeconds);
 }

@@ -164,7 +164,7 @@ public sealed class TorcNode
     public bool IsCompleteHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsComplete(partition);
 
     /// <summary>Where a request would go now.</summary>
-    internal int CoordinatorOf(Request request) => Router.Coordinator(View, request.Kind, request.Partition, IsCompleteHere(request.Partition), request.IsLocal);
+    internal int CoordinatorOf(Request request) => Router.Coordinator(View, request.RoutedKind, request.Partition, IsCompleteHere(request.Partition), request.IsLocal);
 
     /// <summary>Where changes of a partition's keys go now.</summary>
     internal int CoordinatorOfChanges(int partition) => Router.Coordinator(View, CommandKind.Hold, partition, IsCompleteHere(partition), isLocal: false);

@@ -6,7 +6,7 @@ namespace Torc.Simulator.Checkers;
 /// </summary>
 /// <remarks>
 /// <para>It takes any history, also of a real cluster's clients: each operation with its key, kind, <see cref="Operation.Observer"/> and times of one clock, completed by
-/// <see cref="History.Complete"/>, and with its <see cref="Operation.Answer"/>. Every key is absent at first and has no deadline.</para>
+/// <see cref="History.Complete"/>, and with its <see cref="Operation.Answer"/>. Every key is absent at first. A deadline is a delete that may come at any time: no clock is trusted, and what expired must stay away.</para>
 /// <para>An operation that was refused never took effect. One without an answer, or with TIMEOUT, may take effect at any later moment, or never, but not twice. What a
 /// connection sent behind something else that was answered comes after it; ids say in which order it sent.</para>
 /// </remarks>
@@ -19,12 +19,16 @@ public static class OrderChecker
         options ??= new OrderOptions();
         foreach (IGrouping<string, Operation> key in operations.GroupBy(static operation => operation.Key, StringComparer.Ordinal).OrderBy(static key => key.Key, StringComparer.Ordinal))
         {
-            Operation[] all = [.. key.OrderBy(static operation => operation.InvokedMicros).ThenBy(static operation => operation.Id)];
+            Operation[] all = [.. key.Concat(key.Where(static write => write.DeadlineMs != 0 && write.Outcome is not (OperationOutcome.Refused or OperationOutcome.NotApplied)).Select(ExpiryOf))
+                .OrderBy(static operation => operation.InvokedMicros).ThenBy(static operation => operation.Id)];
             bool isJudged = options.WithPlainWrites || !all.Any(static operation => operation.Kind is OperationKind.Write or OperationKind.Delete);
             if (isJudged && CheckKey(all, options) is { } violation)
                 yield return violation;
         }
     }
+
+    private static Operation ExpiryOf(Operation write) =>
+        new() { Id = -write.Id, Observer = -1, Key = write.Key, Kind = OperationKind.Delete, InvokedMicros = write.InvokedMicros, Outcome = OperationOutcome.Unknown };
 
     private static Violation? CheckKey(Operation[] operations, OrderOptions options)
     {

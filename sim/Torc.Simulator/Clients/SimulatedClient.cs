@@ -128,7 +128,7 @@ internal sealed class SimulatedClient
         {
             Id = _context.History.NextId,
             Observer = _index,
-            Key = plan.Key(now / _context.Options.KeyLifeMicros),
+            Key = plan.Key(_context.Options.KeyEpochAt(now)),
             Kind = plan.Kind,
             Level = plan.Kind == OperationKind.Read ? _readLevel : _writeLevel,
             InvokedMicros = now,

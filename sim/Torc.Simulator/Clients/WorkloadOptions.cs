@@ -22,6 +22,9 @@ public sealed record WorkloadOptions
     /// <summary>Keys get new names after this long, so that the history of one key stays short enough to check.</summary>
     public long KeyLifeMicros { get; init; } = 20_000_000;
 
+    /// <summary>Not 0: each name is in use three times, so long apart. Meanwhile promises lapse, deadlines come and tombstones are collected.</summary>
+    public long KeyReturnMicros { get; init; }
+
     public int ValueBytesMax { get; init; } = 200;
 
     /// <summary>Relative frequencies.</summary>
@@ -54,6 +57,13 @@ public sealed record WorkloadOptions
 
     /// <summary>A client gives an answer up after this and connects again, in milliseconds.</summary>
     public long PatienceMs { get; init; } = 6_000;
+
+    /// <summary>What the names of keys end with at a time.</summary>
+    public long KeyEpochAt(long micros)
+    {
+        long life = micros / KeyLifeMicros, apart = KeyReturnMicros / KeyLifeMicros;
+        return apart == 0 ? life : (life / (3 * apart) * apart) + (life % apart);
+    }
 
     /// <summary>For keys that are held to one order: few, with many clients each, and so short-lived that their order can be found.</summary>
     public static WorkloadOptions Ordered { get; } = new()

@@ -344,7 +344,7 @@ internal sealed class NodeHost
     private Gating GatingOf(Durability durability) => _context.Defect switch
     {
         Defect.ReplyBeforeSync or Defect.ReplyBeforeWrite => Gating.None,
-        Defect.AckBeforeSync => Gating.RepliesOnly,
+        Defect.AckBeforeSync or Defect.AcceptanceNotLogged => Gating.RepliesOnly,
         Defect.ReadBeforeSync => Gating.AllButReads,
         _ => durability == Durability.Always ? Gating.UntilDurable : Gating.UntilWritten,
     };
@@ -366,6 +366,8 @@ internal sealed class NodeHost
             throw new InvariantException($"node {Id} cannot open shard {index}: {outcome}: {report!.Refusal}");
         if (_context.Defect == Defect.FloorForgotten)
             ForgottenFloors.Run(store!, disk, Node.PartitionCount);
+        if (_context.Defect is Defect.PromiseNotLogged or Defect.StampUsedAgain)
+            ForgottenFloors.OfPromises(store!, disk);
         var shard = new ShardHost(this, Node.OpenShard(index, store!, report!, disk, options), disk, GatingOf(options.Durability));
         shard.Shard.Eviction.BytesMax = _context.Settings.Cache.ShardBytes;
         _shards.Add(shard);

@@ -35,7 +35,8 @@ internal sealed class ChangedWrites(Defect defect, NodeHost host) : FrameTamperi
         {
             Defect.RepairRestamps when isRepair => Restamp(write.Delta, row),
             Defect.ExpiryStampedAfresh when write.Delta.HasDeadline && !write.Delta.BaseVersion.IsNone => StampExpiry(write.Delta, row),
-            Defect.SumStored when write.Delta.HasTotals => RowWriter.Value(row, write.Delta.MaxVersion, write.Delta.Kind, write.Delta.Value, write.Delta.DeadlineMs),
+            Defect.SumStored or Defect.SiblingsDropped when write.Delta.HasTotals || !write.Delta.SiblingsVersion.IsNone =>
+                RowWriter.Value(row, write.Delta.MaxVersion, write.Delta.Kind, write.Delta.Value, write.Delta.DeadlineMs),
             _ => RowWriter.Copy(row, write.Delta),
         };
         WriteDelta(to, message, write, version, row.Written);

@@ -7,14 +7,14 @@ using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Digests that always match: whatever a replica answers to a read, the coordinator takes it for the digest of its own row.</summary>
-internal sealed class EchoedDigests(NodeHost host) : FrameTampering
+/// <summary>Digests that always match: whatever a replica answers to a read, or to a question for its promise, the coordinator takes it for the digest of its own row.</summary>
+internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : FrameTampering
 {
     private readonly Dictionary<(int Shard, ulong Operation), (ulong Digest, Version Version)> _own = [];
 
     protected override void OnSent(in PeerMessage message)
     {
-        if (message.Kind != PeerMessageKind.Read || !ReadMessage.TryRead(message.Body, out ReadMessage read) || read.WantsData)
+        if (message.Kind != question || !TryRead(message, out ReadMessage read) || read.WantsData)
             return;
         int shard = host.Node.ShardOf(message.Partition);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
@@ -23,6 +23,15 @@ internal sealed class EchoedDigests(NodeHost host) : FrameTampering
             _own[(shard, read.Operation)] = default;
         else if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row))
             _own[(shard, read.Operation)] = (row.Digest, row.MaxVersion);
+    }
+
+    private static bool TryRead(PeerMessage message, out ReadMessage read)
+    {
+        if (message.Kind == PeerMessageKind.Read)
+            return ReadMessage.TryRead(message.Body, out read);
+        bool isPromise = PromiseMessage.TryRead(message.Body, out PromiseMessage promise);
+        read = promise.Read;
+        return isPromise;
     }
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)

@@ -4,7 +4,7 @@ using Torc.Storage;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>A node that restarts has forgotten up to where its keyspaces were flushed.</summary>
+/// <summary>A node that restarts has forgotten up to where its keyspaces were flushed, or it has promised.</summary>
 internal static class ForgottenFloors
 {
     public static void Run(ShardStore store, CrashableDisk disk, int partitions)
@@ -15,6 +15,8 @@ internal static class ForgottenFloors
                 Forget(store, disk, new RecordKey(KeyspaceSettings.SystemId, partition, [keyspace]));
         }
     }
+
+    public static void OfPromises(ShardStore store, CrashableDisk disk) => Forget(store, disk, new RecordKey(KeyspaceSettings.LocalId, 0, "promised"u8));
 
     private static void Forget(ShardStore store, CrashableDisk disk, in RecordKey key)
     {

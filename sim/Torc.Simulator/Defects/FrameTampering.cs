@@ -19,14 +19,16 @@ internal abstract class FrameTampering
     /// <summary>What makes this defect in frames; null when it is made elsewhere, or there is none.</summary>
     public static FrameTampering? For(Defect defect, NodeHost host) => defect switch
     {
-        Defect.IncompleteCounts or Defect.OutrankedIsApplied or Defect.HintDroppedBeforeAck or Defect.UnreadableIsNotFound => new PatchedReplies(defect),
-        Defect.RepairRestamps or Defect.ExpiryStampedAfresh or Defect.RepairNotStored or Defect.SumStored => new ChangedWrites(defect, host),
+        Defect.IncompleteCounts or Defect.OutrankedIsApplied or Defect.HintDroppedBeforeAck or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes => new PatchedReplies(defect),
+        Defect.RepairRestamps or Defect.ExpiryStampedAfresh or Defect.RepairNotStored or Defect.SumStored or Defect.SiblingsDropped => new ChangedWrites(defect, host),
         Defect.LateAckCounts => new RecycledIds(host),
-        Defect.DigestAlwaysMatches => new EchoedDigests(host),
+        Defect.DigestAlwaysMatches => new EchoedDigests(host, PeerMessageKind.Read),
+        Defect.AcceptedRowIgnored => new EchoedDigests(host, PeerMessageKind.Promise),
+        Defect.ReadNotFinished or Defect.ExpiryNotDecided => new UnfinishedRegisters(defect),
         Defect.RootsAlwaysMatch => new EchoedRoots(host),
         Defect.ForwardRunTwice => new RepeatedForwards(),
         Defect.StaleEpochAccepted => new StaleEpochs(host),
-        Defect.QuorumInOneSet => new OneSet(host),
+        Defect.QuorumInOneSet or Defect.RegisterInOneSet => new OneSet(host),
         Defect.LeafNotUpdated => new WritesPastTheTree(host),
         Defect.PromiseNotGiven or Defect.PromisedIsApplied => new BrokenPromises(defect),
         Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => new LostNames(defect),

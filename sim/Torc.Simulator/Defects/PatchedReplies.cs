@@ -7,7 +7,7 @@ namespace Torc.Simulator.Defects;
 /// <summary>Replies that say something better than the truth.</summary>
 internal sealed class PatchedReplies(Defect defect) : FrameTampering
 {
-    private bool ClaimsComplete => defect is Defect.IncompleteCounts or Defect.UnreadableIsNotFound;
+    private bool ClaimsComplete => defect is Defect.IncompleteCounts or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes;
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {

@@ -20,7 +20,6 @@ internal sealed class FaultInjector(
     private const ulong FaultLabel = 3UL << 60;
     private const int FlapsMax = 20;
     private const int FailingReadsMax = 6;
-    private const long ClockJumpMsMax = 10_000;
     private const long SlowDiskMicrosMax = 500_000;
     private readonly SortedSet<int> _corrupted = [];
     private bool _healed;
@@ -104,7 +103,7 @@ internal sealed class FaultInjector(
                 Undo(fault, machine.Resume);
                 break;
             case FaultKind.ClockJump:
-                JumpClock(fault, machine, random.Between(-ClockJumpMsMax, ClockJumpMsMax + 1));
+                JumpClock(fault, machine, random.Between(-settings.Faults.ClockJumpMsMax, settings.Faults.ClockJumpMsMax + 1));
                 break;
             default:
                 if (!TryBeginOnNetwork(fault, random))

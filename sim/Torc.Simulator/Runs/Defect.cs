@@ -151,4 +151,34 @@ public enum Defect
 
     /// <summary>Reads of a hot key share a round that began before they came.</summary>
     RoundJoinedLate,
+
+    /// <summary>A node that restarts has forgotten what it promised.</summary>
+    PromiseNotLogged,
+
+    /// <summary>It has forgotten that, and which run it is: so it stamps a change as it stamped another.</summary>
+    StampUsedAgain,
+
+    /// <summary>A read of a register shows what is half done, and does not finish it.</summary>
+    ReadNotFinished,
+
+    /// <summary>A register that a clock takes for expired is not deleted.</summary>
+    ExpiryNotDecided,
+
+    /// <summary>While a register moves its present set alone is a quorum: newcomers count and store nothing.</summary>
+    RegisterInOneSet,
+
+    /// <summary>A change builds on the row of its coordinator, whatever those that promised have accepted.</summary>
+    AcceptedRowIgnored,
+
+    /// <summary>A copy promises and accepts for a quorum before it has caught up.</summary>
+    WipedCopyVotes,
+
+    /// <summary>A copy tells that it has accepted a change before its log has it.</summary>
+    AcceptanceNotLogged,
+
+    /// <summary>In a linearizable keyspace SET asks nobody, and low levels stay low.</summary>
+    PolicyIgnored,
+
+    /// <summary>Replicas store the last put in the place of all siblings.</summary>
+    SiblingsDropped,
 }

@@ -4,6 +4,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Policies;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
 using Torc.Storage;
@@ -57,8 +58,50 @@ internal static class Provocation
         Defect.IndexEntryKept => Queries(drawn, FaultKind.Pause),
         Defect.QueryMarksAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.RoundJoinedLate => HotReads(drawn),
+        >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };
+
+    private static RunSettings OfPolicies(Defect defect, RunSettings drawn) => defect switch
+    {
+        Defect.PromiseNotLogged => Rivals(drawn),
+        Defect.StampUsedAgain => Registers(Restarts(drawn)),
+        Defect.ReadNotFinished => Reading(Registers(Hasty(Coordinators(drawn, FaultKind.Isolate, FaultKind.CutOneWay, FaultKind.CutBothWays))), "p"),
+        Defect.ExpiryNotDecided => Reading(Registers(Coordinators(drawn, FaultKind.Kill, FaultKind.CutBothWays)), "e"),
+        Defect.RegisterInOneSet => Registers(Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay)),
+        Defect.WipedCopyVotes => Registers(Coordinators(drawn, FaultKind.Wipe, FaultKind.CutBothWays)),
+        Defect.AcceptanceNotLogged => Registers(Strict(drawn, FaultKind.PowerLossEverywhere, FaultKind.Isolate)),
+        Defect.SiblingsDropped => Registers(Strict(drawn, FaultKind.CutBothWays)) with { SiblingClients = 3, Ordered = OrderedCommands.None },
+        _ => Registers(Coordinators(drawn, FaultKind.CutBothWays, FaultKind.Isolate)),
+    };
+
+    private static RunSettings Registers(RunSettings settings) => PolicyRuns.WithPolicies(settings with
+    {
+        OrderedWorkload = WorkloadOptions.Ordered with { Families = "xy", Clients = 5, PauseMeanMicros = 20_000, Keys = 1, KeyLifeMicros = SecondMicros, KeyReturnMicros = 3 * SecondMicros },
+    });
+
+    /// <summary>Writes are so rare that several reads see each.</summary>
+    private static RunSettings Reading(RunSettings settings, string families) => settings with
+    {
+        OrderedWorkload = settings.OrderedWorkload with
+        {
+            Families = families,
+            Keys = 4,
+            ReadWeight = 100,
+            DeleteWeight = 0,
+            WriteIfAbsentWeight = 0,
+            ReadAndDeleteWeight = 0,
+            KeyLifeMicros = 10 * SecondMicros,
+            KeyReturnMicros = 0,
+        },
+    };
+
+    /// <summary>Two nodes coordinate through a third, which restarts all the time.</summary>
+    private static RunSettings Rivals(RunSettings drawn)
+    {
+        RunSettings registers = Registers(Coordinators(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Kill, FaultKind.Flap));
+        return registers with { Faults = registers.Faults with { IntervalMeanMicros = SecondMicros / 3, DurationMicrosMax = SecondMicros / 20 } };
+    }
 
     private static RunSettings Strict(RunSettings drawn, params FaultKind[] kinds) => drawn with
     {

@@ -46,7 +46,8 @@ public sealed record RunPlan
 
     public Defect Defect { get; init; }
 
-    public static RunPlan Draw(ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false)
+    public static RunPlan Draw(
+        ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false, bool policies = false)
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
         if (ordered is { } commands)
@@ -55,6 +56,8 @@ public sealed record RunPlan
             settings = Caches.CacheWorkload.Into(settings, new SeededRandom(seed).Fork("cache"));
         if (indexes)
             settings = Indexes.IndexWorkload.Into(settings, new SeededRandom(seed).Fork("indexes"));
+        if (policies)
+            settings = Policies.PolicyRuns.Into(settings, seed);
         return Of(seed, settings, durationMicros) with { Defect = defect };
     }
 

@@ -38,6 +38,9 @@ public sealed record RunResult(
     /// <summary>Increments that were acknowledged to clients that count.</summary>
     public long Counted { get; init; }
 
+    /// <summary>Reads that found siblings.</summary>
+    public long Conflicts { get; init; }
+
     /// <summary>Keys that clients of a cache wrote, and found gone.</summary>
     public long FoundEvicted { get; init; }
 

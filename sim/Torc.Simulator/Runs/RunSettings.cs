@@ -13,6 +13,7 @@ using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Network;
+using Torc.Simulator.Policies;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
 using Torc.Storage;
@@ -47,6 +48,11 @@ public sealed record RunSettings
     /// <summary>Whether hints count towards the level of plain writes.</summary>
     public bool Sloppy { get; init; }
 
+    /// <summary>Keyspace 0 is linearizable, and another keeps siblings; see <see cref="PolicyRuns"/>.</summary>
+    public bool HasPolicies { get; init; }
+
+    public int SiblingClients { get; init; }
+
     public NodeOptions Node { get; init; } = new() { TracesPromises = true };
 
     public StorageOptions Storage { get; init; } = new();
@@ -64,7 +70,7 @@ public sealed record RunSettings
     /// <summary>One order of all operations is not promised where data centres have levels of their own, nor before all members know how to keep it.</summary>
     public int OrderedClients => Ordered == OrderedCommands.None || !HasOneOrder ? 0 : OrderedWorkload.Clients;
 
-    private bool HasOneOrder => !IsUpgraded && (DataCentres == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
+    private bool HasOneOrder => !IsUpgraded && (HasPolicies || DataCentres == 1 || (!Levels.IsLocal(ReadLevel) && !Levels.IsLocal(WriteLevel)));
 
     /// <summary>What clients do that send units of commands.</summary>
     public UnitWorkload Units { get; init; } = UnitWorkload.None;
@@ -123,7 +129,14 @@ public sealed record RunSettings
         [.. Enumerable.Range(0, Nodes).Select(SimulatedMachine.AddressOf)],
         Partitions,
         Copies,
-        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy))]);
+        [.. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => new KeyspaceSettings((byte)id, ReadLevel, WriteLevel, Sloppy, PolicyOf(id)))]);
+
+    private KeyspacePolicy PolicyOf(int keyspace) => (HasPolicies, keyspace) switch
+    {
+        (true, 0) => KeyspacePolicy.Linearizable,
+        (true, Policies.SiblingClients.Keyspace) => KeyspacePolicy.Siblings,
+        _ => KeyspacePolicy.Lww,
+    };
 
     private const double ChangesShare = 0.33;
     private const double UnitsShare = 0.4;

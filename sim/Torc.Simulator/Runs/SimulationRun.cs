@@ -14,6 +14,7 @@ using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Network;
+using Torc.Simulator.Policies;
 using Torc.Simulator.Time;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
@@ -52,6 +53,7 @@ public sealed class SimulationRun
     private readonly CountClients _counts;
     private readonly CacheClients _caches;
     private readonly IndexClients _indexes;
+    private readonly SiblingClients _siblings;
     private readonly List<Violation> _violations = [];
 
     private SimulationRun(RunPlan plan)
@@ -68,7 +70,12 @@ public sealed class SimulationRun
         _observer = new RunObserver(settings, _queue, _history, placements, _injector.IsCorrupted);
         _operator = new Operator(settings, _queue, _machines, placements, _history.Losses, random.Fork("operator"));
         _trees = new TreeSampling(_machines, node => _injector.IsCorrupted(node) || _observer.HasMetDamage(node));
-        FormationSettings formation = (plan.Defect == Defect.HintCountedInStrict ? settings with { Sloppy = true } : settings).Formation;
+        FormationSettings formation = plan.Defect switch
+        {
+            Defect.HintCountedInStrict => (settings with { Sloppy = true }).Formation,
+            Defect.PolicyIgnored => (settings with { HasPolicies = false }).Formation,
+            _ => settings.Formation,
+        };
         var context = new ClusterContext(settings, formation, _queue, _network, Commands, _observer, plan.Defect)
         {
             Members = () => [.. placements.Newest?.Nodes.Select(node => node.PeerAddress) ?? []],
@@ -83,6 +90,7 @@ public sealed class SimulationRun
         _counts = new CountClients(plan, callers, random.Fork("counts"));
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
+        _siblings = new SiblingClients(settings.SiblingClients, callers, random.Fork("siblings"));
         _unitChecker = new UnitChecker((group, since) => UnitPlan.KeysOf(group).Min(key => HoldsUntil(key, since)), plan.MayLoseNode);
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
         {
@@ -129,6 +137,7 @@ public sealed class SimulationRun
         _counts.Start();
         _caches.Start();
         _indexes.Start();
+        _siblings.Start();
         _injector.Schedule(_plan.Faults);
         _operator.Schedule(_plan.Changes);
         while (_queue.NowMicros < _plan.DurationMicros)
@@ -140,6 +149,7 @@ public sealed class SimulationRun
         _counts.Stop();
         _caches.Stop();
         _indexes.Stop();
+        _siblings.Stop();
         _injector.HealAll();
         _operator.Heal();
         if (Converge("changes of the cluster did not end", () => _operator.IsDone) && Converge("the cluster did not become whole", IsWhole) && Converge("not every hint was delivered", HasNoHints))
@@ -183,11 +193,12 @@ public sealed class SimulationRun
     private void ReadEverything()
     {
         _history.HintsDeliveredMicros = _queue.NowMicros;
-        if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients wait for ever", () => _lists.IsQuiet && _counts.IsQuiet))
+        if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients wait for ever", () => _lists.IsQuiet && _counts.IsQuiet && _siblings.IsQuiet))
             return;
         _lists.Finish([.. _machines.Members], _injector.ClockErrorMsMax);
         _counts.Read();
-        if (Converge("lists or numbers could not be read, or clients that wait were not served", () => _lists.IsDone && _counts.IsRead)
+        _siblings.Read();
+        if (Converge("lists, numbers or carts could not be read, or clients that wait were not served", () => _lists.IsDone && _counts.IsRead && _siblings.IsRead)
             && Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
             CheckIndexes();
     }
@@ -250,6 +261,7 @@ public sealed class SimulationRun
             _units.Check(_unitChecker),
             _lists.Check(list => HoldsUntil(list, 0) != long.MaxValue - 1),
             _counts.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
+            _siblings.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
             _caches.Check(key => _observer.Counts.ContainsKey(nameof(NodeEventKind.HintStored)) && _plan.Settings.Sloppy ? -1 : HoldsUntil(key, 0)),
             _indexes.Check(key => HoldsUntil(key, 0)),
             _observer.Stamps.Violations,
@@ -342,6 +354,7 @@ public sealed class SimulationRun
         ChangesEnded = _observer.Placements.ChangesEnded,
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
         Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.MadeInPart} had one made in part, {_unitChecker.SeenInPart} one seen in part, {_unitChecker.TooHard} too many to judge",
+        Conflicts = _siblings.Conflicts,
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,
         Queries = _indexes.Answered,

@@ -178,7 +178,7 @@ internal static class RowCodec
         ReadOnlySpan<byte> subKey = Varint.ReadBytes(ref from);
         ReadOnlySpan<byte> value = isTombstone ? default : Varint.ReadBytes(ref from);
         cell = new RowCell(kind, subKey, version, isTombstone, value);
-        valid &= !head.Covers(version) && (int)kind <= LastKind;
+        valid &= !head.Covers(version) && kind <= RowKind.Sibling;
         valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowChanges.IsValid(value));
         valid &= kind != RowKind.String || (subKey.IsEmpty && !isTombstone);
         return valid && !from.Failed;

@@ -23,4 +23,7 @@ public enum RowKind : byte
 
     /// <summary>Samples in time, in blocks that are packed as a list.</summary>
     Series = 10,
+
+    /// <summary>Of cells only: the concurrent values of a string that one coordinator wrote.</summary>
+    Sibling = 11,
 }

@@ -40,6 +40,9 @@ public static class RowMerge
         }
 
         RowHead head = MergeHeads(left.Head, right.Head, max);
+        // A delete hides no sibling that came after it. The least base of a string above it covers the same.
+        if (head.Kind == RowKind.None && !head.Covers(Version.Max(left.SiblingsVersion, right.SiblingsVersion)))
+            head = head with { Base = head.Base.Next, Kind = RowKind.String };
         Survey survey = default;
         survey.Look(left, right, head);
         if (survey.IsLeft)
@@ -73,6 +76,8 @@ public static class RowMerge
             return merged.MaxVersion == version && merged.BaseVersion == version && merged.Kind == delta.Kind;
         if (merged.IsInParts)
             return false; // it takes nothing of another row
+        if (delta.SiblingsVersion == version)
+            return merged.BaseVersion < version; // it stands beside newer values, or their writers have seen it
         bool isDead = merged.Kind == RowKind.None && delta.Kind != RowKind.None;
         if (delta.ExpiryVersion == version && (isDead || merged.ExpiryVersion != version))
             return false;

@@ -197,6 +197,18 @@ public ref struct RowView
         }
     }
 
+    /// <summary>Of the latest cell with concurrent values (<see cref="Siblings.SiblingSet"/>); nearly always none.</summary>
+    public readonly Version SiblingsVersion
+    {
+        get
+        {
+            Version newest = Version.None;
+            foreach (RowCell cell in IsShort ? default : CellHeads)
+                newest = cell.Kind == RowKind.Sibling ? Version.Max(newest, cell.Version) : newest;
+            return newest;
+        }
+    }
+
     public readonly CellEnumerator Cells => Large is null ? new(this) : new(new RowView(MaxVersion, Large.Whole));
 
     /// <summary>The same without the bytes of large values.</summary>

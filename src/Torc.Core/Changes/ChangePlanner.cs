@@ -112,7 +112,7 @@ public static class ChangePlanner
             int index = Array.FindIndex(draft.Keyspaces, known => known.Id == keyspace.Id);
             if (index < 0)
                 return $"There is no keyspace {keyspace.Id}.";
-            draft.Keyspaces[index] = keyspace;
+            draft.Keyspaces[index] = keyspace with { Policy = draft.Keyspaces[index].Policy }; // who asks may not have heard of that yet
         }
         return settings.Count == 0 ? "No keyspace was named." : null;
     }

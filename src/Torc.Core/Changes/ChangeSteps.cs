@@ -136,6 +136,15 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
+    /// <summary>A keyspace has another policy. Every partition counts as changed, so that no copy acts for a node that has not heard of it.</summary>
+    public static ClusterMap SetPolicy(ClusterMap map, byte keyspace, KeyspacePolicy policy)
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace] with { Policy = policy };
+        Array.Fill(draft.PartitionEpochs, draft.Epoch);
+        return draft.ToMap();
+    }
+
     /// <summary>The cluster has other users. This may come in the middle of a change, too.</summary>
     public static ClusterMap SetUsers(ClusterMap map, ReadOnlyMemory<byte> users)
     {

@@ -27,6 +27,7 @@ public sealed class ClusterMap
     private readonly ulong[] _partitionEpochs;
     private readonly ushort[] _places; // by node id: 1 + its place in Nodes, or 0
     private readonly ushort[] _dataCentres;
+    private readonly uint _placesWithSiblings;
 
     /// <summary>Takes the parts of a draft that was checked.</summary>
     internal ClusterMap(ClusterMapDraft draft)
@@ -40,6 +41,8 @@ public sealed class ClusterMap
         Voters = draft.Voters;
         Keyspaces = draft.Keyspaces;
         Places = draft.Places;
+        LinearizablePlaces = PlacesWith(KeyspacePolicy.Linearizable);
+        _placesWithSiblings = PlacesWith(KeyspacePolicy.Siblings);
         Users = draft.Users;
         Indexes = draft.Indexes;
         Scaling = draft.Scaling;
@@ -93,6 +96,9 @@ public sealed class ClusterMap
 
     /// <summary>Where their keys are stored.</summary>
     public KeyspacePlaces Places { get; }
+
+    /// <summary>A bit for each place at which a linearizable keyspace is stored.</summary>
+    public uint LinearizablePlaces { get; }
 
     /// <summary>Who may do what, in an encoding that nothing here looks into. Empty while the cluster has no users of its own.</summary>
     public ReadOnlyMemory<byte> Users { get; }
@@ -158,6 +164,13 @@ public sealed class ClusterMap
         return false;
     }
 
+    /// <summary>Of the keyspace that is stored at a place.</summary>
+    public KeyspacePolicy PolicyAt(byte place) =>
+        (LinearizablePlaces | _placesWithSiblings) == 0 || place >= KeyspaceSettings.UserKeyspacesMax ? KeyspacePolicy.Lww
+        : (LinearizablePlaces >> place & 1) != 0 ? KeyspacePolicy.Linearizable
+        : (_placesWithSiblings >> place & 1) != 0 ? KeyspacePolicy.Siblings
+        : KeyspacePolicy.Lww;
+
     public bool IsReplica(int partition, ushort node) => ReplicasOf(partition).Contains(node);
 
     /// <summary>Partitions of which the node is a replica.</summary>
@@ -203,6 +216,9 @@ public sealed class ClusterMap
     }
 
     public void Encode(ByteWriter to) => ClusterMapCodec.Write(to, this);
+
+    private uint PlacesWith(KeyspacePolicy policy) => Keyspaces
+        .Where(keyspace => keyspace.Policy == policy && keyspace.Id < KeyspaceSettings.UserKeyspacesMax).Aggregate(0u, (places, keyspace) => places | 1u << Places.PlaceOf(keyspace.Id));
 
     private static ushort[]?[]? MembersOfPending(ClusterMapDraft draft)
     {

@@ -15,7 +15,7 @@ namespace Torc.Core.Maps;
 ///                                                                                  | data centres 1 |  name, copies 1     from level 3 on
 ///  node:       id 2, birth 8, peer address, host, RESP port 2, HTTP port 2, data centre, rack, weight 4, then state 1
 /// +-----------------+                 +----------+        +-------------+
-/// | removed nodes 2 |  id 2, birth 8  | voters 1 |  id 2  | keyspaces 1 |  id 1, read level 1, write level 1, sloppy 1 (0 or 1)
+/// | removed nodes 2 |  id 2, birth 8  | voters 1 |  id 2  | keyspaces 1 |  id 1, read level 1, write level 1, sloppy (0 or 1) + 2 x policy 1
 /// +-----------------+                 +----------+        +-------------+
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
@@ -87,7 +87,7 @@ internal static class ClusterMapCodec
         to.WriteByte(keyspace.Id);
         to.WriteByte((byte)keyspace.Read);
         to.WriteByte((byte)keyspace.Write);
-        to.WriteByte(keyspace.Sloppy ? (byte)1 : (byte)0);
+        to.WriteByte((byte)((keyspace.Sloppy ? 1 : 0) | (int)keyspace.Policy << 1));
     }
 
     public static ulong Digest(ClusterMap map)
@@ -227,10 +227,9 @@ internal static class ClusterMapCodec
 
     private static bool TryReadKeyspace(ref ByteReader from, [NotNullWhen(true)] out KeyspaceSettings? keyspace)
     {
-        byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), sloppy = from.ReadByte();
-        bool isValid = !from.Failed && sloppy <= 1;
-        keyspace = isValid ? new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, sloppy == 1) : null;
-        return isValid;
+        byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), ways = from.ReadByte();
+        keyspace = from.Failed ? null : new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (ways & 1) != 0, (KeyspacePolicy)(ways >> 1));
+        return keyspace is not null;
     }
 
     private static void WriteSet(ByteWriter to, ReadOnlySpan<ushort> nodes)

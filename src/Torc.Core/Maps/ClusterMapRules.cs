@@ -30,7 +30,7 @@ internal static class ClusterMapRules
             return "number of nodes";
         if (map.Moves.Length != map.Replicas.Length || map.PartitionEpochs.Length != map.Replicas.Length)
             return "number of partitions";
-        return FindNodeFault(map.Nodes, map.Level) ?? FindRemovedFault(map) ?? FindVoterFault(map) ?? FindKeyspaceFault(map.Keyspaces)
+        return FindNodeFault(map.Nodes, map.Level) ?? FindRemovedFault(map) ?? FindVoterFault(map) ?? FindKeyspaceFault(map.Keyspaces, map.Level)
             ?? FindReplicaFault(map);
     }
 
@@ -83,7 +83,7 @@ internal static class ClusterMapRules
         return null;
     }
 
-    private static string? FindKeyspaceFault(KeyspaceSettings[] keyspaces)
+    private static string? FindKeyspaceFault(KeyspaceSettings[] keyspaces, byte level)
     {
         for (int index = 0; index < keyspaces.Length; index++)
         {
@@ -91,6 +91,8 @@ internal static class ClusterMapRules
                 return "order of keyspaces";
             if (!Levels.IsKnown((byte)keyspaces[index].Read) || !Levels.IsKnown((byte)keyspaces[index].Write))
                 return $"consistency level of keyspace {keyspaces[index].Id}";
+            if (keyspaces[index].Policy > (level < ClusterLevel.Policies ? KeyspacePolicy.Lww : KeyspacePolicy.Siblings))
+                return $"policy of keyspace {keyspaces[index].Id}";
         }
         return null;
     }

@@ -7,7 +7,8 @@ namespace Torc.Core.Maps;
 /// <param name="Read">Default level of reads.</param>
 /// <param name="Write">Default level of writes.</param>
 /// <param name="Sloppy">A hint that a fallback keeps for a replica that is down counts towards the level of a plain write.</param>
-public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, ConsistencyLevel Write, bool Sloppy = true)
+/// <param name="Policy">What becomes of writes that meet.</param>
+public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, ConsistencyLevel Write, bool Sloppy = true, KeyspacePolicy Policy = KeyspacePolicy.Lww)
 {
     /// <summary>Users' keyspaces are 0 to 15.</summary>
     public const int UserKeyspacesMax = 16;

@@ -12,6 +12,7 @@ using Torc.Node.Commands.Json;
 using Torc.Node.Commands.Keys;
 using Torc.Node.Commands.Lists;
 using Torc.Node.Commands.MapReduce;
+using Torc.Node.Commands.Policies;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Restoring;
 using Torc.Node.Commands.Scripts;
@@ -52,6 +53,7 @@ public static class CommandFamilies
         .. MultiStringCommands.Specs,
         .. SetTogetherCommands.Specs,
         .. DigestCommands.Specs,
+        .. SiblingCommands.Specs,
         .. ItemCommands.Specs,
         .. LongestCommonSubsequence.Specs,
         .. BitCommands.Specs,

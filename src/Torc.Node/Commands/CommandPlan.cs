@@ -156,6 +156,8 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
             return part;
         }
         request.Keyspace = Places.PlaceOf(request.Keyspace);
+        if (Session.View.Map is { } map)
+            request.TakePolicy(map);
         Session.Dispatch(request);
         return part;
     }

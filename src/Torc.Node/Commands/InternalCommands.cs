@@ -42,9 +42,9 @@ public static class InternalCommands
     public const string Remove = "torc.remove";
 
     /// <summary>
-    /// <c>torc.put key kind value deadline [NX]</c>: the key holds this collection from now on. Null when it is to be new and is not.
+    /// <c>torc.store key kind value deadline [NX]</c>: the key holds this collection from now on. Null when it is to be new and is not.
     /// </summary>
-    public const string Put = "torc.put";
+    public const string Put = "torc.store";
 
     /// <summary><c>torc.set</c>: SET for a value that moves here, of which its command tells subscribers.</summary>
     public const string Set = "torc.set";

@@ -39,6 +39,14 @@ public sealed class Request
 
     public ConsistencyLevel WriteLevel { get; set; } = ConsistencyLevel.Quorum;
 
+    /// <summary>Of its keyspace, once it has left its session or come from another node.</summary>
+    internal KeyspacePolicy Policy { get; private set; }
+
+    internal bool IsLinearizable => Policy == KeyspacePolicy.Linearizable;
+
+    /// <summary>What chooses its coordinator. A read of a register goes to the node that writes it: that knows what is chosen.</summary>
+    internal CommandKind RoutedKind => IsLinearizable && Kind == CommandKind.Read ? CommandKind.ReadModifyWrite : Kind;
+
     public int KeyIndex { get; private set; }
 
     public ulong KeyHash { get; private set; }
@@ -171,6 +179,17 @@ public sealed class Request
     {
         RouteByKey(Spec.Keys.FirstIn(Arguments), map);
         Keyspace = map.Places.PlaceOf(Keyspace);
+        TakePolicy(map);
+    }
+
+    /// <summary>Its keyspace is a place by now. In a linearizable one every write is an exact change, and no level is below a majority of all copies.</summary>
+    internal void TakePolicy(ClusterMap map)
+    {
+        Policy = map.PolicyAt(Keyspace);
+        if (!IsLinearizable)
+            return;
+        Kind = Kind == CommandKind.Write ? CommandKind.ReadModifyWrite : Kind;
+        (ReadLevel, WriteLevel) = (Levels.AtLeastQuorumOfAll(ReadLevel), Levels.AtLeastQuorumOfAll(WriteLevel));
     }
 
     /// <summary>Addresses a whole partition, and a key of the system keyspace in it when <paramref name="keyIndex"/> is not 0.</summary>
@@ -209,6 +228,7 @@ public sealed class Request
         Owner = null;
         Aside = null;
         (Taker, IsForMany, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
+        Policy = KeyspacePolicy.Lww;
         Ticket = 0;
         Part = 0;
         OriginNode = 0;

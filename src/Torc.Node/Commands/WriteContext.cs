@@ -116,6 +116,14 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
         return _delta;
     }
 
+    /// <summary>The change is a row of this version, whose bytes are to be written into the buffer.</summary>
+    internal ByteWriter SetRow(Version version)
+    {
+        Check.That(!Changed);
+        (DeltaVersion, Changed) = (version, true);
+        return _delta;
+    }
+
     /// <summary>The same for a value in parts, which the copies have or can fetch.</summary>
     internal void SetStub(RowKind kind, long deadlineMs, scoped ReadOnlySpan<byte> stub)
     {

@@ -145,6 +145,15 @@ public sealed class ChangeCoordinator
                 else
                     Report(request, ClusterRequestState.Refused, plan.Refusal);
                 break;
+            case ClusterWish.SetPolicy when map.IsChanging:
+                Report(request, ClusterRequestState.Refused, "A change is under way: wait for its end (torc progress).");
+                break;
+            case ClusterWish.SetPolicy set:
+                Submit(request, ChangeSteps.SetPolicy(map, set.Keyspace, set.Policy), now);
+                break;
+            case ClusterWish.SwapKeyspaces swap when map.Keyspaces[swap.One].Policy != map.Keyspaces[swap.Other].Policy:
+                Report(request, ClusterRequestState.Refused, "They have different policies.");
+                break;
             case ClusterWish.SwapKeyspaces swap:
                 Submit(request, ChangeSteps.SwapKeyspaces(map, swap.One, swap.Other), now);
                 break;

@@ -20,6 +20,9 @@ public abstract record ClusterWish
     /// <summary>Two keyspaces change places, also while a change is under way.</summary>
     public sealed record SwapKeyspaces(byte One, byte Other) : ClusterWish;
 
+    /// <summary>Another policy for a keyspace that was found empty.</summary>
+    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy) : ClusterWish;
+
     /// <summary>Other users, also while a change is under way.</summary>
     /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>
     public sealed record ChangeUsers(Func<ClusterMap, byte[]?> After) : ClusterWish;

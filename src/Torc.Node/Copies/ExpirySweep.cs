@@ -95,7 +95,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     /// <summary>A new deadline does not bring totals along, as it does a value, since others may add to theirs. So nobody deletes them who does not know the newest deadline of each data centre.</summary>
     private void Delete(byte keyspace, byte[] key, bool hasTotals)
     {
-        CommandSpec spec = shard.Commands.Find(InternalCommands.Expire)!;
+        // Any read of a register deletes what has expired, and counts that.
+        CommandSpec spec = shard.Commands.Find(shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable ? InternalCommands.Head : InternalCommands.Expire)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = keyspace, Protocol = RespProtocol.Resp2 };
         if (hasTotals)
             request.WriteLevel = ConsistencyLevel.EachQuorum;

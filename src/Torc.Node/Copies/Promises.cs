@@ -4,8 +4,8 @@
 // acknowledged, and covered by a change that had not seen it. So the read carries the stamp of the change, and whoever answers takes nothing older from then on, on whatever way
 // it comes: as a write, a hint, a repair or a copy.
 //
-// A promise is over when something as new as it is there. One whose change wrote nothing, or died, is forgotten after a while: by then its coordinator has given up, because
-// no operation goes on after its time.
+// A promise is over when something as new as it is there. One whose change wrote nothing, or died, lapses after a while: by then its coordinator has given up, because
+// no operation goes on after its time. Its row may lie on some copy, though, and come out later. So no change is taken below a promise that lapsed (LapsedPromises).
 //
 // Across a restart one number is enough: a stamp above all that were promised. It is put into the log before a promise is given, some way ahead, so that few promises wait for it:
 //
@@ -14,6 +14,7 @@
 using System.Buffers.Binary;
 using Torc.Core.Maps;
 using Torc.Node.Commands;
+using Torc.Node.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -31,7 +32,7 @@ internal enum PromiseOutcome
     Waits,
 }
 
-internal sealed class Promises
+internal sealed class Promises : IResumable
 {
     private const byte FormatVersion = 1;
     private const int RecordBytes = 9;
@@ -42,6 +43,8 @@ internal sealed class Promises
     private readonly long _lifeMicros;
     private Dictionary<ulong, Version> _recent = [], _older = []; // by key; keys that collide share one
     private readonly Dictionary<ulong, Version> _pinned = [];
+    private readonly LapsedPromises _lapsed = new();
+    private ColdRead? _finished; // of the record
     private long _turnedMicros;
     private ulong _reserved;
     private Version _floor, _newest;
@@ -58,7 +61,7 @@ internal sealed class Promises
         if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
             return;
         if (record.Row.Length == RecordBytes && record.Row[0] == FormatVersion)
-            _floor = new Version(BinaryPrimitives.ReadUInt64LittleEndian(record.Row[1..]), 0);
+            _floor = _lapsed.OfEarlierRuns = new Version(BinaryPrimitives.ReadUInt64LittleEndian(record.Row[1..]), 0);
     }
 
     /// <summary>The log offset after what says that promises may be given: whoever tells of one waits for it.</summary>
@@ -89,7 +92,28 @@ internal sealed class Promises
     /// <summary>For a while after a restart: above all that was promised before. It is for writes that a client waits for; what repairs bring was acknowledged before.</summary>
     public Version Floor => _floor;
 
-    public Version OfWrites(in RecordKey key) => Version.Max(Of(key), _floor);
+    /// <summary>No change of the key is taken below it. A promise that stands is above those of its key that lapsed.</summary>
+    public Version OfWrites(in RecordKey key) => Version.Max(Of(key) is { IsNone: false } promised ? promised : _lapsed.OfKey(GateOf(key)), _lapsed.Of(key.Partition));
+
+    /// <summary>No promise for a key of the partition that this copy ever gave or inherited is above it.</summary>
+    public Version Highest(ushort partition) => Version.Max(_newest, _lapsed.Of(partition));
+
+    /// <summary>
+    /// This copy is being filled from another, and has to keep what that has promised: a quorum may have it in the place of one that is gone. False: the log has to be read first, or takes nothing.
+    /// </summary>
+    public bool TryInherit(ushort partition, Version promised, out ColdRead? cold)
+    {
+        cold = null;
+        if (promised <= _lapsed.Of(partition))
+            return true;
+        if (promised.Stamp >= _reserved && !TryReserve(promised.Stamp, _finished, out cold))
+            return false;
+        _finished = null;
+        _lapsed.Inherit(partition, promised);
+        return true;
+    }
+
+    public void Resume(ColdRead? finished) => _finished = finished;
 
     /// <summary>No promise that is not over is above it, whatever its key.</summary>
     public Version Newest => IsEmpty ? _floor : Version.Max(_newest, _floor);
@@ -99,7 +123,7 @@ internal sealed class Promises
         cold = null;
         if (OfWrites(key) > stamp)
             return PromiseOutcome.Outbid;
-        if (stamp.Stamp > _reserved && !TryReserve(stamp.Stamp, finished, out cold))
+        if (stamp.Stamp >= _reserved && !TryReserve(stamp.Stamp, finished, out cold))
             return PromiseOutcome.Waits;
         outbox.Observe(EndOffset);
         ulong gate = GateOf(key);
@@ -128,6 +152,8 @@ internal sealed class Promises
         if (now.MonotonicMicros - _turnedMicros < _lifeMicros)
             return;
         _turnedMicros = now.MonotonicMicros;
+        foreach ((ulong gate, Version promised) in _older)
+            _lapsed.Add(gate, promised);
         (_older, _recent) = (_recent, _older);
         _recent.Clear();
     }
@@ -143,7 +169,7 @@ internal sealed class Promises
         // The store wants a key found before it is put.
         if (_store.Find(Key, finished, out _, out cold) == FindOutcome.Cold)
             return false;
-        ulong reserved = stamp + (AheadMs << Version.CounterBits);
+        ulong reserved = Math.Max(stamp, _lapsed.OfEarlierRuns.Stamp) + (AheadMs << Version.CounterBits);
         Span<byte> row = stackalloc byte[RecordBytes];
         row[0] = FormatVersion;
         BinaryPrimitives.WriteUInt64LittleEndian(row[1..], reserved);

@@ -96,15 +96,19 @@ internal sealed class ReplicaRequests(Shard shard)
             return false;
         shard.Clock.Observe(write.Delta.MaxVersion);
         var key = new RecordKey(write.Keyspace, message.Partition, write.Key);
-        if (write.Delta.MaxVersion < shard.Promises.Floor || Fence.Stops(key, write.Delta, finished))
+        Version least = LeastWriteOf(key);
+        if (write.Delta.MaxVersion < least || Fence.Stops(key, write.Delta, finished))
         {
-            Version promised = Version.Max(shard.Promises.Floor, Fence.Of(key.Partition));
+            Version promised = Version.Max(least, Fence.Of(key.Partition));
             AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
             return true;
         }
         AnswerApplied(from, message, write.Operation, shard.ApplyOfOthers(key, write.Delta, finished));
         return true;
     }
+
+    /// <summary>A register trusts no clock to end a promise. Elsewhere the repairs of reads have to pass, which come the same way.</summary>
+    private Version LeastWriteOf(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable ? shard.Promises.OfWrites(key) : shard.Promises.Floor;
 
     /// <summary>A write by the last writer of a key, who did not read it again: taken on top of nothing newer than its last one.</summary>
     private bool TryFollow(ushort from, in PeerMessage message, ColdRead? finished)
@@ -139,7 +143,7 @@ internal sealed class ReplicaRequests(Shard shard)
         shard.Clock.Observe(edit.Version);
         var key = new RecordKey(edit.Keyspace, message.Partition, edit.Key);
         FindOutcome found = shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold, forPart: edit.IsLarge);
-        Version newest = edit.IsPromised ? Version.Max(shard.Promises.Floor, Fence.Of(key.Partition)) : NewestFor(key, row);
+        Version newest = edit.IsPromised ? Version.Max(LeastWriteOf(key), Fence.Of(key.Partition)) : NewestFor(key, row);
         if (found == FindOutcome.Cold)
             AnswerApplied(from, message, edit.Operation, new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold));
         else if (newest > (edit.IsPromised ? edit.Version : edit.Last) && row.MaxVersion != edit.Version)
@@ -359,6 +363,8 @@ internal sealed class ReplicaRequests(Shard shard)
         PeerBuffer to = shard.Outbox.Gated(from);
         shard.Outbox.Observe(shard.Garbage.EndOffset);
         ByteWriter body = TreeRootsReply.Begin(to, message.Partition, roots, shard.IsComplete(message.Partition), shard.Garbage.Of(message.Partition));
+        if (roots.WantsPromises)
+            body.WriteVersion(shard.Promises.Highest(message.Partition));
         for (int index = 0; index < RowTrees.Keyspaces; index++)
         {
             byte keyspace = RowTrees.KeyspaceAt(index);

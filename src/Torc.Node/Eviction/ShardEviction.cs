@@ -4,6 +4,7 @@
 // copy has not seen. The delete is sent to the replicas that are up, and nobody waits for them: repair brings it to whoever missed it.
 
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Copies;
 using Torc.Node.Peers.Messages;
@@ -48,7 +49,7 @@ public sealed class ShardEviction : IKeyOwner
     {
         if (_shard.View is not { Refusal: null, Map: { } map } || !_shard.Holds(key.Partition) || _shard.Gate.HolderOf(Promises.GateOf(key)) is not null)
             return false;
-        if (!_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordPlace place))
+        if (map.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable || !_shard.Rows.TryFindValue(key, _shard.Outbox, out RowView row, out RecordPlace place))
             return false;
         bool isExpired = row.IsExpired(_shard.Now.WallMs);
         _delete.Clear();
@@ -74,7 +75,7 @@ public sealed class ShardEviction : IKeyOwner
     {
         EvictionPolicy policy = _shard.Options.Eviction;
         (_needsDeadline, _isConfigured) = (policy.NeedsDeadline, true);
-        _shard.Store.Cache.Configure(BytesMax, policy.Rule, _shard.Now);
+        _shard.Store.Cache.Configure(BytesMax, policy.Rule with { Spared = _shard.View.Map?.LinearizablePlaces ?? 0 }, _shard.Now);
         ulong underWayFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
         _shard.Promises.KeepsValuesFrom = _shard.Store.Cache.Evicts ? underWayFrom : null;
     }

@@ -86,6 +86,7 @@ internal sealed class CacheFloors(Shard shard)
             _leftOut.Add(node.Id);
         }
         ReadOnlySpan<ushort> leftOut = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_leftOut);
-        return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (!shard.Options.Eviction.NeedsDeadline || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
+        bool mayLoseKeys = !shard.Options.Eviction.NeedsDeadline && map.LinearizablePlaces == 0;
+        return leftOut.IsEmpty || (LeftOutRule.LeavesMajority(map, partition, leftOut) && (mayLoseKeys || LeftOutRule.KeepsAllWrites(map, partition, leftOut)));
     }
 }

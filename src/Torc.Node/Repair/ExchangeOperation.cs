@@ -55,7 +55,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private ReplicaSet _finished, _completeAtStart;
     private int _nextFetch, _merged, _fetchedInTick, _restFailures;
     private ulong _holding, _peerFloor, _peerProven;
-    private bool _wantsFloors, _asksAgain;
+    private bool _wantsFloors, _wantsPromises, _asksAgain;
     private bool _isEnded;
 
     public ushort Partition => partition;
@@ -180,7 +180,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         }
         if (_exchange is not { Step: ExchangeStep.AskRoots } exchange || exchange.Peer != from)
             return;
-        if (!reply.TryReadRest(_wantsFloors, out _peerFloor, out _peerProven, out ReadOnlySpan<byte> roots))
+        if (!reply.TryReadRest(_wantsFloors, out _peerFloor, out _peerProven, out ReadOnlySpan<byte> roots) || (_wantsPromises && !TryInherit(ref roots)))
         {
             StartOver();
             return;
@@ -195,6 +195,21 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             Advance();
         else
             StartOver();
+    }
+
+    /// <summary>Takes the peer's highest promise from the front of its roots. False: not now.</summary>
+    private bool TryInherit(ref ReadOnlySpan<byte> rest)
+    {
+        var from = new ByteReader(rest);
+        Version promised = from.ReadVersion();
+        rest = from.TakeRest();
+        if (from.Failed || promised.Stamp > Version.StampMax)
+            return false;
+        Shard.Clock.Observe(promised);
+        bool isKept = Shard.Promises.TryInherit(partition, promised, out ColdRead? cold);
+        if (cold is not null)
+            Shard.Park(Shard.Promises, cold);
+        return isKept;
     }
 
     public override void OnTreeNodesReply(ushort from, in TreeNodesReply reply)
@@ -259,7 +274,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
             {
                 case ExchangeStep.AskRoots:
                     _wantsFloors = Shard.View.Map!.Level >= ClusterLevel.GarbageFloors;
-                    new TreeRootsMessage(Id, _wantsFloors).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
+                    _wantsPromises = Shard.View.Map!.Level >= ClusterLevel.Policies && purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
+                    new TreeRootsMessage(Id, _wantsFloors, _wantsPromises).Write(Shard.Outbox.Immediate(exchange.Peer), partition);
                     break;
                 case ExchangeStep.AskNodes:
                     TreeNodesMessage.Write(

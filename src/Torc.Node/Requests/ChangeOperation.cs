@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Counting;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
@@ -41,7 +42,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
     /// </summary>
     public static bool TryApply(Shard shard, Request request)
     {
-        if (shard.View.Map!.ReplicasPerPartition > 1 || shard.View.Map!.IsPending(request.Partition) || !shard.IsComplete(request.Partition) || !shard.View.ClockIsTrusted)
+        if (request.Policy != KeyspacePolicy.Lww || shard.View.Map!.ReplicasPerPartition > 1 || shard.View.Map!.IsPending(request.Partition) || !shard.IsComplete(request.Partition) || !shard.View.ClockIsTrusted)
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
@@ -151,6 +152,8 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
     /// </summary>
     public void OnAcknowledged()
     {
+        if (Request.IsLinearizable)
+            Shard.Registers.OnChosen(GateKey, _stamp);
         bool mayMissRows = Request.Kind == CommandKind.PartitionFlush && !_knowsNewest;
         _knowsNewest = true;
         if (mayMissRows && _write.Winner > _stamp)
@@ -212,7 +215,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         QuorumRule rule = RuleOf(Request.WriteLevel);
         if (!rule.IsMetBy(WholeReplicas) && !CanBeHinted(rule))
         {
-            Refuse($"UNAVAILABLE the write needs {Shortage(rule)}{HintShortage()}; wait for nodes to come back, or write at a lower level (TORC.CONSISTENCY)");
+            Refuse($"UNAVAILABLE the write needs {Shortage(rule)}{HintShortage()}; {Remedy("write")}");
             return false;
         }
         if (!Shard.View.ClockIsTrusted)

@@ -17,7 +17,6 @@ using Torc.Core.Cells.Large;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
-using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Copies;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Requests.Exact;
@@ -44,6 +43,7 @@ internal class ExactOperation : ReadThenWriteOperation
     private Version _promise;
     private bool _mayFollow;
     private bool _isCounted;
+    private bool _expires; // the key, by what was written last
     private bool _isNew; // no other run of it counts
     private int _attempts;
 
@@ -74,7 +74,7 @@ internal class ExactOperation : ReadThenWriteOperation
         _row.ClearAndKeep(KeptBytesMax);
         _changes.ClearAndKeep(KeptBytesMax);
         _difference.ClearAndKeep(KeptBytesMax);
-        _isCounted = _isNew = IsJoined = false;
+        _isCounted = _isNew = _expires = IsJoined = false;
         _joined.Forget();
         _edit = null;
         _count.Reset();
@@ -204,7 +204,12 @@ internal class ExactOperation : ReadThenWriteOperation
         Again(winner);
     }
 
-    protected override void OnAnswering() => _joined.OnAcknowledged();
+    protected override void OnAnswering()
+    {
+        _joined.OnAcknowledged();
+        if (_expires)
+            Registers.OnExpired(this);
+    }
 
     /// <summary>Too few can hold it now. It may be on some: only another attempt tells.</summary>
     public override void OnWriteFailed(int acknowledged, int required) => Wait();
@@ -305,21 +310,13 @@ internal class ExactOperation : ReadThenWriteOperation
         Reading.Begin(row, RuleOf(ReadLevel), _promise, Asker);
     }
 
-    /// <summary>No other node can have run it and been answered: then its name might be gone from this row, and only others would know.</summary>
-    internal bool IsFresh => Request.Change.HasTime
-        && Shard.Now.WallMs - (long)(Request.Change.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4;
-
-    /// <summary>A FLUSHDB came since the request: another run may have made the change before, and nothing is left that says so.</summary>
-    internal bool WasFlushed => (Request.Session is null || !IsFresh) && Request.Change.HasTime
-        && Shard.Floors.Of(Request.Keyspace, Request.Partition).Version.Stamp > Request.Change.Number;
-
     /// <param name="row">That a quorum has, or all that it has together; or that this node wrote last.</param>
     /// <param name="stamp">Of the change.</param>
     /// <param name="last">This node's last write, when nobody else was asked.</param>
     private void Change(in RowView row, Version stamp, Version last)
     {
         _joined.Forget(); // those of an attempt that found the log full
-        bool isAgreed = Replicas.Length == 1 || (last.IsNone && Reading.IsAgreed);
+        bool isAgreed = (Replicas.Length == 1 || (last.IsNone && Reading.IsAgreed)) && Shard.Registers.MayShow(this, row);
         Delta.Clear();
         Reply.Clear();
         bool isRelative = false;
@@ -350,8 +347,9 @@ internal class ExactOperation : ReadThenWriteOperation
             Run(null);
             return;
         }
+        _expires = false;
         if (!changes)
-            _edit = RowWriter.Again(Delta, stamp, row);
+            _edit = Registers.WriteAgain(this, Delta, stamp, row, out _expires);
         _row.Clear();
         RowView made;
         if (_edit is not null)
@@ -366,6 +364,8 @@ internal class ExactOperation : ReadThenWriteOperation
             if (changes && TakesOthers && Replicas.Length > 1)
                 _joined.Take(ref made, stamp, isFollowing: !last.IsNone, _row);
         }
+        if (Request.Spec.Name == InternalCommands.Head) // WATCH is to hear of the version that stays
+            ReadOperation.Answer(Shard, Request, made, Reply);
         if (!HasRoom(made, row))
             return;
         LastWrite follows = LastWriter.Of(Shard, row, made, last, _edit, _difference);
@@ -401,10 +401,7 @@ internal class ExactOperation : ReadThenWriteOperation
         isRelative = false;
         if (IsRead)
         {
-            var read = new ReadContext(Request, Shard.Now, Reply);
-            read.Found = row;
-            read.Judge();
-            LongGet.Read(Shard, read);
+            ReadOperation.Answer(Shard, Request, row, Reply);
             return false;
         }
         var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Delta, Reply) { IsWhole = true, TakesEdits = true, Parted = Shard.Parted };
@@ -414,7 +411,7 @@ internal class ExactOperation : ReadThenWriteOperation
         if (!_isCounted)
             Count(Shard, context);
         _isCounted = true;
-        isRelative = context.IsRelative;
+        isRelative = context.IsRelative || (context.Changed && Request.IsLinearizable); // there no plain write comes between
         _edit = context.Edit;
         Events = default;
         if (context.Changed && Shard.WantedEvents != KeyEventKinds.None)

@@ -130,7 +130,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     }
 
     private int CoordinatorWithout(List<ushort> excluded) => Router.Coordinator(
-        Shard.View, request.Kind, request.Partition, Shard.IsComplete(request.Partition), request.IsLocal, CollectionsMarshal.AsSpan(excluded));
+        Shard.View, request.RoutedKind, request.Partition, Shard.IsComplete(request.Partition), request.IsLocal, CollectionsMarshal.AsSpan(excluded));
 
     /// <param name="next">What <see cref="NextCoordinator"/> gives.</param>
     public void SendOn(int next)

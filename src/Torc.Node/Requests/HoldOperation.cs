@@ -134,7 +134,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         Request.WriteLevel = set.WriteLevel;
         QuorumRule rule = RuleOf(set.WriteLevel);
         if (!rule.IsMetBy(WholeReplicas))
-            return $"UNAVAILABLE the write needs {Shortage(rule)}; wait for nodes to come back, or write at a lower level (TORC.CONSISTENCY)";
+            return $"UNAVAILABLE the write needs {Shortage(rule)}; {Remedy("write")}";
         bool isFull = Shard.View.HasFullPeer && !CanBeStored();
         return isFull ? ErrorOf(Shard.KeepsFiles ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
     }
@@ -233,7 +233,9 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         Request.Arguments.Add(asked.Arguments[0]);
         Request.Arguments.Add(asked.Key);
         Request.RouteByKey(1, Map);
-        HoldCommands.Answer(Shard.Replies.Begin(asked), row, Value, stamp, isAgreed: Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals);
+        Request.TakePolicy(Map);
+        bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayLend(this, row);
+        HoldCommands.Answer(Shard.Replies.Begin(asked), row, Value, stamp, isAgreed);
         Shard.Replies.End(asked);
         RememberObserved();
     }

@@ -96,6 +96,9 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         return $"{needed} and {whole} {(whole == 1 ? "is" : "are")} up and whole";
     }
 
+    /// <summary>What a client can do about that.</summary>
+    protected string Remedy(string verb) => Request.IsLinearizable ? "wait for nodes to come back" : $"wait for nodes to come back, or {verb} at a lower level (TORC.CONSISTENCY)";
+
     /// <summary>Whether a fallback's hint counts towards the request's level.</summary>
     public virtual bool HintsCount => false;
 

@@ -4,6 +4,7 @@ using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Peers.Messages;
+using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
 using Torc.Node.Subscriptions;
 using Torc.Storage;
@@ -30,6 +31,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     private bool _isFollowing;
     private int _outbids, _looks;
     private Version _seen; // when it looked last
+    private long _asksAllUntilMicros; // of a register whose row is not known to be chosen; 0: it asks what its level wants
 
     public ReadOperation(Shard shard)
         : base(shard) => _read = new ReadPhase(this, this);
@@ -43,6 +45,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _isFollowing = _lacksAhead = false;
         _outbids = _looks = 0;
         _seen = Version.None;
+        _asksAllUntilMicros = 0;
     }
 
     protected override void OnMoved()
@@ -71,6 +74,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
+        if (request.IsLinearizable && Endings.HaveCome(context.Row, shard.Now.WallMs))
+            return false;
         context.Judge();
         if (KeyUses.Counts(request))
             shard.Store.NoteUse(record.Place, shard.Uses.Second);
@@ -80,6 +85,16 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         Count(shard, request, context.IsLive);
         shard.Replies.End(request);
         return true;
+    }
+
+    /// <summary>The reply of a read that another operation runs is what this row gives.</summary>
+    public static void Answer(Shard shard, Request request, in RowView row, ByteWriter reply)
+    {
+        reply.Clear();
+        var context = new ReadContext(request, shard.Now, reply);
+        context.Found = row;
+        context.Judge();
+        LongGet.Read(shard, context);
     }
 
     /// <summary>What RENAME and COPY read on their way is no look-up by a client.</summary>
@@ -108,12 +123,25 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     public override void OnPeerDown(ushort node) => _read.OnPeerDown(node);
 
-    public override void OnTick() => _read.OnTick();
+    public override void OnTick()
+    {
+        if (_read.IsActive && _asksAllUntilMicros > 0 && Shard.Now.MonotonicMicros > _asksAllUntilMicros)
+            ReadExactly();
+        else
+            _read.OnTick();
+    }
 
     public override void OnTimeout() => AnswerTimeout("read", _read.Answered, _read.Required);
 
     public void OnRow(in RowView row)
     {
+        if (_asksAllUntilMicros > 0)
+            Shard.Registers.OnChosen(GateKey, row.MaxVersion);
+        if (!Shard.Registers.MayShow(this, row))
+        {
+            ReadExactly();
+            return;
+        }
         bool isAhead = _ahead.Length > 0 && row.Digest == _rowDigest;
         if (!isAhead && (_lacksAhead || Shard.Parted.Lacks(Request, row)))
         {
@@ -167,8 +195,13 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         }
     }
 
-    public void OnReadFailed(int required) => RefuseAll(
-        $"UNAVAILABLE the read needs {Shortage(RuleOf(Request.ReadLevel))}; wait for nodes to come back, or read at a lower level (TORC.CONSISTENCY)");
+    public void OnReadFailed(int required)
+    {
+        if (_asksAllUntilMicros > 0)
+            ReadExactly();
+        else
+            RefuseAll($"UNAVAILABLE the read needs {Shortage(RuleOf(Request.ReadLevel))}; {Remedy("read")}");
+    }
 
     public void OnValueOutOfReach() => RefuseAll(ValueOutOfReachError);
 
@@ -176,12 +209,12 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     /// <summary>
     /// A change of the key is under way, and over by the next tick. Or it was left half done: what finishes that is a change that leaves the row as it is. To begin with it would only be in
-    /// the way of those that go on.
+    /// the way of those that go on. A register's changes are run here, so its read queues behind them.
     /// </summary>
     public void OnOutbid(Version promised)
     {
         Shard.Clock.Observe(promised);
-        if (++_outbids < OutbidsMax)
+        if (++_outbids < OutbidsMax && !Request.IsLinearizable)
         {
             _read.Reset(KeptBytesMax);
             Shard.Operations.Renew(this);
@@ -251,7 +284,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (Shard.ReadsOfTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;
         Shard.ReadsOfTurn[GateKey] = this;
-        _read.Begin(row, rule);
+        long waitMicros = Request.IsLinearizable && !Shard.Registers.IsChosen(this, row) ? Registers.WaitForAllMicros(this) : 0;
+        _asksAllUntilMicros = waitMicros == 0 ? 0 : Shard.Now.MonotonicMicros + waitMicros;
+        _read.Begin(row, waitMicros == 0 ? rule : RuleOf(ConsistencyLevel.All));
     }
 
     /// <summary>Of those that wait still, to be ended and put back.</summary>
@@ -273,7 +308,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             && Request.Keyspace == follower.Request.Keyspace && Request.Key.SequenceEqual(follower.Request.Key);
         if (!shares)
             return false;
-        follower._isFollowing = true;
+        (follower._isFollowing, follower._asksAllUntilMicros) = (true, 0);
         follower.Register();
         follower.RememberObserved();
         _followers.Add((follower, follower.Id));

@@ -281,7 +281,11 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     private void Ask(ushort node, bool wantsData)
     {
-        PeerBuffer to = Shard.Outbox.Immediate(node);
+        // The promise of this copy counts, too. No change may come of it before a restart would know of it.
+        bool waits = !_promise.IsNone && !Shard.IsLogSafe(Shard.Promises.EndOffset);
+        if (waits)
+            Shard.Outbox.Observe(Shard.Promises.EndOffset);
+        PeerBuffer to = waits ? Shard.Outbox.Gated(node) : Shard.Outbox.Immediate(node);
         Request request = operation.Request;
         if (_promise.IsNone)
             ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _floors);

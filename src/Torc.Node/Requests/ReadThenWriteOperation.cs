@@ -25,6 +25,14 @@ internal abstract class ReadThenWriteOperation : ChangeOperation, IReadPhaseOwne
     /// <summary>No failure proves that nothing was applied.</summary>
     protected virtual bool MayBeMade => WasSent;
 
+    /// <summary>No other node can have run it and been answered: then its name might be gone from this row, and only others would know.</summary>
+    internal bool IsFresh => Request.Change.HasTime
+        && Shard.Now.WallMs - (long)(Request.Change.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4;
+
+    /// <summary>A FLUSHDB came since the request: another run may have made the change before, and nothing is left that says so.</summary>
+    internal bool WasFlushed => (Request.Session is null || !IsFresh) && Request.Change.HasTime
+        && Shard.Floors.Of(Request.Keyspace, Request.Partition).Version.Stamp > Request.Change.Number;
+
     protected override void Reset()
     {
         base.Reset();

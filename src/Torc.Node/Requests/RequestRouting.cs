@@ -39,11 +39,12 @@ internal sealed class RequestRouting(Shard shard)
     /// expired is deleted without a stamp of its own.
     /// </summary>
     public static bool IsExact(ClusterMap map, Request request) =>
-        request.Kind == CommandKind.ReadModifyWrite && KnowsExact(map, request) && (map.MembersOf(request.Partition).Length > 1 || !request.Change.IsNone);
+        request.Kind == CommandKind.ReadModifyWrite && KnowsExact(map, request) && (map.MembersOf(request.Partition).Length > 1 || !request.Change.IsNone || request.IsLinearizable);
 
-    /// <summary>Whether a change of the key can be made so, whatever it looks at.</summary>
+    /// <summary>Whether a change of the key can be made so, whatever it looks at. To write all of a row anew would leave one of its siblings.</summary>
     public static bool KnowsExact(ClusterMap map, Request request) =>
-        map.Level >= ClusterLevel.ExactChanges && !request.IsLocal && request.Owner is null && request.Keyspace < KeyspaceSettings.UserKeyspacesMax;
+        map.Level >= ClusterLevel.ExactChanges && !request.IsLocal && request.Owner is null && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
+        && request.Policy != KeyspacePolicy.Siblings;
 
     /// <param name="request">Of a client, or forwarded.</param>
     /// <param name="maySendOn">Its forwarder knows less of the partition's replicas than this node: it may go further. Each hop knows more, so it ends.</param>
@@ -60,8 +61,9 @@ internal sealed class RequestRouting(Shard shard)
             _jobs.Take(request);
             return;
         }
+        request.TakePolicy(shard.View.Map!);
         bool forwarded = request.Session is null && request.Owner is null;
-        int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.Kind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
+        int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Part || CanRunForwarded(request)));
         if (here)
             shard.RunHere(request);

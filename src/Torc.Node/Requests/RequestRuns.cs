@@ -1,5 +1,7 @@
+using Torc.Core.Maps;
 using Torc.Node.ChangeSets;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Policies;
 using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
 using Torc.Node.Parts;
@@ -13,6 +15,12 @@ internal sealed class RequestRuns(Shard shard)
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
+        request.TakePolicy(shard.View.Map!);
+        if (request.Policy == KeyspacePolicy.Siblings && !SiblingCommands.Allows(request))
+        {
+            shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
+            return;
+        }
         bool isOfHold = HoldCommands.IsOfHeld(request.Spec) || KeepSetCommand.Is(request.Spec) || HoldOperation.IsHeldFor(shard, request);
         if (!shard.Sets.IsEmpty && !request.IsPartitionRequest && !isOfHold && request.Kind != CommandKind.Part && shard.Sets.TryDefer(request))
             return;
@@ -41,6 +49,8 @@ internal sealed class RequestRuns(Shard shard)
                     HoldOperation.Extend(shard, request);
                 else if (TryCommand.Is(request.Spec))
                     HoldOperation.Try(shard, request);
+                else if (request.Policy == KeyspacePolicy.Siblings)
+                    shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
                 else if (HoldCommands.IsAtOnce(request) && shard.Gate.IsWantedByUnits(request.GateKey))
                     shard.Replies.Send(request, "-BUSY another unit of commands holds the key\r\n"u8, refused: false);
                 else

@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Policies;
 using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
 using Torc.Storage;
@@ -21,12 +22,12 @@ internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
 
     /// <summary>Whether this write came after the other, and makes its outcome irrelevant.</summary>
     public bool Replaces(WriteOperation other) =>
-        GateKey == other.GateKey && Stamp > other.Stamp && Request.Kind == CommandKind.Write && Request.Keyspace == other.Request.Keyspace
+        GateKey == other.GateKey && Stamp > other.Stamp && Request.Kind == CommandKind.Write && !SiblingCommands.IsPut(Request) && Request.Keyspace == other.Request.Keyspace
         && Request.WriteLevel == other.Request.WriteLevel && Request.Key.SequenceEqual(other.Request.Key);
 
     protected override bool TryJoinLater()
     {
-        if (!IsRegistered || Request.Kind != CommandKind.Write || Shard.Operations.LastAfter(this) is not { } later)
+        if (!IsRegistered || Request.Kind != CommandKind.Write || SiblingCommands.IsPut(Request) || Shard.Operations.LastAfter(this) is not { } later)
             return false;
         (later._joined ??= new JoinedWrites(Shard)).Add(this);
         return true;
@@ -75,6 +76,8 @@ internal sealed class WriteOperation(Shard shard) : ChangeOperation(shard)
     {
         if (!MayStamp())
             return;
+        if (SiblingCommands.IsPut(Request))
+            Above = Version.Max(Above, SiblingCommands.NewestSeenBy(Request, Shard.Now.WallMs));
         FindOutcome outcome = Shard.Rows.Read(RecordKey, finished, Shard.Outbox, out RowView row, out RecordView record, out ColdRead? cold);
         switch (outcome)
         {

@@ -216,8 +216,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
 
     private bool SendHint(int replica)
     {
-        // A hint has all of the row. What a copy missed of a large one an exchange brings back, once.
-        if (_last.IsLarge || RowParts.IsStub(_delta.Written))
+        // A hint has all of the row. What a copy missed of a large one an exchange brings back, once. A register takes only what its coordinator sends, or a copy has.
+        if (_last.IsLarge || operation.Request.IsLinearizable || RowParts.IsStub(_delta.Written))
             return false;
         if (!_hasHints)
         {

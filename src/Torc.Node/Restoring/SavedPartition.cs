@@ -155,7 +155,7 @@ internal sealed class SavedPartition
         {
             SavedRow merged = Merge(keyspace, rows, flushFloor);
             RowView row = merged.View();
-            byte[]? bytes = !row.IsLive(0) ? null : row.IsInParts ? Load(keyspace, key, row) : row.Value.ToArray();
+            byte[]? bytes = !row.IsLive(0) ? null : row.IsInParts ? Load(keyspace, key, row) : ValueHead.ValueOf(row).ToArray();
             if (bytes is null && row.IsInParts && rows.RemoveAll(held => held.Row.Bytes == merged.Bytes) > 0)
             {
                 unreadable = Version.Max(unreadable, merged.Version);

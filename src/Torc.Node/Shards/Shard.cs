@@ -22,6 +22,7 @@ using Torc.Node.Peers.Links;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Repair;
 using Torc.Node.Requests;
+using Torc.Node.Requests.Exact;
 using Torc.Node.Rosters;
 using Torc.Node.Subscriptions;
 using Torc.Storage;
@@ -215,6 +216,8 @@ public sealed class Shard
     internal HintReplay HintReplay { get; }
 
     internal Promises Promises { get; }
+
+    internal Registers Registers { get; } = new();
 
     internal PendingSets Sets => Replicas.Sets;
 

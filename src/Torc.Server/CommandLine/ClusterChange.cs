@@ -33,6 +33,16 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
     /// <summary>Asks for a change that moves nothing, and says nothing of it.</summary>
     internal Task Set(string[] change) => Decide(change, static plan => plan["request"]!.Integer);
 
+    /// <summary>Gives a keyspace a policy, if one is named, and tells the one that it has.</summary>
+    internal void RunPolicy(string[] words, string? policy, bool isPlan)
+    {
+        if (words is not [string keyspace] || isPlan)
+            throw new RefusedException("A policy is set by itself, without levels or --plan: torc keyspace 1 --policy linearizable");
+        if (policy is not null)
+            node.Call(["TORC.CLUSTER", "POLICY", keyspace, policy]);
+        Screen.Console.WriteLine($"Keyspace {keyspace} has the policy {node.Call(["TORC.CLUSTER", "POLICY", keyspace]).Text}.");
+    }
+
     internal async Task Cancel()
     {
         await Decide(["CANCEL"], static request => request.Integer);

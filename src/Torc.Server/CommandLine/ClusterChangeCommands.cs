@@ -20,7 +20,9 @@ internal static class ClusterChangeCommands
             Words("node", "Id of the node that goes, then the peer address of the one that comes; without it, the one that asks.", 1)),
         Change("weight", "Change a node's part of the data.", Words("number", "Id of the node, then its new weight.", 2)),
         Change("copies", "Change the replication factor.", Words("number", "Copies of each key, in all or in each data centre: dc1:3,dc2:2.", 1)),
-        Change("keyspace", "Change the default consistency levels of a keyspace.", Words("word", "Number of the keyspace, then READ level, WRITE level, or both.", 3)),
+        Change("keyspace", "Change the default consistency levels of a keyspace, or the policy of an empty one.",
+            Words("word", "Number of the keyspace, then READ level, WRITE level, or both. The number alone tells its policy.", 1),
+            new Option<string>("--policy") { Description = "What becomes of writes that meet: lww, linearizable or siblings.", HelpName = "POLICY" }),
         Cancel(),
         Progress(),
         RecoverVoters(),
@@ -39,18 +41,22 @@ internal static class ClusterChangeCommands
         DefaultValueFactory = static _ => DefaultNode,
     };
 
-    private static Command Change(string name, string description, Argument<string[]> words)
+    private static Command Change(string name, string description, Argument<string[]> words, Option<string>? policy = null)
     {
         Option<string> at = At();
         var planOnly = new Option<bool>("--plan") { Description = "Only show what would move and what speaks against it." };
         var command = new Command(name, description) { words, planOnly, at };
+        if (policy is not null)
+            command.Add(policy);
         var access = new AccessOptions(command);
         command.SetAction((parsed, _) => Complaining(async cancelled =>
         {
             using NodeConnection node = Connect(parsed.GetValue(at)!, access.Read(parsed));
             var change = new ClusterChange(node, cancelled);
             string[] asked = [name.ToUpperInvariant(), .. parsed.GetValue(words)!];
-            if (parsed.GetValue(planOnly))
+            if (policy is not null && (asked.Length == 2 || parsed.GetValue(policy) is not null))
+                change.RunPolicy(asked[1..], parsed.GetValue(policy), parsed.GetValue(planOnly));
+            else if (parsed.GetValue(planOnly))
                 change.ShowPlan(asked);
             else
                 await change.Run(asked);

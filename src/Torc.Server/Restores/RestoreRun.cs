@@ -7,6 +7,7 @@
 
 using System.Text;
 using Spectre.Console;
+using Torc.Core.Maps;
 using Torc.Node.Restoring;
 using Torc.Server.CommandLine;
 using Torc.Server.Hosting;
@@ -24,6 +25,13 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
     private int _librariesThere;
 
     private int[] OtherLevels => _wish.IsWhole ? [.. Enumerable.Range(0, plan.Map.Keyspaces.Count).Where(keyspace => plan.LevelsOf(keyspace) != target.LevelsOf(keyspace))] : [];
+
+    /// <summary>Keys keep their policy, into whichever keyspace they come.</summary>
+    private (byte Into, string Policy)[] OtherPolicies =>
+    [
+        .. _wish.Keyspaces.Select(keyspace => (keyspace.Into, Policy: KeyspacePolicies.NameOf(plan.Map.Keyspaces[keyspace.From].Policy)))
+            .Where(keyspace => keyspace.Policy != target.PolicyOf(keyspace.Into)),
+    ];
 
     private string Cluster => $"the cluster at {target.Address} ({Wording.Shape(target.Nodes, target.Partitions, target.Copies)})";
 
@@ -63,6 +71,7 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
             (_wish.IsWhole, "ft._list function|list"),
             (_wish.Replaces, _wish.IsWhole ? "flushall ft.dropindex function|flush" : "flushdb"),
             (OtherLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
+            (OtherPolicies.Length > 0, "torc.cluster|policy"),
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
             (plan.Libraries.Count > 0, "function|load"),
             (plan.Scripts.Count > 0, "script|load"),
@@ -131,7 +140,8 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
         }
         Screen.WriteWhole(table);
         string? beside = Listed((plan.Indexes.Count, "index or table", "indexes and tables"), (plan.Libraries.Count, "library of functions", "libraries of functions"),
-            (plan.Scripts.Count, "script", null), (OtherLevels.Length, "keyspace's levels", "keyspaces' levels"), (plan.Users.Count, "user", null));
+            (plan.Scripts.Count, "script", null), (OtherLevels.Length, "keyspace's levels", "keyspaces' levels"),
+            (OtherPolicies.Length, "keyspace's policy", "keyspaces' policies"), (plan.Users.Count, "user", null));
         if (beside is not null)
             Console.Out.WriteLine($"With the keys: {beside}.");
         if (plan.LeavesOutUsers)
@@ -153,6 +163,8 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
         {
             if (_wish.Replaces)
                 Empty();
+            foreach ((byte into, string policy) in OtherPolicies)
+                target.Call(cancelled, "TORC.CLUSTER", "POLICY", $"{into}", policy);
             Note(written ?? 0);
             advice = $"To go on, run torc restore with {plan.Options} and without --replace";
             if (written is null or 0)

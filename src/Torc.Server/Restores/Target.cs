@@ -65,6 +65,8 @@ internal sealed class Target : IDisposable
     /// <summary>As TORC.CLUSTER KEYSPACE takes them.</summary>
     internal string LevelsOf(int keyspace) => _facts["levels"]!.Items[keyspace].Text;
 
+    internal string PolicyOf(int keyspace) => _facts["policies"]!.Items[keyspace].Text;
+
     /// <summary>Those of some commands that this user may not run on all keys.</summary>
     internal string[] Denied(IEnumerable<string> commands) => [.. Node.Call(["TORC.RESTORE", "TARGET", .. commands])["denied"]!.Items.Select(static command => command.Text)];
 

@@ -23,7 +23,8 @@ public enum EvictionOrder
 /// <param name="Order">Which keys go first.</param>
 /// <param name="NeedsDeadline">Only keys with a deadline go.</param>
 /// <param name="Keyspaces">Only keys of the keyspaces below this number go.</param>
-public readonly record struct EvictionRule(EvictionOrder Order, bool NeedsDeadline, int Keyspaces);
+/// <param name="Spared">A bit for each of those whose keys stay all the same.</param>
+public readonly record struct EvictionRule(EvictionOrder Order, bool NeedsDeadline, int Keyspaces, uint Spared = 0);
 
 /// <summary>Knows what is in rows, and who else has to hear that one goes.</summary>
 public interface IKeyOwner

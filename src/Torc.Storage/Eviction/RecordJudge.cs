@@ -76,7 +76,7 @@ internal sealed class RecordJudge(bool hasFiles)
         BytesInVain += bytes;
         if (_wasteBytes > 0)
             return Verdict.Stays;
-        bool isKey = header.Keyspace < Rule.Keyspaces && (header.Flags & RecordFlags.Tombstone) == 0;
+        bool isKey = header.Keyspace < Rule.Keyspaces && (Rule.Spared >> header.Keyspace & 1) == 0 && (header.Flags & RecordFlags.Tombstone) == 0;
         bool evicts = Rule.Order != EvictionOrder.Never;
         long msToLive = evicts && isKey && (header.Flags & RecordFlags.HasDeadline) != 0 ? owner.MsToLive(header.Version, RecordCodec.Row(record, header)) : long.MaxValue;
         if (!evicts || !isKey || (Rule.NeedsDeadline && msToLive == long.MaxValue))

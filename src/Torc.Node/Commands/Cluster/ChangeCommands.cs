@@ -2,6 +2,7 @@ using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Scaling;
+using Torc.Node.Commands.Policies;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
 
@@ -25,6 +26,7 @@ internal static class ChangeCommands
         "WEIGHT <node> <weight>", "    Change a node's part of the data.",
         "COPIES <number> | <dc>:<number>[,<dc>:<number> ...]", "    Change how many copies there are of each key, in all or in each data centre.",
         "KEYSPACE <keyspace> [READ <level>] [WRITE <level>]", "    Change a keyspace's default levels.",
+        "POLICY <keyspace> [lww | linearizable | siblings]", "    Tell what becomes of writes that meet in a keyspace, or change that for an empty one.",
         "CANCEL", "    End the change under way early: what has moved stays moved.",
         "RECOVER-VOTERS <node> [<node> ...]", "    Go on without voters that are gone for ever, although they are the majority.",
         "REQUEST <number>", "    What became of a request that was made on this node.",
@@ -47,6 +49,12 @@ internal static class ChangeCommands
                 Make("weight", 4, OnChange, "node weight", "Changes a node's part of the data."),
                 Make("copies", 3, OnChange, "number", "Changes the replication factor."),
                 Make("keyspace", -5, OnChange, "keyspace [READ level] [WRITE level]", "Changes the default consistency levels of a keyspace."),
+                Make("policy", -3, null, "keyspace [lww | linearizable | siblings]",
+                    "Tells the policy of a keyspace, or gives an empty one another. That is answered when all nodes that are up go by it.") with
+                {
+                    Kind = CommandKind.Plan, MakePlan = static () => new PolicyPlan(), Check = PolicyPlan.Check, Level = ClusterLevel.Policies,
+                    Flags = CommandFlags.Admin | CommandFlags.NoScript | CommandFlags.NoMulti,
+                },
                 Make("cancel", 2, OnCancel, "", "Ends the change under way early: what has moved stays moved, the rest stays where it is."),
                 Make("recover-voters", -3, OnRecoverVoters, "node [node ...]",
                     "Goes on without the voters named, which are gone for ever, although they are the majority: for disasters. If one of them lives where this node "
@@ -58,7 +66,7 @@ internal static class ChangeCommands
         },
     ];
 
-    private static CommandSpec Make(string name, int arity, SessionHandler handler, string syntax, string summary) => new()
+    private static CommandSpec Make(string name, int arity, SessionHandler? handler, string syntax, string summary) => new()
     {
         Name = "torc.cluster|" + name,
         Arity = arity,

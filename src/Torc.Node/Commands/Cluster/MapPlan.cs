@@ -18,7 +18,7 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
     private bool _isDecided;
     private ulong _epoch;
 
-    public sealed override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         if (TryAnswer(context, reply))
             Finish(context);

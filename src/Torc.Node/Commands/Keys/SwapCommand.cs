@@ -40,12 +40,16 @@ internal static class SwapCommand
         public override void Start(PlanContext context)
         {
             byte one = (byte)ArgumentText.Integer(context.Arguments[1]), other = (byte)ArgumentText.Integer(context.Arguments[2]);
-            if (one != other)
+            IReadOnlyList<KeyspaceSettings> keyspaces = context.Session.View.Map!.Keyspaces;
+            if (one != other && keyspaces[one].Policy == keyspaces[other].Policy)
             {
                 Ask(context, new ClusterWish.SwapKeyspaces(one, other));
                 return;
             }
-            context.Reply.Ok();
+            if (one == other)
+                context.Reply.Ok();
+            else
+                context.Reply.Error("ERR these databases have different policies (TORC.CLUSTER POLICY), and keys keep to theirs"u8);
             context.Finish();
         }
     }

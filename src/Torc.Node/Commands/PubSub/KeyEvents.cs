@@ -31,7 +31,7 @@ internal static class KeyEvents
         (KeyEventKinds.Generic, "rename_to", ""),
         (KeyEventKinds.Generic, "copy_to", ""),
         (KeyEventKinds.Generic, "restore", $"restore {RestoreCommands.Load}"),
-        (KeyEventKinds.String, "set", $"set setnx setex psetex getset {LongSet.Name}"),
+        (KeyEventKinds.String, "set", $"set setnx setex psetex getset {LongSet.Name} {Policies.SiblingCommands.Put}"),
         (KeyEventKinds.String, "append", "append"),
         (KeyEventKinds.String, "setrange", "setrange"),
         (KeyEventKinds.String, "setbit", "setbit bitfield"),

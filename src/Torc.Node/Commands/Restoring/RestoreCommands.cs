@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Siblings;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Access;
@@ -40,7 +41,7 @@ internal static class RestoreCommands
         new()
         {
             Name = Load, Arity = 4, Kind = CommandKind.ReadModifyWrite, OnWrite = OnLoad, Check = CheckLoad, Flags = Writes, Level = ClusterLevel.Collections,
-            KindFor = static arguments => arguments[2] is [(byte)RowKind.String, ..] ? CommandKind.Write : CommandKind.ReadModifyWrite,
+            KindFor = static arguments => arguments[2] is [(byte)RowKind.String or (byte)RowKind.Sibling, ..] ? CommandKind.Write : CommandKind.ReadModifyWrite,
             Keys = KeyPositions.One, KeyUses = ["OW update"], Categories = CategoryNames.Flush, Syntax = "key head value", Complexity = "O(N) where N is the length of the value",
             Summary = "Gives a key a value from a backup, with its deadline. For torc restore.",
         },
@@ -97,8 +98,25 @@ internal static class RestoreCommands
     private static void OnLoad(ref WriteContext context)
     {
         ValueHead.TryRead(context.Arguments[2], out ValueHead head);
+        if (head.Kind == RowKind.Sibling)
+        {
+            LoadSiblings(ref context, head);
+            return;
+        }
         ByteWriter value = head.Item.IsNone ? context.SetValue(head.Kind, head.DeadlineMs) : context.SetItem(head.Item, head.DeadlineMs, isRelative: false);
         value.Write(context.Arguments[3]);
+        context.Reply.Ok();
+    }
+
+    private static void LoadSiblings(ref WriteContext context, ValueHead head)
+    {
+        if (context.Request.Policy != KeyspacePolicy.Siblings)
+        {
+            context.Reply.Error("ERR the key has several values, and this keyspace keeps no siblings (TORC.CLUSTER POLICY)"u8);
+            return;
+        }
+        using var row = new ByteWriter();
+        context.SetRow(SiblingSet.WriteAnew(row, context.Stamp, ValueHead.SiblingsIn(context.Arguments[3])!, head.DeadlineMs)).Write(row.Written);
         context.Reply.Ok();
     }
 
@@ -115,7 +133,7 @@ internal static class RestoreCommands
             ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];
         ByteWriter reply = context.Reply;
-        reply.MapHeader(figures.Length + 2, context.Request.Protocol);
+        reply.MapHeader(figures.Length + 3, context.Request.Protocol);
         foreach ((string name, long value) in figures)
         {
             reply.Bulk(name);
@@ -125,6 +143,10 @@ internal static class RestoreCommands
         reply.ArrayHeader(map.Keyspaces.Count);
         foreach (KeyspaceSettings keyspace in map.Keyspaces)
             reply.Bulk($"READ {Levels.NameOf(keyspace.Read)} WRITE {Levels.NameOf(keyspace.Write)}");
+        reply.Bulk("policies"u8);
+        reply.ArrayHeader(map.Keyspaces.Count);
+        foreach (KeyspaceSettings keyspace in map.Keyspaces)
+            reply.Bulk(KeyspacePolicies.NameOf(keyspace.Policy));
         (Session session, CommandBuffer arguments) = (context.Session, context.Arguments);
         int[] denied = [.. Enumerable.Range(2, arguments.Count - 2).Where(at => !MayRunOnAllKeys(session, arguments[at]))];
         reply.Bulk("denied"u8);

@@ -79,7 +79,7 @@ internal sealed class RootsJob : ShardJob
     private void Add(ReadOnlySpan<byte> key, in RowView row)
     {
         if (row.IsLive(WallMs) && ValueHead.Of(row) is var head && head.FirstEndMs(row.Value) > WallMs)
-            _root += ContentRoot.Of(key, head, row.Value);
+            _root += ContentRoot.Of(key, head, ValueHead.ValueOf(row));
         (row.Large as LargeRow)?.Rest();
     }
 

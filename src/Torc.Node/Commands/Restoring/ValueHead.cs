@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Siblings;
 using Torc.Node.Commands.Dumps;
 using Torc.Node.Commands.Suggestions;
 using Torc.Node.Series;
@@ -9,10 +10,31 @@ namespace Torc.Node.Commands.Restoring;
 /// <summary>
 /// What a key has beside the bytes of its value, without any version:
 /// <code>| kind u8 | deadline in Unix ms i64, 0 for none | of a string that a memcached client wrote: CAS u64, flags u32, marks u8 |</code>
+/// A string with concurrent values has the kind Sibling here, and its bytes are those values as blobs, the oldest first.
 /// </summary>
 public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttributes Item = default)
 {
-    public static ValueHead Of(in RowView row) => new(row.Kind, row.DeadlineMs, row.Attributes);
+    public static ValueHead Of(in RowView row) => HasSeveral(row) ? new(RowKind.Sibling, row.DeadlineMs) : new(row.Kind, row.DeadlineMs, row.Attributes);
+
+    /// <summary>The bytes that go with that head.</summary>
+    public static ReadOnlySpan<byte> ValueOf(scoped in RowView row)
+    {
+        if (!HasSeveral(row))
+            return row.Value;
+        using var all = new ByteWriter();
+        SiblingSet.Of(row, isLive: true).Values.ForEach(value => all.WriteBlob(value.Value));
+        return all.Written.ToArray();
+    }
+
+    /// <summary>Of the kind Sibling; null: the bytes are none.</summary>
+    public static List<byte[]>? SiblingsIn(ReadOnlySpan<byte> value)
+    {
+        var from = new ByteReader(value);
+        var values = new List<byte[]>();
+        while (from is { Failed: false, Remaining: > 0 })
+            values.Add(from.ReadBlob().ToArray());
+        return from.Complete && values.Count > 1 ? values : null;
+    }
 
     public static bool TryRead(ReadOnlySpan<byte> bytes, out ValueHead head)
     {
@@ -49,17 +71,20 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
     }
 
     /// <summary>Whether a row can have the value in parts.</summary>
-    public bool MayBeInParts(ReadOnlySpan<byte> value) => Kind != RowKind.Json && Item.IsNone && !HasFieldDeadlines(value);
+    public bool MayBeInParts(ReadOnlySpan<byte> value) => Kind is not (RowKind.Json or RowKind.Sibling) && Item.IsNone && !HasFieldDeadlines(value);
 
     /// <summary>Whether bytes from outside are a value of this kind, as commands store it.</summary>
     public bool Takes(ReadOnlyMemory<byte> value) => Kind switch
     {
         RowKind.String => true,
+        RowKind.Sibling => SiblingsIn(value.Span) is not null,
         RowKind.Json => IsDocument(value.Span),
         RowKind.Suggestions => PackedCheck.IsRight(Kind, value) && AreSuggestions(new ElementReader(Kind, value.Span, 0)),
         RowKind.Series => SeriesRow.IsRight(value),
         _ => PackedCheck.IsRight(Kind, value),
     };
+
+    private static bool HasSeveral(scoped in RowView row) => row.Kind == RowKind.String && !row.SiblingsVersion.IsNone && SiblingSet.Of(row, isLive: true).Values.Count > 1;
 
     private bool HasFieldDeadlines(ReadOnlySpan<byte> value) => Kind == RowKind.Hash && ElementReader.HasDeadlines(value);
 

@@ -150,6 +150,8 @@ internal sealed class UnitRows(PlanContext context)
             bool isFree = shard.Gate.HolderOf(gateKey) is null && !shard.Sets.HasNoVote(gateKey, default);
             if (!isFree || shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _) is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
                 return false;
+            if (shard.View.Map!.PolicyAt(row.Place) is var policy && (policy == KeyspacePolicy.Siblings || (policy == KeyspacePolicy.Linearizable && Endings.MayCome(found))))
+                return false;
             if (found.HasValue)
                 shard.Store.Cache.CountUse(key.Hash);
             row.Read(found, found.IsLive(shard.Now.WallMs), shard.Clock.Stamp(shard.Now, found.MaxVersion));

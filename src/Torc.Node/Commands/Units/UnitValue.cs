@@ -33,7 +33,7 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
 
     /// <summary>What a row is worth by now.</summary>
     public static UnitValue Of(scoped in RowView row, long wallMs) =>
-        row.IsLive(wallMs) ? new UnitValue(row.Kind, row.IsInParts ? row.Encoded : row.Value, row.DeadlineMs) { IsStub = row.IsInParts, Attributes = row.Attributes } : default;
+        row.IsLive(wallMs) ? new UnitValue(row.Kind, row.IsInParts ? row.Encoded : Endings.ValueLeft(row, wallMs), row.DeadlineMs) { IsStub = row.IsInParts, Attributes = row.Attributes } : default;
 
     /// <summary>The same of a row whose value is a patch.</summary>
     public static UnitValue OfPatch(scoped in RowView row, Version patched, long wallMs) => row.IsExpired(wallMs) ? default : new UnitValue(row.Kind, row.Value, row.DeadlineMs, patched);

@@ -53,7 +53,7 @@ internal sealed class TamedKeys(Shard shard, KeyWatch watch)
     public void OnHot(Request request, Heat heat)
     {
         HotKeyOptions options = shard.Options.HotKeys;
-        if (!options.Tames || shard.View is not { Refusal: null, Map.Level: >= ClusterLevel.HotKeys })
+        if (!options.Tames || request.Policy != KeyspacePolicy.Lww || shard.View is not { Refusal: null, Map.Level: >= ClusterLevel.HotKeys })
             return;
         heat &= (SharedReads.IsWorthIt(shard, request) ? Heat.Reads : Heat.None) | (Wave.IsWorthIt(shard, request) ? Heat.Changes : Heat.None);
         if (heat == Heat.None || (_byId.GetValueOrDefault(request.GateKey) ?? (_all.Count < options.KeysMax ? Add(request) : null)) is not { } key)

@@ -1,28 +1,31 @@
 namespace Torc.Node.Peers.Messages;
 
-/// <summary>Asks a replica for the roots of its Merkle trees of a partition: <c>operation u64 | wants floors u8</c>, the last only when it is 1: others may not know it.</summary>
+/// <summary>Asks a replica for the roots of its Merkle trees of a partition: <c>operation u64 | wants u8</c>, the last 1 for floors, 2 for promises too, and left out for neither: others may not know it.</summary>
 /// <param name="Operation">Of the asker.</param>
 /// <param name="WantsFloors">The answer is to tell the garbage floor too.</param>
-public readonly record struct TreeRootsMessage(ulong Operation, bool WantsFloors)
+/// <param name="WantsPromises">And behind it the highest promise.</param>
+public readonly record struct TreeRootsMessage(ulong Operation, bool WantsFloors, bool WantsPromises = false)
 {
     public void Write(PeerBuffer to, ushort partition)
     {
         ByteWriter body = to.Begin(PeerMessageKind.TreeRoots, partition);
         body.WriteUInt64(Operation);
         if (WantsFloors)
-            body.WriteByte(1);
+            body.WriteByte(WantsPromises ? (byte)2 : (byte)1);
         to.End();
     }
 
     public static bool TryRead(ReadOnlySpan<byte> body, out TreeRootsMessage message)
     {
         var reader = new ByteReader(body);
-        message = new TreeRootsMessage(reader.ReadUInt64(), reader.Remaining > 0 && reader.ReadByte() == 1);
+        ulong operation = reader.ReadUInt64();
+        byte wants = reader.Remaining > 0 ? reader.ReadByte() : (byte)0;
+        message = new TreeRootsMessage(operation, wants is 1 or 2, wants == 2);
         return reader.Complete;
     }
 }
 
-/// <summary>The roots, one for each keyspace with rows: <c>operation u64 | complete u8 | floor u64 | proven u64 | roots</c>, both stamps only when they were asked for, roots as <c>Core/Repair/PeerRoot</c> says.</summary>
+/// <summary>The roots, one for each keyspace with rows: <c>operation u64 | complete u8 | floor u64 | proven u64 | promised 16 | roots</c>, stamps and version only when they were asked for, roots as <c>Core/Repair/PeerRoot</c> says.</summary>
 public readonly ref struct TreeRootsReply
 {
     public ulong Operation { get; private init; }

@@ -5,7 +5,7 @@ namespace Torc.Node.Requests.Exact;
 /// <summary>When a row that does not name a change cannot tell whether an earlier run has made it.</summary>
 /// <param name="Name">Of the change.</param>
 /// <param name="MayBeMade">Some run is known to have begun.</param>
-/// <param name="IsFresh">See <see cref="ExactOperation.IsFresh"/>.</param>
+/// <param name="IsFresh">See <see cref="ReadThenWriteOperation.IsFresh"/>.</param>
 /// <param name="SinceStamp">No run has made it before.</param>
 internal readonly record struct EarlierRun(ChangeName Name, bool MayBeMade, bool IsFresh, ulong SinceStamp)
 {

@@ -36,7 +36,7 @@ internal sealed class JoinedChanges(ExactOperation first)
         ByteWriter last = row;
         foreach (KeyOperation waiter in first.Shard.Gate.WaitersOf(first.GateKey))
         {
-            if (_joined.Count == CountMax || made.Length > RowBytesMax || made.IsInParts || waiter is not ExactOperation next || !MayJoin(next) || MayBeIn(made, next))
+            if (_joined.Count == CountMax || made.Length > RowBytesMax || made.IsInParts || HasEndings(made) || waiter is not ExactOperation next || !MayJoin(next) || MayBeIn(made, next))
                 break;
             if (!next.TryMakeOn(made, stamp, isFollowing, _unnamed, out ByteWriter? changed) || changed?.Length > RowBytesMax)
                 break;
@@ -52,6 +52,9 @@ internal sealed class JoinedChanges(ExactOperation first)
         row.Write(last.Written);
         Decode(stamp, row, out made);
     }
+
+    /// <summary>Who tells of them has to take them out of the register, which one that joins would not.</summary>
+    private bool HasEndings(in RowView row) => first.Request.IsLinearizable && Endings.HaveCome(row, first.Shard.Now.WallMs);
 
     private static void Decode(Version stamp, ByteWriter row, out RowView made)
     {

@@ -64,6 +64,16 @@ public class DefectTests
         [Defect.IndexEntryKept] = ([17], 1),
         [Defect.QueryMarksAlwaysMatch] = ([18], 1),
         [Defect.RoundJoinedLate] = ([1, 4], 1),
+        [Defect.PromiseNotLogged] = ([5], 1),
+        [Defect.StampUsedAgain] = ([2], 1),
+        [Defect.ReadNotFinished] = ([5], 1),
+        [Defect.ExpiryNotDecided] = ([5], 1),
+        [Defect.RegisterInOneSet] = ([3, 5], 1),
+        [Defect.AcceptedRowIgnored] = ([5], 1),
+        [Defect.WipedCopyVotes] = ([5], 1),
+        [Defect.AcceptanceNotLogged] = ([5], 1),
+        [Defect.PolicyIgnored] = ([5], 1),
+        [Defect.SiblingsDropped] = ([20], 1),
     };
 
     public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(defect => defect != Defect.None)];

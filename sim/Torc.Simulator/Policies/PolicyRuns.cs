@@ -1,0 +1,54 @@
+using Torc.Base;
+using Torc.Simulator.Changes;
+using Torc.Simulator.Clients;
+using Torc.Simulator.Counts;
+using Torc.Simulator.Faults;
+using Torc.Simulator.Runs;
+using Torc.Storage;
+
+namespace Torc.Simulator.Policies;
+
+/// <summary>Runs in which one keyspace is linearizable and another keeps siblings. Seeds take turns at every pair of six families of faults.</summary>
+public static class PolicyRuns
+{
+    public const int Pairs = 15;
+
+    private const long DayMs = 86_400_000;
+
+    /// <summary>The last has none: there an operator changes the members.</summary>
+    private static readonly FaultKind[][] Families =
+    [
+        [FaultKind.CutOneWay, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.Flap],
+        [FaultKind.Kill, FaultKind.Kill, FaultKind.PowerLoss, FaultKind.PowerLossEverywhere],
+        [FaultKind.Pause, FaultKind.Pause, FaultKind.Pause, FaultKind.SlowLink],
+        [FaultKind.ClockJump, FaultKind.ClockJump],
+        [FaultKind.Wipe, FaultKind.Wipe, FaultKind.Wipe],
+        [],
+    ];
+
+    public static RunSettings Into(RunSettings settings, ulong seed)
+    {
+        SeededRandom random = new SeededRandom(seed).Fork("policies");
+        (int first, int second) = Enumerable.Range(0, Families.Length).SelectMany(static last => Enumerable.Range(0, last).Select(other => (other, last))).ElementAt((int)(seed % Pairs));
+        RunSettings drawn = WithPolicies(settings.Nodes < 3 ? settings with { Nodes = 3, Copies = 3 } : settings);
+        return drawn with
+        {
+            Faults = settings.Faults with { Kinds = [.. Families[first], .. Families[second]], IntervalMeanMicros = random.Between(500_000, 5_000_000), ClockJumpMsMax = DayMs },
+            Changes = Families[second].Length == 0 ? ChangeOptions.Draw(random) : ChangeOptions.None,
+            Storage = settings.Storage with { Durability = Durability.Always },
+            SiblingClients = 3,
+            OrderedWorkload = drawn.OrderedWorkload with { Families = "xyxyppeshzl", KeyReturnMicros = random.Between(2_000_000, 30_000_000) },
+        };
+    }
+
+    /// <summary>All commands on a key are held to one order, also SET and DEL, with deadlines, and at whatever level a client asks for.</summary>
+    internal static RunSettings WithPolicies(RunSettings settings) => settings with
+    {
+        HasPolicies = true,
+        IsUpgraded = false,
+        Ordered = OrderedCommands.All,
+        Workload = settings.Workload with { Clients = 0 },
+        OrderedWorkload = settings.OrderedWorkload with { WriteWeight = 3, DeleteWeight = 1, ExpireWeight = 0, OtherLevelShare = 0.5 },
+        Counts = CountWorkload.None,
+    };
+}

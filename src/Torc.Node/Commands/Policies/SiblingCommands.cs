@@ -1,0 +1,130 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Siblings;
+using Torc.Core.Maps;
+using Torc.Node.Commands.Strings.Long;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Commands.Policies;
+
+/// <summary>TORC.PUT and TORC.GET, and which other commands a keyspace with siblings takes.</summary>
+internal static class SiblingCommands
+{
+    public const string Put = "torc.put";
+
+    public const string OtherWriteError =
+        "ERR this keyspace keeps siblings, which this command would lose: its keys are written by TORC.PUT, plain SET and DEL, outside of MULTI and scripts";
+
+    /// <summary>That one coordinator lets a key have. What meets from several may be more.</summary>
+    private const int ValuesMax = 32;
+
+    /// <summary>Of a record, one part in so many: what several coordinators wrote has to fit one together.</summary>
+    private const int BytesOneIn = 16;
+
+    /// <summary>A context may have values whose writer's clock was so far ahead.</summary>
+    private const long AheadMsMax = 60_000;
+
+    private const int ContextAt = 4;
+
+    public static IEnumerable<CommandSpec> Specs =>
+    [
+        new()
+        {
+            Name = Put, Arity = -3, Kind = CommandKind.Write, Check = CheckPut, OnWrite = OnPut, Level = ClusterLevel.Policies,
+            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeyUses = ["RW update"],
+            Categories = CategoryNames.StringWriteSlow, Group = "string", Syntax = "key value [CONTEXT context]", Complexity = "O(N) where N is the length of all values of the key",
+            Summary = "In a keyspace with siblings: adds a value to a key, in the place of those that TORC.GET told with the context. Returns how many values the key has on the node that ran it.",
+        },
+        new()
+        {
+            Name = "torc.get", Arity = 2, Kind = CommandKind.Read, Check = CheckKeyspace, OnRead = OnGet, Level = ClusterLevel.Policies,
+            Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeyUses = ["RO access"],
+            Categories = CategoryNames.StringRead, Group = "string", Syntax = "key", Complexity = "O(N) where N is the length of all values of the key",
+            Summary = "In a keyspace with siblings: returns all concurrent values of a key, the oldest first, and the context with which TORC.PUT replaces them.",
+        },
+    ];
+
+    public static bool IsPut(Request request) => ReferenceEquals(request.Spec.Name, Put);
+
+    /// <summary>Whether a request that changes a key leaves its siblings alone, or is meant to replace them all.</summary>
+    public static bool Allows(Request request) => request.Kind switch
+    {
+        CommandKind.Write => request.Spec.Name != LongSet.Name,
+        CommandKind.ReadModifyWrite => request is { Change.IsNone: true, Spec.Name: "del" or "unlink" or InternalCommands.Expire },
+        _ => true,
+    };
+
+    /// <summary>What a put has to be stamped above: the values that it replaces, of which this copy may not have heard.</summary>
+    public static Version NewestSeenBy(Request put, long wallMs) => SeenBy(put)?.Newest is { } newest && newest.WallMs <= wallMs + AheadMsMax ? newest : Version.None;
+
+    private static CausalContext? SeenBy(Request put) => ContextText.Read(put.Arguments.Count > ContextAt ? put.Arguments[ContextAt] : default, put.Arguments[1]);
+
+    private static bool CheckKeyspace(Request request, ByteWriter reply)
+    {
+        if (request.Session!.View.Map!.Keyspaces[request.Keyspace].Policy == KeyspacePolicy.Siblings)
+            return true;
+        reply.Error($"ERR keyspace {request.Keyspace} keeps no siblings: SELECT one that does, or make an empty one so with 'torc keyspace N --policy siblings'");
+        return false;
+    }
+
+    private static bool CheckPut(Request request, ByteWriter reply)
+    {
+        CommandBuffer arguments = request.Arguments;
+        if (arguments.Count != 3 && (arguments.Count != ContextAt + 1 || !arguments[3].Is("CONTEXT"u8)))
+            reply.Error(CommandErrors.Syntax);
+        else if (SeenBy(request) is null)
+            reply.Error("ERR this is no context of this key: pass on what TORC.GET answered for it, unchanged"u8);
+        else
+            return CheckKeyspace(request, reply);
+        return false;
+    }
+
+    private static void OnGet(in ReadContext context)
+    {
+        if (context.IsLive && context.Row.Kind != RowKind.String)
+        {
+            context.Reply.Error(CommandErrors.WrongType);
+            return;
+        }
+        var siblings = SiblingSet.Of(context.Row, context.IsLive);
+        List<Sibling> values = siblings.Values;
+        context.Reply.MapHeader(2, context.Request.Protocol);
+        context.Reply.Bulk("values"u8);
+        context.Reply.ArrayHeader(values.Count);
+        foreach (Sibling value in values)
+            context.Reply.Bulk(value.Value);
+        context.Reply.Bulk("context"u8);
+        context.Reply.Bulk(context.IsLive ? ContextText.Of(siblings, context.Request.Key) : []);
+    }
+
+    private static void OnPut(ref WriteContext context)
+    {
+        if (context.IsLive && (context.Row.Kind != RowKind.String || context.Row.IsInParts))
+        {
+            context.Reply.Error(CommandErrors.WrongType);
+            return;
+        }
+        if (SeenBy(context.Request) is not { } seen || seen.Newest >= context.Stamp)
+        {
+            context.Reply.Error("ERR this context tells of values from the future: read the key again with TORC.GET, and look at the clocks of the nodes (torc status)"u8);
+            return;
+        }
+        var siblings = SiblingSet.Of(context.Row, context.IsLive);
+        siblings.Replace(seen);
+        List<Sibling> kept = siblings.Values;
+        int bytesMax = context.ValueBytesMax / BytesOneIn;
+        const string Advice = "read them with TORC.GET, and write what comes of them with its context";
+        if (kept.Count >= ValuesMax)
+        {
+            context.Reply.Error($"SIBLINGS the key has {kept.Count} concurrent values, and takes no more: {Advice}");
+        }
+        else if (kept.Sum(static value => (long)value.Value.Length) + context.Arguments[2].Length > bytesMax)
+        {
+            context.Reply.Error(kept.Count == 0 ? $"ERR the value is too large: the values of a key may take {bytesMax} bytes" : $"SIBLINGS the values of a key may take {bytesMax} bytes together: {Advice}");
+        }
+        else
+        {
+            siblings.WriteWith(context.SetRow(context.Stamp), new Sibling(context.Stamp, context.Arguments[2].ToArray()));
+            context.Reply.Integer(kept.Count + 1);
+        }
+    }
+}
