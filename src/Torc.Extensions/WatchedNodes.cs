@@ -80,7 +80,8 @@ internal sealed class WatchedNodes(ConfigurationOptions options) : IDisposable
         ConfigurationOptions own = options.Clone();
         own.EndPoints.Clear();
         own.EndPoints.Add(options.EndPoints[node]);
-        (own.AbortOnConnectFail, own.ConnectRetry, own.BacklogPolicy, own.AsyncTimeout) = (true, 1, BacklogPolicy.FailFast, Math.Max(options.AsyncTimeout, 2 * WaitMs));
+        int patienceMs = options.AsyncTimeout == new ConfigurationOptions().AsyncTimeout ? 0 : options.AsyncTimeout; // the default is long for a node that hangs
+        (own.AbortOnConnectFail, own.ConnectRetry, own.BacklogPolicy, own.AsyncTimeout) = (true, 1, BacklogPolicy.FailFast, Math.Max(patienceMs, 2 * WaitMs));
         (own.TieBreaker, own.ConfigurationChannel, own.ClientName) = ("", "", options.ClientName ?? "torc-configuration");
         own.CommandMap = CommandMap.Create(["SUBSCRIBE", "CONFIG", "CLUSTER"], available: false); // no second connection, and no rights beyond the watch
         return ConnectionMultiplexer.ConnectAsync(own);

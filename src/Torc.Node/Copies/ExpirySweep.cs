@@ -18,7 +18,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
 
     private const int NumberBytesMax = 20;
 
-    private readonly List<(byte[] Key, bool HasTotals)> _expired = [];
+    private readonly List<(byte[] Key, bool HasTotals, bool IsOver)> _expired = [];
     private readonly HashSet<ulong> _underWay = []; // by key: one that waits behind another of its key would only run out of time there
     private int _position;
     private ulong _from;
@@ -62,8 +62,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             return;
         if (!RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row))
             return;
-        if (row.HasEnded(shard.Now.WallMs))
-            _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row)));
+        if (Endings.HaveCome(row, shard.Now.WallMs))
+            _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), row.HasEnded(shard.Now.WallMs)));
         else if (row.HasDeadline)
             shard.Keys.SawDeadline(_keyspace, row.DeadlineMs - shard.Now.WallMs);
     }
@@ -87,16 +87,17 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         ScanOutcome outcome = shard.Store.Scan(keyspace, partition, _from, budget, null, this, out ulong end, out _);
         // Records that are not in memory can wait: reads see them as expired anyway.
         _from = outcome == ScanOutcome.Cold ? 0 : end;
-        foreach ((byte[] key, bool hasTotals) in _expired)
-            Delete(keyspace, key, hasTotals);
+        foreach ((byte[] key, bool hasTotals, bool isOver) in _expired)
+            Delete(keyspace, key, hasTotals, isOver);
         return _visited;
     }
 
     /// <summary>A new deadline does not bring totals along, as it does a value, since others may add to theirs. So nobody deletes them who does not know the newest deadline of each data centre.</summary>
-    private void Delete(byte keyspace, byte[] key, bool hasTotals)
+    private void Delete(byte keyspace, byte[] key, bool hasTotals, bool isOver)
     {
-        // Any read of a register deletes what has expired, and counts that.
-        CommandSpec spec = shard.Commands.Find(shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable ? InternalCommands.Head : InternalCommands.Expire)!;
+        // From a register, and from a hash that goes on, a read takes out what has ended (Requests/Exact/Registers).
+        bool isByRead = !isOver || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
+        CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.Head : InternalCommands.Expire)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = keyspace, Protocol = RespProtocol.Resp2 };
         if (hasTotals)
             request.WriteLevel = ConsistencyLevel.EachQuorum;

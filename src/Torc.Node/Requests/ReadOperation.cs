@@ -74,7 +74,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
-        if (request.IsLinearizable && Endings.HaveCome(context.Row, shard.Now.WallMs))
+        if (request.Owner is not null || (request.IsLinearizable && Endings.HaveCome(context.Row, shard.Now.WallMs)))
             return false;
         context.Judge();
         if (KeyUses.Counts(request))

@@ -17,6 +17,8 @@ internal struct Accumulator(Aggregator kind)
         _sum += kind == Aggregator.Twa ? Area(sample, isEarliest ? _earliest : _latest) : value;
         (_earliest, _latest) = isEarliest ? (sample, _latest) : (_earliest, sample);
         (_min, _max) = (Math.Min(_min, value), Math.Max(_max, value));
+        if (kind == Aggregator.Avg)
+            _mean += (value / _count) - (_mean / _count); // for a sum beyond all numbers
         if (kind is < Aggregator.StdP or > Aggregator.VarS)
             return;
         double deviation = value - _mean;
@@ -35,7 +37,7 @@ internal struct Accumulator(Aggregator kind)
         Aggregator.Twa => OverTime(earlier, later, from, to),
         Aggregator.Last when _count == 0 => earlier?.Value ?? double.NaN,
         _ when _count == 0 => double.NaN,
-        Aggregator.Avg => _sum / _count,
+        Aggregator.Avg => double.IsFinite(_sum) ? _sum / _count : _mean,
         Aggregator.Min => _min,
         Aggregator.Max => _max,
         Aggregator.Range => _max - _min,

@@ -79,7 +79,7 @@ internal ref struct SeriesChange
         long last = _row.Nearest(to, isBackwards: true)!.Value.Time, removed = _row.Remove(first.Time, last);
         bool takesNewest = _row.After(last) is null;
         if (takesNewest)
-            RemoveHidden();
+            RemoveBefore(_oldFloor);
         HasChanged = true;
         if (_touched is null)
             return removed;
@@ -113,7 +113,7 @@ internal ref struct SeriesChange
     /// <summary>The series gets another retention.</summary>
     public readonly void Retain(long retentionMs)
     {
-        RemoveHidden();
+        RemoveBefore(KeptFrom(_oldFloor));
         if (retentionMs > 0 && _row.Newest?.Time - retentionMs is > 0 and long floor)
             _row.DropBefore(KeptFrom(floor));
     }
@@ -130,10 +130,10 @@ internal ref struct SeriesChange
     };
 
     /// <summary>The floor may fall, and is not to uncover samples.</summary>
-    private readonly void RemoveHidden()
+    private readonly void RemoveBefore(long time)
     {
-        if (KeptFrom(_oldFloor) is > 0 and long kept)
-            _row.Remove(0, kept - 1);
+        if (time > 0)
+            _row.Remove(0, time - 1);
     }
 
     private readonly long KeptFrom(long floor)

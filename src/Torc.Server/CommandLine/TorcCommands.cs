@@ -56,7 +56,8 @@ public static class TorcCommands
 
     private static async Task<int> RunInTree(IReadOnlyList<string> arguments)
     {
-        ParseResult parsed = Make().Parse(arguments.Count == 0 ? ["--help"] : arguments);
+        ParseResult parsed = Make().Parse(
+            arguments.Count == 0 ? ["--help"] : arguments, arguments is ["config", ..] ? new ParserConfiguration { ResponseFileTokenReplacer = null } : null); // a value may begin with @
         if (parsed.Errors.Count > 0)
             return Complain($"{Explain(parsed)} {Where(parsed)}", ExitCode.Usage);
         return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });

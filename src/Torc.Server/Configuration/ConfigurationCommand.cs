@@ -30,7 +30,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
     {
         Make("get", "Print the value of a key. Exit code 1: there is none.", ["key"], static (command, words) => command.Get(words[0]!)),
         Make("list", "Print all keys of a prefix with their values.", ["prefix"], static (command, words) => command.List(words[0]!)),
-        Make("set", "Give a key a text; - takes it from standard input.", ["key", "value"], static (command, words) => command.Set(words[0]!, words[1] == "-" ? Console.In.ReadToEnd() : words[1]), changes: true),
+        Make("set", "Give a key a text; - takes it from standard input.", ["key", "value"], static (command, words) => command.Set(words[0]!, words[1] == "-" ? StandardInput() : words[1]), changes: true),
         Make("delete", "Delete a key. Its history stays.", ["key"], static (command, words) => command.Set(words[0]!, null), changes: true),
         Make("history", $"Show the last {KeyHistory.VersionsMax} values of a key.", ["key"], static (command, words) => command.History(words[0]!)),
         Make("diff", "Compare a key with a version of it, by default the one before; or two prefixes.", ["key-or-prefix", "version-or-prefix?"], static (command, words) => command.Compare(words[0]!, words[1])),
@@ -157,5 +157,15 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
             revision = answer.Items[5].Integer == 1 ? answer.Items[1].Text : null;
         }
         return values;
+    }
+
+    private static string StandardInput()
+    {
+        using var bytes = new MemoryStream();
+        Console.OpenStandardInput().CopyTo(bytes);
+        ReadOnlySpan<byte> text = bytes.ToArray();
+        return System.Text.Unicode.Utf8.IsValid(text)
+            ? System.Text.Encoding.UTF8.GetString(text.StartsWith("\uFEFF"u8) ? text[3..] : text)
+            : throw new RefusedException("standard input is no text in UTF-8; nothing was changed");
     }
 }

@@ -19,7 +19,7 @@ internal sealed class KeyHistory(NodeConnection node, string key)
 
     private const int AttemptsMax = 20;
 
-    private string Stream => key.AsSpan().ContainsAny('{', '}') ? Prefix + key : $"{Prefix}{{{key}}}";
+    private string Stream => key.AsSpan().ContainsAny('{', '}') ? $"{Prefix}:{key}" : $"{Prefix}{{{key}}}";
 
     /// <summary>Oldest first. A value that another program has written is the last one, without a time.</summary>
     internal List<KeyVersion> Read()

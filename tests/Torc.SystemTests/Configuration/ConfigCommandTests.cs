@@ -25,7 +25,9 @@ public sealed class ConfigCommandTests(SharedCluster shared)
         Refusal("set", "cli:test:Mail", "x").ShouldContain("holds no string");
         Refusal("rollback", "cli:prod:Page", "9").ShouldContain("has no version 9");
         Refusal("get", "cli:none").ShouldContain("there is no key");
-        client.Call("DEL", "cli:prod:Page", "cli:test:Mail", "torc:history:{cli:prod:Page}").Integer.ShouldBe(3);
+        Config("set", "{cli:prod:Page}", "@alice").ShouldContain("version 1");
+        client.Text("GET", "{cli:prod:Page}").ShouldBe("@alice");
+        client.Call("DEL", "cli:prod:Page", "{cli:prod:Page}", "cli:test:Mail", "torc:history:{cli:prod:Page}", "torc:history::{cli:prod:Page}").Integer.ShouldBe(5);
     }
 
     private string[] Words(params string[] words) => [TorcProcess.Executable, "config", .. words, $"--node=127.0.0.1:{shared.Cluster[0].Port}"];

@@ -6,7 +6,7 @@ namespace Torc.Node.Commands.Series;
 /// <summary>TS.MADD: one change for each series, with all its samples in their order.</summary>
 internal sealed class AddManyPlan : CommandPlan
 {
-    private const int OutstandingMax = 1_024;
+    private const int OutstandingMax = 1_024, OverlappingSamplesMax = 100;
 
     private readonly List<(int First, int Last)> _series = []; // their samples, which are chained by _next
     private readonly Dictionary<int, int> _seriesByPart = [];
@@ -16,8 +16,8 @@ internal sealed class AddManyPlan : CommandPlan
     private RollUpDelivery? _rollUps;
     private int _issued;
 
-    /// <summary>A series whose turn comes later could be overtaken.</summary>
-    public override bool StandsAlone(CommandBuffer arguments) => arguments.Count / 3 > OutstandingMax;
+    /// <summary>A series whose turn comes later could be overtaken. And a pipeline of long ones would add buckets faster than its roll-ups get them.</summary>
+    public override bool StandsAlone(CommandBuffer arguments) => arguments.Count / 3 > OverlappingSamplesMax;
 
     public override void Start(PlanContext context)
     {

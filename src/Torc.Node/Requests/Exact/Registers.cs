@@ -26,7 +26,7 @@ internal sealed class Registers
     public static LargeEdit? WriteAgain(KeyOperation operation, ByteWriter to, Version stamp, in RowView row, out bool expires)
     {
         long wallMs = operation.Shard.Now.WallMs;
-        bool drops = operation.Request.IsLinearizable && Endings.HaveCome(row, wallMs);
+        bool drops = DropsEndings(operation, row);
         expires = drops && row.HasEnded(wallMs);
         if (!drops)
             return RowWriter.Again(to, stamp, row);
@@ -48,8 +48,7 @@ internal sealed class Registers
         operation.Replicas.Length == 1 || (row.IsDeleted && !row.NamesChanges) || _chosen?[operation.GateKey % Places] == (operation.GateKey, row.MaxVersion);
 
     /// <summary>A row on which a quorum agrees may be told of as it is.</summary>
-    public bool MayShow(KeyOperation operation, in RowView row) =>
-        !operation.Request.IsLinearizable || (IsChosen(operation, row) && !Endings.HaveCome(row, operation.Shard.Now.WallMs));
+    public bool MayShow(KeyOperation operation, in RowView row) => (!operation.Request.IsLinearizable || IsChosen(operation, row)) && !DropsEndings(operation, row);
 
     /// <summary>The same for a unit of commands, which goes by the clock of another node, and later.</summary>
     public bool MayLend(KeyOperation operation, in RowView row) => !operation.Request.IsLinearizable || (IsChosen(operation, row) && !Endings.MayCome(row));
@@ -65,4 +64,8 @@ internal sealed class Registers
             farthest = Math.Max(farthest, shard.View.PeerOf(node)!.LatencyMicros);
         return Math.Min(2 * farthest + (shard.Options.SpeculativeReadMs * Instant.MicrosPerMs), shard.Options.OperationTimeoutMs * Instant.MicrosPerMs / 4);
     }
+
+    /// <summary>In other keyspaces the sweep has the ended fields of a hash taken out this way, so that watchers hear of it.</summary>
+    private static bool DropsEndings(KeyOperation operation, in RowView row) =>
+        (operation.Request.IsLinearizable || (operation.Request.Owner is not null && row.HasFieldDeadlines)) && Endings.HaveCome(row, operation.Shard.Now.WallMs);
 }

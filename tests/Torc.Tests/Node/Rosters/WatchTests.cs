@@ -27,6 +27,17 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void A_field_that_ends_is_a_change_of_its_hash()
+    {
+        Write("HSET c:h a 1 b 2", "HPEXPIRE c:h 2000 FIELDS 1 a");
+        Watch(0).ShouldBe("reset c:h=a,1,b,2");
+
+        _cluster.Loop.Elapse(3_000);
+
+        Watch(1).ShouldBe("c:h=b,2");
+    }
+
+    [Fact]
     public void It_waits_until_a_key_changes_or_its_time_is_over()
     {
         Watch(0).ShouldBe("reset");
@@ -44,6 +55,7 @@ public sealed class WatchTests
         _cluster[0].IsAtRest.ShouldBeFalse();
         _cluster.Loop.Elapse(200);
         Take(_cluster[0].TakeOutputBytes()).ShouldBe("");
+        _cluster.Ask(0, "SLOWLOG GET").ShouldNotContain("TORC.WATCH");
     }
 
     [Theory]

@@ -47,6 +47,25 @@ public sealed class SeriesInClusterTests
     }
 
     [Fact]
+    public void A_pipeline_that_fills_in_the_past_waits_for_its_roll_up()
+    {
+        Ask("TS.CREATE s", "TS.CREATE counts", "TS.CREATERULE s counts AGGREGATION count 1");
+
+        string sent = _cluster[0].CallTogether([.. Enumerable.Range(0, 12_000).Chunk(1_000).Select(static times => $"TS.MADD {string.Join(' ', times.Select(static time => $"s {time} 1"))}")]);
+
+        _cluster.Await(0, sent).ShouldNotContain("BUSY");
+        _cluster[1].Figure("counts", "totalSamples").ShouldBe(11_999);
+    }
+
+    [Fact]
+    public void To_delete_the_newest_sample_uncovers_none_that_a_roll_up_kept()
+    {
+        Ask("TS.CREATE s RETENTION 10", "TS.CREATE sums", "TS.CREATERULE s sums AGGREGATION sum 100", "TS.MADD s 1 100 s 50 1", "TS.DEL s - +");
+
+        _cluster[1].Samples("TS.RANGE s - +").ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_copy_that_is_behind_finds_series_by_the_labels_that_a_quorum_has()
     {
         Ask("TS.CREATE a LABELS room hall", "TS.CREATE b LABELS room hall", "TS.CREATE c LABELS room cellar");
