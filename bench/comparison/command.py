@@ -29,6 +29,7 @@ scenarios:
   units       a rate limiter in Lua, transactions, streams, and messages to fifty subscribers
   series      samples of a thousand devices on three nodes, against XADD on one redis-server
   etcd        three synced nodes each
+  registers   the same with a linearizable keyspace: compare-and-set, SET and GET
   memcached   one node in memory, through each one's own protocol
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements

@@ -8,11 +8,11 @@ import json
 import resource
 import socket
 import subprocess
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from comparison import devices, larges, units
 from comparison.contenders import Torc, torc_command
-from comparison.processes import Trouble
+from comparison.processes import Trouble, ask
 
 CONNECTIONS = 50
 VALUE_BYTES = 100
@@ -23,7 +23,7 @@ CLIENT_WARM_UP_S = 1.0  # `torc bench` is compiled while it runs; what it does i
 
 @dataclass(frozen=True)
 class Load:
-    """What to send: `command` is set, get or, of redis-benchmark, incr; `tool` is redis-benchmark, torc-bench, units, devices, or large:
+    """What to send: `command` is set, get or, of redis-benchmark, incr; `tool` is redis-benchmark, torc-bench, units, devices, register, or large:
     redis-benchmark with collections of a million elements.
 
     With `arguments` redis-benchmark sends them behind the command, a number below `keys` in the place of each __rand_int__.
@@ -116,6 +116,22 @@ def run_devices(load: Load, contender, requests: int, _) -> Run:
     return Run(samples, samples / seconds, 0, 0, 0)
 
 
+def run_register(load: Load, contender, requests: int, torc: str) -> Run:
+    """`cas` compares a value and writes it anew; etcd gets a plain put in its place."""
+    if load.command != "cas" or not isinstance(contender, Torc):
+        return torc_bench(replace(load, command="set" if load.command == "cas" else load.command), contender, requests, torc)
+    value = "x" * VALUE_BYTES
+    return redis_benchmark(replace(load, command="set", arguments=("key:__rand_int__", value, "IFEQ", value)), contender, requests, torc)
+
+
+def fill_registers(load: Load, contender, torc: str) -> None:
+    if isinstance(contender, Torc):
+        if (answer := ask(contender.ports[0], "TORC.CLUSTER POLICY 0 linearizable")) != b"+OK\r\n":
+            raise Trouble(f"keyspace 0 did not become linearizable: {answer!r}")
+        fill_with_redis_benchmark_keys(load, contender, torc)
+    fill_with_torc_bench(load, contender, torc)
+
+
 def fill_with_torc_bench(load, contender, torc):
     """Writes each key that the loads of `torc bench` use."""
     checked(torc_command(torc) + [
@@ -160,8 +176,10 @@ def checked(command):
     return done.stdout
 
 
-TOOLS = {"redis-benchmark": redis_benchmark, "large": redis_benchmark, "torc-bench": torc_bench, "units": run_units, "devices": run_devices}
+TOOLS = {
+    "redis-benchmark": redis_benchmark, "large": redis_benchmark, "torc-bench": torc_bench, "units": run_units, "devices": run_devices,
+    "register": run_register}
 FILLS = {
     "redis-benchmark": fill_with_redis_benchmark_keys, "torc-bench": fill_with_torc_bench, "units": lambda *_: None,
-    "devices": lambda _, contender, __: devices.fill(contender.ports, isinstance(contender, Torc)),
+    "register": fill_registers, "devices": lambda _, contender, __: devices.fill(contender.ports, isinstance(contender, Torc)),
     "large": lambda _, contender, __: larges.fill(contender.ports[0])}

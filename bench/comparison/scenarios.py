@@ -146,6 +146,13 @@ def etcd():
         through_torc_bench(("set", 1), ("get", 1), keys=ETCD_KEYS))]
 
 
+def registers() -> list[Contest]:
+    loads = tuple(Load(command, 1, "register", ETCD_KEYS) for command in ("cas", "set", "get"))
+    return [Contest(
+        "registers", "three synced nodes each, all linearizable; CAS is SET IFEQ through one node of Torc, and a plain put of etcd",
+        torc("torc 3 nodes always", "--durability=always", nodes=3), lambda port, _: Etcd("etcd 3 nodes", port), loads)]
+
+
 def memcached():
     return [Contest(
         "memcached", "one node in memory; memcached through its text protocol",
@@ -167,9 +174,11 @@ SCENARIOS = {
     "units": units,
     "series": series,
     "etcd": etcd,
+    "registers": registers,
     "memcached": memcached,
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
+            "registers": ["etcd", "redis-benchmark"],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"

@@ -24,7 +24,7 @@ internal abstract class FrameTampering
         Defect.LateAckCounts => new RecycledIds(host),
         Defect.DigestAlwaysMatches => new EchoedDigests(host, PeerMessageKind.Read),
         Defect.AcceptedRowIgnored => new EchoedDigests(host, PeerMessageKind.Promise),
-        Defect.ReadNotFinished or Defect.ExpiryNotDecided => new UnfinishedRegisters(defect),
+        Defect.ReadNotFinished or Defect.ExpiryNotDecided => new UnfinishedRegisters(defect, host),
         Defect.RootsAlwaysMatch => new EchoedRoots(host),
         Defect.ForwardRunTwice => new RepeatedForwards(),
         Defect.StaleEpochAccepted => new StaleEpochs(host),

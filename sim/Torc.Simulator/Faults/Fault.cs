@@ -63,11 +63,12 @@ public sealed record Fault(int Number, FaultKind Kind, long AtMicros, long Durat
             if (at >= durationMicros)
                 return faults;
             int node = random.Below(nodes);
+            FaultKind kind = options.Kinds[random.Below(options.Kinds.Count)];
             faults.Add(new Fault(
                 faults.Count,
-                options.Kinds[random.Below(options.Kinds.Count)],
+                kind,
                 at,
-                random.Between(10_000, options.DurationMicrosMax),
+                Math.Min(random.Between(10_000, options.DurationMicrosMax), kind == FaultKind.Kill ? options.KillMicrosMax : long.MaxValue),
                 node,
                 nodes == 1 ? node : (node + 1 + random.Below(nodes - 1)) % nodes,
                 random.Next()));

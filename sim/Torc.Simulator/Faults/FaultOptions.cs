@@ -14,6 +14,9 @@ public sealed record FaultOptions
     /// <summary>The kinds that this run has; most runs have only some, so that each gets its turn at being frequent.</summary>
     public IReadOnlyList<FaultKind> Kinds { get; init; } = Enum.GetValues<FaultKind>();
 
+    /// <summary>The same of a kill, where that is to be shorter.</summary>
+    public long KillMicrosMax { get; init; } = long.MaxValue;
+
     /// <summary>How far a wall clock jumps at most, either way, in milliseconds.</summary>
     public long ClockJumpMsMax { get; init; } = 10_000;
 

@@ -67,7 +67,7 @@ internal static class Provocation
         Defect.PromiseNotLogged => Rivals(drawn),
         Defect.StampUsedAgain => Registers(Restarts(drawn)),
         Defect.ReadNotFinished => Reading(Registers(Hasty(Coordinators(drawn, FaultKind.Isolate, FaultKind.CutOneWay, FaultKind.CutBothWays))), "p"),
-        Defect.ExpiryNotDecided => Reading(Registers(Coordinators(drawn, FaultKind.Kill, FaultKind.CutBothWays)), "e"),
+        Defect.ExpiryNotDecided => Reading(Registers(Coordinators(drawn, FaultKind.Kill)), "e"),
         Defect.RegisterInOneSet => Registers(Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay)),
         Defect.WipedCopyVotes => Registers(Coordinators(drawn, FaultKind.Wipe, FaultKind.CutBothWays)),
         Defect.AcceptanceNotLogged => Registers(Strict(drawn, FaultKind.PowerLossEverywhere, FaultKind.Isolate)),
@@ -86,8 +86,8 @@ internal static class Provocation
         OrderedWorkload = settings.OrderedWorkload with
         {
             Families = families,
-            Keys = 4,
-            ReadWeight = 100,
+            Keys = 8,
+            ReadWeight = 600,
             DeleteWeight = 0,
             WriteIfAbsentWeight = 0,
             ReadAndDeleteWeight = 0,
@@ -99,8 +99,13 @@ internal static class Provocation
     /// <summary>Two nodes coordinate through a third, which restarts all the time.</summary>
     private static RunSettings Rivals(RunSettings drawn)
     {
-        RunSettings registers = Registers(Coordinators(drawn, FaultKind.Kill, FaultKind.Kill, FaultKind.Kill, FaultKind.Flap));
-        return registers with { Faults = registers.Faults with { IntervalMeanMicros = SecondMicros / 3, DurationMicrosMax = SecondMicros / 20 } };
+        RunSettings registers = Registers(Coordinators(drawn, [.. Enumerable.Repeat(FaultKind.Kill, 12), FaultKind.CutBothWays]));
+        return registers with
+        {
+            Faults = registers.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = 12 * SecondMicros, KillMicrosMax = 10_000 },
+            Network = drawn.Network with { DelayMinMicros = 4_000 },
+            OrderedWorkload = registers.OrderedWorkload with { Keys = 4, Clients = 10, OtherLevelShare = 0 },
+        };
     }
 
     private static RunSettings Strict(RunSettings drawn, params FaultKind[] kinds) => drawn with

@@ -3,6 +3,7 @@ using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Strings.Long;
+using Torc.Node.Copies;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Requests.Exact;
 using Torc.Node.Shards;
@@ -74,7 +75,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
-        if (request.Owner is not null || (request.IsLinearizable && Endings.HaveCome(context.Row, shard.Now.WallMs)))
+        if (request.Owner is ExpirySweep || (request.IsLinearizable && Endings.HaveCome(context.Row, shard.Now.WallMs)))
             return false;
         context.Judge();
         if (KeyUses.Counts(request))

@@ -38,6 +38,8 @@ internal sealed class HistoryClient(TorcNode node, SharedHistory history, int se
         OperationKind.Increment => ["INCR", operation.Key],
         OperationKind.Append => ["APPEND", operation.Key, operation.Value!],
         OperationKind.WriteIfAbsent => ["SET", operation.Key, operation.Value!, "NX"],
+        OperationKind.Write => ["SET", operation.Key, operation.Value!],
+        OperationKind.Delete => ["DEL", operation.Key],
         OperationKind.ReadAndDelete => ["GETDEL", operation.Key],
         _ => throw new ArgumentException($"no command for {operation}", nameof(operation)),
     };

@@ -3,6 +3,7 @@ using Torc.Simulator.Checkers;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Networks;
 using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Exact;
 
@@ -48,18 +49,44 @@ public sealed class HistoryTests(ITestOutputHelper output)
         });
     }
 
-    private void Run(TorcCluster cluster, Action<int, TorcNode, HistoryClient[], Random> fault)
+    [SystemFact(Need.Network)]
+    public void So_have_SET_and_DEL_in_a_linearizable_keyspace_of_five_nodes_that_die_pause_and_lose_each_other()
+    {
+        using var network = new TestNetwork(5);
+        using TorcCluster cluster = TorcCluster.StartInNetwork(5, dataCentres: 1, "--durability=os", "--partitions=16", "--read-consistency=one", "--write-consistency=one");
+        using (RespClient client = cluster[0].Connect())
+            Wait.UntilHolds(() => client.Text("TORC.CLUSTER", "POLICY", "0", "linearizable").ShouldBe("OK"));
+        Run(cluster, isLinearizable: true, fault: (fault, node, clients, random) =>
+        {
+            if (fault % 3 == 0)
+            {
+                network.CutBetween([node.Id, (node.Id + 1) % 5], [(node.Id + 2) % 5, (node.Id + 3) % 5]);
+                Thread.Sleep(FaultMs(random));
+                network.Heal();
+            }
+            else if (fault % 3 == 1)
+            {
+                Pause(node, FaultMs(random));
+            }
+            else
+            {
+                NodeClient.KillAndRestart(node, clients);
+            }
+        });
+    }
+
+    private void Run(TorcCluster cluster, Action<int, TorcNode, HistoryClient[], Random> fault, bool isLinearizable = false)
     {
         int seed = Environment.TickCount;
         var random = new Random(seed);
-        var history = new SharedHistory();
+        var history = new SharedHistory(withPlainWrites: isLinearizable);
         HistoryClient[] clients = [.. Enumerable.Range(0, ClientsPerNode * cluster.Nodes.Length).Select(number => new HistoryClient(cluster[number % cluster.Nodes.Length], history, seed + number))];
         foreach (HistoryClient client in clients)
             client.Start();
         int faults = 0;
         try
         {
-            for (var elapsed = Stopwatch.StartNew(); elapsed.Elapsed < Time; faults++)
+            for (var elapsed = Stopwatch.StartNew(); elapsed.Elapsed < Time || (isLinearizable && faults < 3); faults++)
                 fault(faults, cluster[random.Next(cluster.Nodes.Length)], clients, random);
         }
         finally
@@ -72,7 +99,7 @@ public sealed class HistoryTests(ITestOutputHelper output)
         Figures.Report(output, $"histories, seed {seed}: {all.Count} commands, {answered} answered, {all.Count(static operation => operation.Outcome == OperationOutcome.Refused)} refused, {faults} faults");
         clients.Select(static client => client.Problem).Where(static problem => problem is not null).ShouldBeEmpty($"seed {seed}");
         answered.ShouldBeGreaterThan(OperationsMin);
-        OrderChecker.Check(all).Select(static violation => violation.ToString()).ShouldBeEmpty($"seed {seed}");
+        OrderChecker.Check(all, new OrderOptions { WithPlainWrites = isLinearizable }).Select(static violation => violation.ToString()).ShouldBeEmpty($"seed {seed}");
     }
 
     private static int FaultMs(Random random) => random.Next(FaultMsMax) / (1 + random.Next(5));

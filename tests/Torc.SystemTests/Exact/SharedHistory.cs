@@ -7,7 +7,8 @@ namespace Torc.SystemTests.Exact;
 /// <summary>
 /// What all clients did and were told. They meet on a few keys, and go on to new ones before the history of one is too long to find its order. Any thread.
 /// </summary>
-internal sealed class SharedHistory
+/// <param name="withPlainWrites">SET and DEL, too.</param>
+internal sealed class SharedHistory(bool withPlainWrites)
 {
     private const int KeysAtOnce = 3;
     private const int OperationsOfKey = 200;
@@ -19,6 +20,7 @@ internal sealed class SharedHistory
         OperationKind.Append, OperationKind.WriteIfAbsent, OperationKind.WriteIfAbsent, OperationKind.ReadAndDelete,
     ];
 
+    private readonly OperationKind[] _kinds = withPlainWrites ? [.. Kinds, OperationKind.Write, OperationKind.Write, OperationKind.Delete] : Kinds;
     private readonly Lock _gate = new();
     private readonly long _start = Stopwatch.GetTimestamp();
     private readonly List<Operation> _operations = [];
@@ -35,7 +37,7 @@ internal sealed class SharedHistory
     /// <summary>The next command of a connection.</summary>
     internal Operation Begin(int observer, Random random)
     {
-        OperationKind kind = Kinds[random.Next(Kinds.Length)];
+        OperationKind kind = _kinds[random.Next(_kinds.Length)];
         lock (_gate)
         {
             int id = _operations.Count;
@@ -47,7 +49,7 @@ internal sealed class SharedHistory
                 Key = string.Create(CultureInfo.InvariantCulture, $"order:{id / (KeysAtOnce * OperationsOfKey)}:{random.Next(KeysAtOnce)}"),
                 Kind = kind,
                 InvokedMicros = NowMicros,
-                Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent ? random.Next(10, 100).ToString(CultureInfo.InvariantCulture) : null,
+                Value = kind is OperationKind.Append or OperationKind.WriteIfAbsent or OperationKind.Write ? random.Next(10, 100).ToString(CultureInfo.InvariantCulture) : null,
             };
             _operations.Add(operation);
             return operation;

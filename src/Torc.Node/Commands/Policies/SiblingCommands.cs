@@ -29,14 +29,14 @@ internal static class SiblingCommands
     [
         new()
         {
-            Name = Put, Arity = -3, Kind = CommandKind.Write, Check = CheckPut, OnWrite = OnPut, Level = ClusterLevel.Policies,
+            Name = Put, Arity = -3, Kind = CommandKind.Write, Check = CheckPut, OnWrite = OnPut,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeyUses = ["RW update"],
             Categories = CategoryNames.StringWriteSlow, Group = "string", Syntax = "key value [CONTEXT context]", Complexity = "O(N) where N is the length of all values of the key",
             Summary = "In a keyspace with siblings: adds a value to a key, in the place of those that TORC.GET told with the context. Returns how many values the key has on the node that ran it.",
         },
         new()
         {
-            Name = "torc.get", Arity = 2, Kind = CommandKind.Read, Check = CheckKeyspace, OnRead = OnGet, Level = ClusterLevel.Policies,
+            Name = "torc.get", Arity = 2, Kind = CommandKind.Read, Check = CheckKeyspace, OnRead = OnGet,
             Flags = CommandFlags.ReadOnly | CommandFlags.NoScript | CommandFlags.NoMulti, Keys = KeyPositions.One, KeyUses = ["RO access"],
             Categories = CategoryNames.StringRead, Group = "string", Syntax = "key", Complexity = "O(N) where N is the length of all values of the key",
             Summary = "In a keyspace with siblings: returns all concurrent values of a key, the oldest first, and the context with which TORC.PUT replaces them.",

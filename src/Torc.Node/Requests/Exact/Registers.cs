@@ -6,6 +6,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Node.Commands.PubSub;
+using Torc.Node.Copies;
 using Torc.Node.Shards;
 
 namespace Torc.Node.Requests.Exact;
@@ -67,5 +68,5 @@ internal sealed class Registers
 
     /// <summary>In other keyspaces the sweep has the ended fields of a hash taken out this way, so that watchers hear of it.</summary>
     private static bool DropsEndings(KeyOperation operation, in RowView row) =>
-        (operation.Request.IsLinearizable || (operation.Request.Owner is not null && row.HasFieldDeadlines)) && Endings.HaveCome(row, operation.Shard.Now.WallMs);
+        (operation.Request.IsLinearizable || (operation.Request.Owner is ExpirySweep && row.HasFieldDeadlines)) && Endings.HaveCome(row, operation.Shard.Now.WallMs);
 }

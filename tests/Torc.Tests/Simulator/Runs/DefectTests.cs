@@ -66,7 +66,7 @@ public class DefectTests
         [Defect.RoundJoinedLate] = ([1, 4], 1),
         [Defect.PromiseNotLogged] = ([5], 1),
         [Defect.StampUsedAgain] = ([2], 1),
-        [Defect.ReadNotFinished] = ([5], 1),
+        [Defect.ReadNotFinished] = ([3, 5], 1),
         [Defect.ExpiryNotDecided] = ([5], 1),
         [Defect.RegisterInOneSet] = ([3, 5], 1),
         [Defect.AcceptedRowIgnored] = ([5], 1),

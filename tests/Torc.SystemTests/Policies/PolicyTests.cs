@@ -1,0 +1,79 @@
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Backups;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Restores;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Policies;
+
+/// <summary>Keyspaces with policies as their users meet them: the command line, the recipes, a crowd, a node that dies, a backup.</summary>
+public sealed class PolicyTests(ITestOutputHelper output)
+{
+    private const int Clients = 50, Increments = 10_000;
+
+    [SystemFact]
+    public void Registers_and_siblings_serve_a_crowd_outlive_a_node_and_are_restored()
+    {
+        using var place = new TemporaryDirectory();
+        using TorcCluster cluster = TorcCluster.Start(3, "--partitions=16", "--durability=os", $"--backup-place={place.Path}");
+        Keyspace(cluster[0], "1", "--policy", "linearizable").ShouldSucceed().Output.ShouldBe("Keyspace 1 has the policy linearizable.\n");
+        Keyspace(cluster[1], "2", "--policy", "siblings").ShouldSucceed();
+
+        Tool.Run(Tool.Python, "-B", Checkout.Sub("samples/Recipes/recipes.py"), $"redis://127.0.0.1:{cluster[2].Port}/1").ShouldSucceed().Output
+            .ShouldBe(File.ReadAllText(Checkout.Sub("docs/RECIPES.md")).Split("redis://localhost:6379/1\n")[1].Split("```")[0]);
+        Keyspace(cluster[2], "1", "--policy", "lww").Errors.ShouldContain("only an empty one takes another policy");
+        CountInCrowd(cluster);
+
+        using RespClient client = Connect(cluster[0], "2");
+        (client.Text("TORC.PUT", "cart", "milk"), client.Text("TORC.PUT", "cart", "eggs"), client.Text("TORC.PUT", "single", "tea")).ShouldBe(("1", "2", "1"));
+        cluster[0].Await(cluster[0].Backup("TAKE").Text);
+        Restore(place.Path);
+
+        cluster[2].Kill();
+        client.Text("SELECT", "1").ShouldBe("OK");
+        Enumerable.Range(0, 50).ShouldAllBe(key => client.Text("SET", $"lock{key}", "mine", "NX") == "OK" && client.Text("GET", $"lock{key}") == "mine");
+        client.Text("GET", "counter").ShouldBe($"{Increments + Clients}");
+    }
+
+    private static ToolResult Keyspace(TorcNode node, params string[] words) => Tool.Run("dotnet", [TorcProcess.Executable, "keyspace", .. words, $"--at=127.0.0.1:{node.Port}"]);
+
+    private static RespClient Connect(TorcNode node, string keyspace)
+    {
+        RespClient client = node.Connect();
+        client.Text("SELECT", keyspace).ShouldBe("OK");
+        return client;
+    }
+
+    private static void Restore(string place)
+    {
+        using TorcCluster single = TorcCluster.Start(1, "--partitions=8", "--durability=os");
+        new RestoreProgram(place).Prove(single[0]);
+
+        using RespClient client = Connect(single[0], "2");
+        client.Text("TORC.CLUSTER", "POLICY", "1").ShouldBe("linearizable");
+        RespValue cart = client.Call("TORC.GET", "cart");
+        cart.Items[1].Items.Select(static value => value.Text).ShouldBe(["milk", "eggs"]);
+        (client.Text("GET", "cart"), client.Text("TORC.PUT", "cart", "both", "CONTEXT", cart.Items[3].Text), client.Text("GET", "single")).ShouldBe(("eggs", "1", "tea"));
+    }
+
+    /// <summary>All count until the number is reached. Nobody is to starve, at whichever node.</summary>
+    private void CountInCrowd(TorcCluster cluster)
+    {
+        using var start = new Barrier(Clients);
+        int[] turns = [.. Enumerable.Range(0, Clients).Select(number => Task.Factory.StartNew(() => Count(cluster[number % 3], start), TaskCreationOptions.LongRunning)).ToArray().Select(static task => task.Result)];
+        Figures.Report(output, $"{Clients} clients on one register: each had {turns.Min()} to {turns.Max()} turns");
+        turns.Sum().ShouldBe(Increments);
+        turns.Min().ShouldBeGreaterThan(Increments / Clients / 10);
+    }
+
+    private static int Count(TorcNode node, Barrier start)
+    {
+        using RespClient client = Connect(node, "1");
+        start.SignalAndWait(Wait.Patience).ShouldBeTrue();
+        int turns = 0;
+        while (long.Parse(client.Text("INCR", "counter"), System.Globalization.CultureInfo.InvariantCulture) <= Increments)
+            turns++;
+        return turns;
+    }
+}

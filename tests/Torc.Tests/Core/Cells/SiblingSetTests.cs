@@ -1,0 +1,86 @@
+using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Siblings;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Tests.Core.Cells;
+
+/// <summary>Copies put, delete and exchange rows in any order, beside a model in which each put lists all that its writer had seen.</summary>
+public sealed class SiblingSetTests
+{
+    private const int Copies = 4;
+
+    [Fact]
+    public void Copies_end_with_the_same_bytes_and_the_values_that_nobody_has_replaced()
+    {
+        for (ulong seed = 0; seed < 300; seed++)
+            Run(seed);
+    }
+
+    private static void Run(ulong seed)
+    {
+        var random = new SeededRandom(seed);
+        Row[] copies = [.. Enumerable.Repeat(new Row(Version.None, []), Copies)];
+        List<Row> written = [], read = [copies[0]];
+        var left = new SortedSet<ulong>();
+        for (ulong stamp = 1; stamp < 60; stamp++)
+        {
+            int at = random.Below(Copies);
+            var version = new Version(stamp, (ulong)(at + 1) << 48);
+            if (random.Chance(0.4))
+            {
+                read.Add(copies[at] = copies[at].Merge(copies[random.Below(Copies)]));
+                continue;
+            }
+            Row seen = read[random.Below(read.Count)];
+            bool deletes = random.Chance(0.05);
+            written.Add(deletes ? new Row(version, RowView.Tombstone(version).Encoded.ToArray()) : copies[at].Put(version, seen));
+            copies[at] = copies[at].Merge(written[^1]);
+            left.ExceptWith(deletes ? [.. left] : seen.Stamps);
+            left.UnionWith(deletes ? [] : [stamp]);
+        }
+
+        Row all = copies.Aggregate(static (one, other) => one.Merge(other));
+        Row shuffled = written.OrderBy(_ => random.Next()).Aggregate(static (one, other) => one.Merge(other));
+        all.Stamps.ShouldBe([.. left], $"seed {seed}");
+        shuffled.Bytes.ShouldBe(all.Bytes, $"seed {seed}");
+        all.View().Value.ToArray().ShouldBe(left.Count == 0 ? [] : [(byte)left.Max], $"seed {seed}");
+    }
+
+    private sealed record Row(Version Version, byte[] Bytes)
+    {
+        public ulong[] Stamps => [.. Siblings.Values.Select(static value => (ulong)value.Value[0])];
+
+        private SiblingSet Siblings => SiblingSet.Of(View(), View().IsLive(0));
+
+        public RowView View()
+        {
+            RowView.TryDecode(Version, Bytes, out RowView row).ShouldBeTrue();
+            return row;
+        }
+
+        public Row Put(Version version, Row seen)
+        {
+            using ByteWriter told = new(), row = new();
+            seen.Siblings.WriteContext(told);
+            var from = new ByteReader(told.Written);
+            var context = new CausalContext();
+            context.Read(ref from);
+            SiblingSet siblings = Siblings;
+            siblings.Replace(context);
+            siblings.WriteWith(row, new Sibling(version, [(byte)version.Stamp]));
+            return new Row(version, row.Written.ToArray());
+        }
+
+        public Row Merge(Row other)
+        {
+            using var merged = new ByteWriter();
+            return RowMerge.Merge(View(), other.View(), merged, out Version max) switch
+            {
+                MergeOutcome.KeptLeft => this,
+                MergeOutcome.TookRight => other,
+                _ => new Row(max, merged.Written.ToArray()),
+            };
+        }
+    }
+}

@@ -1,0 +1,114 @@
+using Torc.Protocols.Resp;
+using Torc.Tests.Node.Commands.Documents;
+using Torc.Tests.Node.Indexes;
+
+namespace Torc.Tests.Node.Policies;
+
+public sealed class SiblingTests
+{
+    private readonly IndexedCluster _cluster = new(3);
+
+    public SiblingTests() => _cluster.Ask(0, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
+
+    [Fact]
+    public void What_both_sides_of_a_cut_write_is_kept_until_a_writer_has_seen_it()
+    {
+        _cluster.Ask(0, "TORC.PUT k first").ShouldBe(":1");
+        string seen = Get(0).Context;
+        _cluster.Ask(0, "TORC.CONSISTENCY WRITE ONE").ShouldBe("+OK");
+        _cluster.Loop.Kill(0);
+
+        Put(0, "left", seen).ShouldBe(":1");
+        _cluster.Loop.Elapse(20);
+        Put(1, "right", seen).ShouldBe(":1");
+        _cluster.Loop.RestartLinks(0);
+        _cluster.Loop.Elapse(3_000);
+
+        Enumerable.Range(0, 3).ShouldAllBe(node => Get(node).Values == "left right" && _cluster.Ask(node, "GET k") == "$5 right");
+        Put(2, "both", Get(1).Context).ShouldBe(":1");
+        Get(0).Values.ShouldBe("both");
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Writers_that_take_turns_make_no_more_values_than_they_are(int otherNode)
+    {
+        string[] contexts = ["", ""];
+        for (int turn = 0; turn < 100; turn++)
+        {
+            int writer = turn % 2;
+            Put(writer * otherNode, $"v{turn}", contexts[writer]).ShouldBeOneOf(":1", ":2");
+            contexts[writer] = Get(2).Context;
+        }
+
+        Get(0).Values.ShouldBe("v98 v99");
+        contexts[0].Length.ShouldBeLessThan(60);
+    }
+
+    [Fact]
+    public void A_key_takes_no_more_than_32_values()
+    {
+        Enumerable.Range(1, 32).ShouldAllBe(count => Put(count % 3, "v", "") == $":{count}");
+
+        Put(0, "more", "").ShouldStartWith("-SIBLINGS the key has 32 concurrent values");
+        Put(0, new string('v', 100_000), Get(0).Context).ShouldStartWith("-ERR the value is too large");
+        Put(0, "one", Get(0).Context).ShouldBe(":1");
+    }
+
+    [Fact]
+    public void Set_and_del_replace_all_that_came_before_them_and_nothing_after()
+    {
+        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b", "SET k plain", "TORC.PUT k c").ShouldBe(":1 :2 +OK :2");
+        Get(1).Values.ShouldBe("plain c");
+        _cluster.Ask(0, "TORC.CONSISTENCY WRITE ONE").ShouldBe("+OK");
+        _cluster.Loop.Kill(0);
+
+        _cluster.Ask(1, "DEL k").ShouldBe(":1");
+        Get(2).ShouldBe(("", ""));
+        _cluster.Loop.Elapse(20);
+        Put(0, "later", "").ShouldBe(":3");
+        _cluster.Loop.RestartLinks(0);
+        _cluster.Loop.Elapse(3_000);
+
+        Enumerable.Range(0, 3).ShouldAllBe(node => Get(node).Values == "later");
+    }
+
+    [Theory]
+    [InlineData("APPEND k x")]
+    [InlineData("EXPIRE k 100")]
+    [InlineData("SET k x XX")]
+    [InlineData("RENAME k other")]
+    [InlineData("HSET h f v")]
+    [InlineData("EVAL return(redis.call('GET',KEYS[1])) 1 k")]
+    [InlineData("TORC.REQUEST 1 TORC.PUT k c")]
+    public void A_command_that_would_lose_values_is_refused(string command)
+    {
+        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
+
+        _cluster.Ask(1, command).ShouldContain("this keyspace keeps siblings");
+
+        Get(2).Values.ShouldBe("a b");
+        _cluster.Ask(2, "DBSIZE").ShouldBe(":1");
+    }
+
+    [Fact]
+    public void A_context_counts_for_its_key_alone_and_unchanged()
+    {
+        Put(0, "a", "").ShouldBe(":1");
+        string context = Get(0).Context;
+
+        _cluster.Call(0, "TORC.PUT", "other", "b", "CONTEXT", context).ShouldStartWith("-ERR this is no context of this key");
+        ((string[])[context[1..], context + "A", "!", "AAAAAAAA", new('_', 4_000)]).ShouldAllBe(wrong => Put(0, "b", wrong).StartsWith("-ERR this is no context", StringComparison.Ordinal));
+        _cluster.Ask(0, "TORC.PUT k b CONTEXT").ShouldBe("-ERR syntax error");
+        _cluster[0].CallTogether("SELECT 1", "TORC.GET k").ShouldStartWith("+OK -ERR keyspace 1 keeps no siblings");
+    }
+
+    private string Put(int node, string value, string context) => _cluster.Call(node, "TORC.PUT", "k", value, "CONTEXT", context);
+
+    private (string Values, string Context) Get(int node)
+    {
+        RespValue reply = _cluster[node].Ask("TORC.GET", "k");
+        return (string.Join(' ', reply.Items[1].Items.Select(static value => value.Text)), reply.Items[3].Text);
+    }
+}

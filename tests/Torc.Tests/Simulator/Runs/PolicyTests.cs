@@ -1,0 +1,20 @@
+using Torc.Simulator.Checkers;
+using Torc.Simulator.Policies;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Simulator.Runs;
+
+public sealed class PolicyTests
+{
+    private const long DurationMicros = 12_000_000;
+
+    [Fact]
+    public void Registers_have_one_order_and_siblings_are_kept_under_every_pair_of_faults()
+    {
+        RunResult[] results = [.. Enumerable.Range(0, PolicyRuns.Pairs).Select(static seed => SimulationRun.Run(RunPlan.Draw((ulong)seed, DurationMicros, policies: true)))];
+
+        results.Where(static result => result.Failed).Select(RunReport.Violations).ShouldBeEmpty();
+        results.Sum(static result => result.Operations.GetValueOrDefault(OperationOutcome.Done)).ShouldBeGreaterThan(5_000);
+        results.Sum(static result => result.Conflicts).ShouldBeGreaterThan(100);
+    }
+}
