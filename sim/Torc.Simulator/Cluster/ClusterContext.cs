@@ -67,6 +67,9 @@ internal sealed record ClusterContext(
     /// <summary>Addresses of the members by the newest map; empty before the first.</summary>
     public Func<IReadOnlyList<string>> Members { get; init; } = static () => [];
 
+    /// <summary>Versions that a defect keeps from being stored (<see cref="Defects.UnfinishedRegisters"/>).</summary>
+    public HashSet<UInt128> UnstoredWrites { get; } = [];
+
     /// <summary>Null when work takes no time.</summary>
     public ProcessorCosts? Costs { get; init; }
 

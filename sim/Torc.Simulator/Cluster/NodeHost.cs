@@ -46,7 +46,7 @@ internal sealed class NodeHost
         Processor = context.Costs is { } costs ? new SimulatedProcessor(costs, (micros, action) => context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action))) : null;
         _links = new PeerLinks(this);
         _door = new ClientDoor(this);
-        _tampering = FrameTampering.For(context.Defect, this);
+        _tampering = FrameTampering.For(context.Defect, this, context);
         _collection = context.Defect == Defect.TombstoneDroppedEarly ? new EarlyCollection(this) : null;
     }
 

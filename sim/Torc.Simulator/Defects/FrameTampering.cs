@@ -17,14 +17,14 @@ internal abstract class FrameTampering
     private static readonly Version Ancient = new(1, 1);
 
     /// <summary>What makes this defect in frames; null when it is made elsewhere, or there is none.</summary>
-    public static FrameTampering? For(Defect defect, NodeHost host) => defect switch
+    public static FrameTampering? For(Defect defect, NodeHost host, ClusterContext context) => defect switch
     {
         Defect.IncompleteCounts or Defect.OutrankedIsApplied or Defect.HintDroppedBeforeAck or Defect.UnreadableIsNotFound or Defect.WipedCopyVotes => new PatchedReplies(defect),
         Defect.RepairRestamps or Defect.ExpiryStampedAfresh or Defect.RepairNotStored or Defect.SumStored or Defect.SiblingsDropped => new ChangedWrites(defect, host),
         Defect.LateAckCounts => new RecycledIds(host),
         Defect.DigestAlwaysMatches => new EchoedDigests(host, PeerMessageKind.Read),
         Defect.AcceptedRowIgnored => new EchoedDigests(host, PeerMessageKind.Promise),
-        Defect.ReadNotFinished or Defect.ExpiryNotDecided => new UnfinishedRegisters(defect, host),
+        Defect.ReadNotFinished or Defect.ExpiryNotDecided => new UnfinishedRegisters(defect, context.UnstoredWrites),
         Defect.RootsAlwaysMatch => new EchoedRoots(host),
         Defect.ForwardRunTwice => new RepeatedForwards(),
         Defect.StaleEpochAccepted => new StaleEpochs(host),

@@ -4,6 +4,7 @@ using Torc.Core.Replication;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
+using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Policies;
 
@@ -22,13 +23,15 @@ internal sealed class SiblingClients
 
     private readonly List<Caller> _callers = [];
     private readonly List<Cart> _carts = [];
+    private readonly RunPlan _plan;
     private readonly SeededRandom _random;
     private readonly Caller _reader;
     private bool _stopped;
 
-    public SiblingClients(int clients, CallerContext context, SeededRandom random)
+    public SiblingClients(RunPlan plan, CallerContext context, SeededRandom random)
     {
-        _random = random;
+        int clients = plan.Settings.SiblingClients;
+        (_plan, _random) = (plan, random);
         _reader = new Caller(context, FirstClient + clients, random.Fork("reader")) { Level = ConsistencyLevel.All };
         for (int client = 0; client < clients; client++)
             _callers.Add(new Caller(context, FirstClient + client, random.Fork($"client {client}")) { Level = LevelsOfClients[client % LevelsOfClients.Length] });
@@ -68,6 +71,9 @@ internal sealed class SiblingClients
 
     private static ulong[] ValuesOf(RespValue reply) => [.. reply.Items[1].Items.Select(static value => Parse(value.Text))];
 
+    /// <summary>A move keeps what a majority of the copies has.</summary>
+    private bool IsKept(ConsistencyLevel level) => _plan.Changes.IsEmpty || (level == ConsistencyLevel.Quorum && !_plan.Settings.Sloppy);
+
     private void Pause(Caller caller) => caller.After(1 + (long)_random.Exponential(PauseMeanMicros), () =>
     {
         if (!_stopped)
@@ -100,7 +106,7 @@ internal sealed class SiblingClients
         string union = seen.Aggregate(item, static (all, value) => all | value).ToString("x", CultureInfo.InvariantCulture);
         caller.Call([["TORC.PUT", cart.Key, union, "CONTEXT", context]], PatienceMicros, replies =>
         {
-            if (replies is not null && replies[0].Kind == RespKind.Integer)
+            if (replies is not null && replies[0].Kind == RespKind.Integer && IsKept(caller.Level))
             {
                 cart.Acknowledged |= item;
                 cart.Replaced.UnionWith(seen);

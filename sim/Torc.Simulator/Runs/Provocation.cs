@@ -66,8 +66,8 @@ internal static class Provocation
     {
         Defect.PromiseNotLogged => Rivals(drawn),
         Defect.StampUsedAgain => Registers(Restarts(drawn)),
-        Defect.ReadNotFinished => Reading(Registers(Hasty(Coordinators(drawn, FaultKind.Isolate, FaultKind.CutOneWay, FaultKind.CutBothWays))), "p"),
-        Defect.ExpiryNotDecided => Reading(Registers(Coordinators(drawn, FaultKind.Kill)), "e"),
+        Defect.ReadNotFinished => HalfDone(Reading(Registers(Crashes(drawn)), "p", 30)),
+        Defect.ExpiryNotDecided => Reading(Registers(Crashes(drawn)), "e", 300),
         Defect.RegisterInOneSet => Registers(Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay)),
         Defect.WipedCopyVotes => Registers(Coordinators(drawn, FaultKind.Wipe, FaultKind.CutBothWays)),
         Defect.AcceptanceNotLogged => Registers(Strict(drawn, FaultKind.PowerLossEverywhere, FaultKind.Isolate)),
@@ -80,14 +80,30 @@ internal static class Provocation
         OrderedWorkload = WorkloadOptions.Ordered with { Families = "xy", Clients = 5, PauseMeanMicros = 20_000, Keys = 1, KeyLifeMicros = SecondMicros, KeyReturnMicros = 3 * SecondMicros },
     });
 
+    /// <summary>Coordinators change often, and give up soon.</summary>
+    private static RunSettings Crashes(RunSettings drawn)
+    {
+        RunSettings hasty = Hasty(Coordinators(drawn, FaultKind.Kill));
+        return hasty with { Faults = hasty.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = SecondMicros, KillMicrosMax = SecondMicros / 5 } };
+    }
+
+    /// <summary>Coordinators are cut off with what they alone have, of so many keys that few are written again, and repair is slow to bring it out.</summary>
+    private static RunSettings HalfDone(RunSettings settings) => settings with
+    {
+        Partitions = 1,
+        Node = settings.Node with { RepairBytesPerSecondMax = 60 },
+        Faults = new FaultOptions { Kinds = [FaultKind.Isolate, FaultKind.Isolate, FaultKind.Kill], IntervalMeanMicros = SecondMicros, DurationMicrosMax = 2 * SecondMicros },
+        OrderedWorkload = settings.OrderedWorkload with { Keys = 60, Clients = 9, PipelineMax = 8, KeyLifeMicros = 30 * SecondMicros },
+    };
+
     /// <summary>Writes are so rare that several reads see each.</summary>
-    private static RunSettings Reading(RunSettings settings, string families) => settings with
+    private static RunSettings Reading(RunSettings settings, string families, int readWeight) => settings with
     {
         OrderedWorkload = settings.OrderedWorkload with
         {
             Families = families,
             Keys = 8,
-            ReadWeight = 600,
+            ReadWeight = readWeight,
             DeleteWeight = 0,
             WriteIfAbsentWeight = 0,
             ReadAndDeleteWeight = 0,
@@ -103,8 +119,7 @@ internal static class Provocation
         return registers with
         {
             Faults = registers.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = 12 * SecondMicros, KillMicrosMax = 10_000 },
-            Network = drawn.Network with { DelayMinMicros = 4_000 },
-            OrderedWorkload = registers.OrderedWorkload with { Keys = 4, Clients = 10, OtherLevelShare = 0 },
+            DiskMicrosMean = 8_000,
         };
     }
 

@@ -90,7 +90,7 @@ public sealed class SimulationRun
         _counts = new CountClients(plan, callers, random.Fork("counts"));
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
-        _siblings = new SiblingClients(settings.SiblingClients, callers, random.Fork("siblings"));
+        _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
         _unitChecker = new UnitChecker((group, since) => UnitPlan.KeysOf(group).Min(key => HoldsUntil(key, since)), plan.MayLoseNode);
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
         {

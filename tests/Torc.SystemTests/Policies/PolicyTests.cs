@@ -32,7 +32,8 @@ public sealed class PolicyTests(ITestOutputHelper output)
 
         cluster[2].Kill();
         client.Text("SELECT", "1").ShouldBe("OK");
-        Enumerable.Range(0, 50).ShouldAllBe(key => client.Text("SET", $"lock{key}", "mine", "NX") == "OK" && client.Text("GET", $"lock{key}") == "mine");
+        for (int key = 0; key < 50; key++)
+            (client.Text("SET", $"lock{key}", "mine", "NX"), client.Text("GET", $"lock{key}")).ShouldBe(("OK", "mine"));
         client.Text("GET", "counter").ShouldBe($"{Increments + Clients}");
     }
 
@@ -72,7 +73,7 @@ public sealed class PolicyTests(ITestOutputHelper output)
         using RespClient client = Connect(node, "1");
         start.SignalAndWait(Wait.Patience).ShouldBeTrue();
         int turns = 0;
-        while (long.Parse(client.Text("INCR", "counter"), System.Globalization.CultureInfo.InvariantCulture) <= Increments)
+        while (client.Call("INCR", "counter") is { Kind: RespKind.Integer, Integer: <= Increments })
             turns++;
         return turns;
     }
