@@ -38,7 +38,7 @@ internal sealed class PolicyPlan() : MapPlan("the keyspaces", " their policies")
             context.Finish();
             return;
         }
-        KeyspacePolicies.TryParse(context.Arguments[3].Text(), out _policy);
+        _ = KeyspacePolicies.TryParse(context.Arguments[3].Text(), out _policy);
         if (_policy == present)
         {
             context.Reply.Ok();
