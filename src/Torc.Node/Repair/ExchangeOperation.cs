@@ -56,6 +56,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private int _nextFetch, _merged, _fetchedInTick, _restFailures;
     private ulong _holding, _peerFloor, _peerProven;
     private bool _wantsFloors, _wantsPromises, _asksAgain;
+    private bool _waitsForLog; // to take the peer's promises: it begins again with the next tick
     private bool _isEnded;
 
     public ushort Partition => partition;
@@ -180,11 +181,14 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         }
         if (_exchange is not { Step: ExchangeStep.AskRoots } exchange || exchange.Peer != from)
             return;
-        if (!reply.TryReadRest(_wantsFloors, out _peerFloor, out _peerProven, out ReadOnlySpan<byte> roots) || (_wantsPromises && !TryInherit(ref roots)))
+        if (!reply.TryReadRest(_wantsFloors, out _peerFloor, out _peerProven, out ReadOnlySpan<byte> roots))
         {
             StartOver();
             return;
         }
+        _waitsForLog = _wantsPromises && !TryInherit(ref roots);
+        if (_waitsForLog)
+            return;
         if (!reply.Complete)
             _peerFloor = _peerProven = 0;
         Shard.Tombstones.Keeping.OnPeerFloor(partition, _peerFloor);
@@ -232,6 +236,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     public override void OnTick()
     {
         _fetchedInTick = 0;
+        if (_waitsForLog)
+            StartOver();
         if (_exchange is not { Step: ExchangeStep.FetchRows })
             return;
         // Nothing was asked for because the budget is used up: that is no silence of the peer.
@@ -361,7 +367,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     {
         if (_exchange is not { } exchange)
             return;
-        _asksAgain = false;
+        _asksAgain = _waitsForLog = false;
         Shard.Repairs.ExchangeEnded(exchange);
         if (exchange.RowsFetched > 0)
             Shard.Emit(new NodeEvent(NodeEventKind.Repaired, partition, Count: (int)exchange.RowsFetched, Node: exchange.Peer));

@@ -43,18 +43,7 @@ internal sealed class RequestRuns(Shard shard)
                 shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
                 break;
             case CommandKind.Hold:
-                if (HoldCommands.IsRelease(request.Spec))
-                    HoldOperation.Release(shard, request);
-                else if (HoldCommands.IsExtend(request.Spec))
-                    HoldOperation.Extend(shard, request);
-                else if (TryCommand.Is(request.Spec))
-                    HoldOperation.Try(shard, request);
-                else if (request.Policy == KeyspacePolicy.Siblings)
-                    shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
-                else if (HoldCommands.IsAtOnce(request) && shard.Gate.IsWantedByUnits(request.GateKey))
-                    shard.Replies.Send(request, "-BUSY another unit of commands holds the key\r\n"u8, refused: false);
-                else
-                    Begin(shard.Pool.TakeHold(), request);
+                RunHold(request);
                 break;
             case CommandKind.ReadModifyWrite when HoldCommands.IsKeep(request.Spec) && HoldOperation.TryKeep(shard, request):
                 break;
@@ -89,6 +78,22 @@ internal sealed class RequestRuns(Shard shard)
 
     /// <summary>In one order with all changes of its key that are run so: a change, or a read that found one half done.</summary>
     public void RunExactly(Request request) => Begin(shard.Pool.TakeExact(), request);
+
+    private void RunHold(Request request)
+    {
+        if (HoldCommands.IsRelease(request.Spec))
+            HoldOperation.Release(shard, request);
+        else if (HoldCommands.IsExtend(request.Spec))
+            HoldOperation.Extend(shard, request);
+        else if (TryCommand.Is(request.Spec))
+            HoldOperation.Try(shard, request);
+        else if (request.Policy == KeyspacePolicy.Siblings)
+            shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
+        else if (HoldCommands.IsAtOnce(request) && shard.Gate.IsWantedByUnits(request.GateKey))
+            shard.Replies.Send(request, "-BUSY another unit of commands holds the key\r\n"u8, refused: false);
+        else
+            Begin(shard.Pool.TakeHold(), request);
+    }
 
     private void Begin(KeyOperation operation, Request request)
     {

@@ -12,7 +12,7 @@ internal static class SiblingCommands
     public const string Put = "torc.put";
 
     public const string OtherWriteError =
-        "ERR this keyspace keeps siblings, which this command would lose: its keys are written by TORC.PUT, plain SET and DEL, outside of MULTI and scripts";
+        "ERR this keyspace keeps siblings, and takes only TORC.PUT, DEL, plain SET of less than half a segment, and reads that do not wait: none in MULTI, scripts or TORC.REQUEST";
 
     /// <summary>That one coordinator lets a key have. What meets from several may be more.</summary>
     private const int ValuesMax = 32;
@@ -54,9 +54,9 @@ internal static class SiblingCommands
     };
 
     /// <summary>What a put has to be stamped above: the values that it replaces, of which this copy may not have heard.</summary>
-    public static Version NewestSeenBy(Request put, long wallMs) => SeenBy(put)?.Newest is { } newest && newest.WallMs <= wallMs + AheadMsMax ? newest : Version.None;
+    public static Version NewestSeenBy(Request put, long wallMs) => SeenBy(put, put.Keyspace)?.Newest is { } newest && newest.WallMs <= wallMs + AheadMsMax ? newest : Version.None;
 
-    private static CausalContext? SeenBy(Request put) => ContextText.Read(put.Arguments.Count > ContextAt ? put.Arguments[ContextAt] : default, put.Arguments[1]);
+    private static CausalContext? SeenBy(Request put, byte place) => ContextText.Read(put.Arguments.Count > ContextAt ? put.Arguments[ContextAt] : default, place, put.Arguments[1]);
 
     private static bool CheckKeyspace(Request request, ByteWriter reply)
     {
@@ -71,7 +71,7 @@ internal static class SiblingCommands
         CommandBuffer arguments = request.Arguments;
         if (arguments.Count != 3 && (arguments.Count != ContextAt + 1 || !arguments[3].Is("CONTEXT"u8)))
             reply.Error(CommandErrors.Syntax);
-        else if (SeenBy(request) is null)
+        else if (SeenBy(request, request.Session!.View.Map!.Places.PlaceOf(request.Keyspace)) is null)
             reply.Error("ERR this is no context of this key: pass on what TORC.GET answered for it, unchanged"u8);
         else
             return CheckKeyspace(request, reply);
@@ -93,7 +93,7 @@ internal static class SiblingCommands
         foreach (Sibling value in values)
             context.Reply.Bulk(value.Value);
         context.Reply.Bulk("context"u8);
-        context.Reply.Bulk(context.IsLive ? ContextText.Of(siblings, context.Request.Key) : []);
+        context.Reply.Bulk(context.IsLive ? ContextText.Of(siblings, context.Request.Keyspace, context.Request.Key) : []);
     }
 
     private static void OnPut(ref WriteContext context)
@@ -103,7 +103,7 @@ internal static class SiblingCommands
             context.Reply.Error(CommandErrors.WrongType);
             return;
         }
-        if (SeenBy(context.Request) is not { } seen || seen.Newest >= context.Stamp)
+        if (SeenBy(context.Request, context.Request.Keyspace) is not { } seen || seen.Newest >= context.Stamp)
         {
             context.Reply.Error("ERR this context tells of values from the future: read the key again with TORC.GET, and look at the clocks of the nodes (torc status)"u8);
             return;

@@ -40,6 +40,9 @@ internal sealed class UnitRow : ITurnRow
 
     public int Partition { get; private set; }
 
+    /// <summary>Its keyspace is linearizable: what a command finds ended has to be taken out.</summary>
+    public bool IsRegister { get; set; }
+
     public ReadOnlySpan<byte> Key => _key.Written;
 
     byte ITurnRow.Keyspace => Place;
@@ -231,6 +234,8 @@ internal sealed class UnitRow : ITurnRow
     /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
     public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply)
     {
+        if (IsRegister && !_isPatch && _draft is null && Endings.HaveCome(Head, now.WallMs))
+            _isAgreed = false;
         if (IsRemote && Tried!.IsUnused && InternalCommands.Replaces(request))
             _isPatch = false; // its handler looks at no value, and what it brings would travel twice
         if (IsRemote && Tried!.TryAnswer(request, reply, out KeyEventList told))

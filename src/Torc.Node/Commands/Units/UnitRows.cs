@@ -59,6 +59,7 @@ internal sealed class UnitRows(PlanContext context)
             return found;
         int partition = context.Session.View.Map!.PartitionOf(Slots.Of(key));
         UnitRow row = UnitRow.Rent(keyspace, context.Places.PlaceOf(keyspace), key, partition);
+        row.IsRegister = context.Session.View.Map!.PolicyAt(row.Place) == KeyspacePolicy.Linearizable;
         _all.Add((new Place(context.Session.Node.CoordinatorOfChanges(partition), context.Session.Node.ShardOf(partition), gate), row));
         _isSorted = false;
         if (_byGate is not null)

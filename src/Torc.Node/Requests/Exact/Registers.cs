@@ -51,8 +51,8 @@ internal sealed class Registers
     /// <summary>A row on which a quorum agrees may be told of as it is.</summary>
     public bool MayShow(KeyOperation operation, in RowView row) => (!operation.Request.IsLinearizable || IsChosen(operation, row)) && !DropsEndings(operation, row);
 
-    /// <summary>The same for a unit of commands, which goes by the clock of another node, and later.</summary>
-    public bool MayLend(KeyOperation operation, in RowView row) => !operation.Request.IsLinearizable || (IsChosen(operation, row) && !Endings.MayCome(row));
+    /// <summary>The same for a unit of commands, which looks for itself whether something ends meanwhile. Of a large row it cannot: its commands are run here.</summary>
+    public bool MayLend(KeyOperation operation, in RowView row) => MayShow(operation, row) && !(operation.Request.IsLinearizable && row is { Large: not null, HasDeadline: true });
 
     /// <summary>How long a read waits for all copies before it has a quorum decide; 0: they cannot all be asked.</summary>
     public static long WaitForAllMicros(KeyOperation operation)

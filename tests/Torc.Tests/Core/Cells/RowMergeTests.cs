@@ -9,7 +9,8 @@ public sealed class RowMergeTests
 {
     private static readonly Config Thorough = Config.QuickThrowOnFailure.WithMaxTest(3_000);
 
-    public static TheoryData<RowKind> Kinds => [.. Enum.GetValues<RowKind>()];
+    /// <summary>Siblings are no base: <see cref="SiblingSetTests"/> has their merges.</summary>
+    public static TheoryData<RowKind> Kinds => [.. Enum.GetValues<RowKind>().Except([RowKind.Sibling])];
 
     [Fact]
     public void Rows_encode_as_the_format_page_says() =>

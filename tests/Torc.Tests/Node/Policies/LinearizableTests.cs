@@ -79,15 +79,16 @@ public sealed class LinearizableTests
     }
 
     [Theory]
-    [InlineData("HGET k a")]
-    [InlineData("HDEL k a")]
-    [InlineData("EVAL return(redis.call('HGET',KEYS[1],'a')) 1 k")]
-    public void So_does_a_field(string looking)
+    [InlineData("HGET k a", 0)]
+    [InlineData("HDEL k a", 0)]
+    [InlineData("EVAL return(redis.call('HGET',KEYS[1],'a')) 1 k", 0)]
+    [InlineData("EVAL return(redis.call('HGET',KEYS[1],'a')) 1 k", 2)]
+    public void So_does_a_field(string looking, int fastNode)
     {
         Ask(0, "HSET k a 1 b 2").ShouldBe(":2");
         Ask(0, "HPEXPIRE k 240 FIELDS 1 a").ShouldBe("*1 :1");
-        _cluster[0].ClockErrorMs = 250;
-        Ask(0, looking).ShouldBeOneOf("$-1", ":0");
+        _cluster[fastNode].ClockErrorMs = 250;
+        Ask(fastNode, looking).ShouldBeOneOf("$-1", ":0");
 
         Loop.Kill(0);
 
@@ -133,6 +134,17 @@ public sealed class LinearizableTests
         Ask(1, "GET k").ShouldBe("$1 1");
 
         _cluster.Await(1, _cluster[1].CallTogether("MULTI", $"INCR {_key}", "EXEC")).ShouldBe("+OK +QUEUED *1 :2");
+    }
+
+    [Fact]
+    public void A_script_that_looks_at_a_lease_leaves_it_as_it_is()
+    {
+        Ask(0, "SET k held PX 10000").ShouldBe("+OK");
+        UInt128 before = VersionAt(0);
+
+        Ask(1, "EVAL return(redis.call('GET',KEYS[1])) 1 k").ShouldBe("$4 held");
+
+        VersionAt(0).ShouldBe(before);
     }
 
     [Fact]

@@ -102,6 +102,8 @@ public sealed class SiblingTests
         ((string[])[context[1..], context + "A", "!", "AAAAAAAA", new('_', 4_000)]).ShouldAllBe(wrong => Put(0, "b", wrong).StartsWith("-ERR this is no context", StringComparison.Ordinal));
         _cluster.Ask(0, "TORC.PUT k b CONTEXT").ShouldBe("-ERR syntax error");
         _cluster[0].CallTogether("SELECT 1", "TORC.GET k").ShouldStartWith("+OK -ERR keyspace 1 keeps no siblings");
+        _cluster.Ask(0, "TORC.CLUSTER POLICY 1 siblings").ShouldBe("+OK");
+        Put(0, "b", context).ShouldStartWith("-ERR this is no context of this key");
     }
 
     private string Put(int node, string value, string context) => _cluster.Call(node, "TORC.PUT", "k", value, "CONTEXT", context);
