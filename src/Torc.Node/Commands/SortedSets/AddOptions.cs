@@ -46,13 +46,10 @@ internal struct AddOptions
         return default;
     }
 
-    /// <summary>Whether a member gets a score.</summary>
-    public readonly bool Applies(bool isThere, double old, double score)
-    {
-        if (!isThere)
-            return !_ifThere;
-        return !_ifNew && (!_ifGreater || score > old) && (!_ifLess || score < old);
-    }
+    /// <summary>NX and XX pass a member over before its sum is made, which may be no number.</summary>
+    public readonly bool Concerns(bool isThere) => isThere ? !_ifNew : !_ifThere;
+
+    public readonly bool Replaces(double old, double score) => (!_ifGreater || score > old) && (!_ifLess || score < old);
 
     private bool Take(ReadOnlySpan<byte> word)
     {

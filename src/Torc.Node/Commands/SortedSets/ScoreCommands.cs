@@ -56,6 +56,8 @@ internal static class ScoreCommands
         {
             Check.That(ArgumentText.TryDouble(arguments[i], out double given));
             int place = members.Find(arguments[i + 1]);
+            if (!options.Concerns(isThere: place >= 0))
+                continue;
             double old = place < 0 ? 0 : members.Score(place), wanted = options.Adds && place >= 0 ? old + given : given;
             if (double.IsNaN(wanted))
             {
@@ -63,7 +65,7 @@ internal static class ScoreCommands
                 context.Reply.Error("ERR resulting score is not a number (NaN)"u8);
                 return;
             }
-            if (!options.Applies(place >= 0, old, wanted))
+            if (place >= 0 && !options.Replaces(old, wanted))
                 continue;
             score = wanted;
             if (place < 0)
