@@ -35,6 +35,9 @@ internal static partial class Libc
     /// <summary>Flag of <see cref="ReadAtWith"/>: what is not in the page cache is an error.</summary>
     internal const int WithoutWaiting = 8;
 
+    /// <summary>Advice: read it into the page cache, and do not wait for that.</summary>
+    internal const int WillNeed = 3;
+
     /// <summary>In the place of a directory's descriptor.</summary>
     internal const int WorkingDirectory = -100;
 
@@ -71,6 +74,9 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "fallocate", SetLastError = true)]
     internal static partial int Allocate(int file, int mode, long offset, long length);
+
+    [LibraryImport("libc", EntryPoint = "posix_fadvise")]
+    internal static partial int Advise(int file, long offset, long length, int advice);
 
     [LibraryImport("libc", EntryPoint = "ftruncate", SetLastError = true)]
     internal static partial int SetLength(int file, long length);

@@ -9,10 +9,11 @@ namespace Torc.Server.Disks;
 /// </summary>
 internal sealed class LibcFile(string path, int descriptor) : IDiskFile
 {
-    private const int ZerosBytes = 1 << 20;
+    private const int ZerosBytes = 1 << 20, SmallWriteBytes = 16 << 10, AheadBytes = 256 << 10;
     private static readonly byte[] Zeros = GC.AllocateArray<byte>(ZerosBytes, pinned: true);
     private static int _open;
     private long _length = LengthOf(path, descriptor);
+    private long _cachedTo; // a hint: threads may race for it
     private int _disposed;
 
     /// <summary>Files of the process that are open just now.</summary>
@@ -23,6 +24,8 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
     public DiskOutcome Write(long offset, ReadOnlySpan<byte> data)
     {
         Check.That(offset >= 0);
+        if (data.Length <= SmallWriteBytes)
+            CacheAhead(offset);
         while (!data.IsEmpty)
         {
             nint written = WriteOnce(offset, data);
@@ -146,6 +149,19 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
             throw new DiskFailedException($"the length of {path} cannot be read: {Libc.Describe(Libc.LastError)}");
         Interlocked.Increment(ref _open);
         return length;
+    }
+
+    /// <summary>
+    /// To write a part of a block the kernel first reads it, unless it is cached. A log's file was filled long before its use, and may have left the cache: small appends
+    /// would then wait for the disk at every block.
+    /// </summary>
+    private void CacheAhead(long offset)
+    {
+        long ahead = _cachedTo - offset;
+        if (ahead is > AheadBytes / 2 and <= AheadBytes || Length - offset <= SmallWriteBytes)
+            return;
+        _cachedTo = offset + AheadBytes;
+        _ = Libc.Advise(descriptor, offset, AheadBytes, Libc.WillNeed);
     }
 
     private unsafe nint WriteOnce(long offset, ReadOnlySpan<byte> data)
