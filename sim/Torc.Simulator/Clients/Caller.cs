@@ -3,12 +3,13 @@ using Torc.Core.Replication;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Network;
+using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
 
 namespace Torc.Simulator.Clients;
 
 /// <summary>What callers of a run share.</summary>
-internal sealed record CallerContext(EventQueue Queue, SimulatedNetwork Network, Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportNonsense);
+internal sealed record CallerContext(EventQueue Queue, SimulatedNetwork Network, Func<IReadOnlyList<SimulatedMachine>> Machines, Action<string> ReportNonsense, Defect Defect = Defect.None);
 
 /// <summary>
 /// A connection to some node for clients that do one thing at a time: some commands, whose replies come together. Null instead: the connection was lost, or its client

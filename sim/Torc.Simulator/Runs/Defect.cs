@@ -152,6 +152,12 @@ public enum Defect
     /// <summary>Reads of a hot key share a round that began before they came.</summary>
     RoundJoinedLate,
 
+    /// <summary>A watcher is not told that a key is gone.</summary>
+    WatchOmitsDeletes,
+
+    /// <summary>A watcher is told of new keys, and not of new values.</summary>
+    WatchOmitsValues,
+
     /// <summary>A node that restarts has forgotten what it promised.</summary>
     PromiseNotLogged,
 

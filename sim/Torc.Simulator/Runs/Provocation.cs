@@ -58,6 +58,7 @@ internal static class Provocation
         Defect.IndexEntryKept => Queries(drawn, FaultKind.Pause),
         Defect.QueryMarksAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.RoundJoinedLate => HotReads(drawn),
+        Defect.WatchOmitsDeletes or Defect.WatchOmitsValues => Watched(Queries(drawn, FaultKind.Pause)),
         >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };
@@ -153,6 +154,8 @@ internal static class Provocation
 
     private static RunSettings Queries(RunSettings drawn, params FaultKind[] kinds) =>
         Strict(drawn, kinds) with { IsUpgraded = false, Workload = drawn.Workload with { Clients = 1 }, Indexes = new IndexWorkload { Clients = 6, PauseMeanMicros = 20_000 } };
+
+    private static RunSettings Watched(RunSettings settings) => settings with { Indexes = settings.Indexes with { Watchers = 4, PauseMeanMicros = 100_000 } };
 
     /// <summary>Many clients of few keys, some of them at nodes that are no replicas, whose rounds are long on their way.</summary>
     private static RunSettings HotReads(RunSettings drawn)

@@ -84,7 +84,7 @@ public sealed class SimulationRun
             _machines.Add(new SimulatedMachine(machine, context, random.Fork($"machine {machine}")));
         var clients = new ClientContext(settings.Workload, _queue, _network, _history, () => _machines.InService, ReportNonsense, plan.Defect);
         ClientContext ordered = clients with { History = _ordered, Options = OrderedWorkloadOf(settings) };
-        var callers = new CallerContext(_queue, _network, () => _machines.InService, ReportNonsense);
+        var callers = new CallerContext(_queue, _network, () => _machines.InService, ReportNonsense, plan.Defect);
         _units = new UnitClients(plan, callers, random.Fork("units"), ClusterContext.EpochWallMs);
         _lists = new ListClients(plan, callers, random.Fork("lists"));
         _counts = new CountClients(plan, callers, random.Fork("counts"));

@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Runs;
 
 namespace Torc.Simulator.Watchers;
 
@@ -81,7 +82,7 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
             Resets++;
             _copy.Clear();
         }
-        foreach (IReadOnlyList<RespValue> change in answer.Items[7].Items.Select(static change => change.Items))
+        foreach (IReadOnlyList<RespValue> change in answer.Items[7].Items.Select(static change => change.Items).Where(IsTold))
         {
             if (change[1].Text == "none")
                 _copy.Remove(change[0].Text);
@@ -94,6 +95,9 @@ internal sealed class WatchClient(CallerContext context, int index, string prefi
             .Select(static pair => (pair.Key, long.Parse(pair.Value.Value.Split(' ').First(static field => field.StartsWith("n=", StringComparison.Ordinal))[2..], CultureInfo.InvariantCulture)))]);
         return true;
     }
+
+    private bool IsTold(IReadOnlyList<RespValue> change) =>
+        change[1].Text == "none" ? context.Defect != Defect.WatchOmitsDeletes : context.Defect != Defect.WatchOmitsValues || !_copy.ContainsKey(change[0].Text);
 
     private void ReadAll() => _caller.Call([["KEYS", prefix + "*"], .. _copy.Select(static pair => ReadOf(pair.Key, pair.Value.Type))], PatienceMicros, replies =>
     {

@@ -64,6 +64,8 @@ public class DefectTests
         [Defect.IndexEntryKept] = ([17], 1),
         [Defect.QueryMarksAlwaysMatch] = ([18], 1),
         [Defect.RoundJoinedLate] = ([1, 4], 1),
+        [Defect.WatchOmitsDeletes] = ([19], 1),
+        [Defect.WatchOmitsValues] = ([19], 1),
         [Defect.PromiseNotLogged] = ([5], 11),
         [Defect.StampUsedAgain] = ([2], 1),
         [Defect.ReadNotFinished] = ([5], 3),
