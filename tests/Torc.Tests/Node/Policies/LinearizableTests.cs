@@ -49,6 +49,31 @@ public sealed class LinearizableTests
         Ask(1, "GET k").ShouldBe("$1 1");
     }
 
+    /// <summary>By the cluster's own time. A process that is killed closes its links; a machine that loses power says nothing.</summary>
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(0, true)]
+    [InlineData(2, false)]
+    [InlineData(2, true)]
+    public void After_the_death_of_a_node_changes_go_on_within_one_timeout(int dead, bool isSilent)
+    {
+        Ask(1, "INCR k").ShouldBe(":1");
+        long diedMs = Loop.WallMs;
+        Loop.Paused = dead;
+        if (!isSilent)
+            Loop.Kill(dead);
+        foreach (int other in Enumerable.Range(0, 3).Where(other => isSilent && other != dead))
+        {
+            Loop.Cut(dead, other);
+            Loop.Cut(other, dead);
+        }
+
+        for (int count = 2; count < 50; count++)
+            (Ask(1, "INCR k"), Ask(1, "GET k").Split(' ')[^1]).ShouldBe(($":{count}", $"{count}"));
+
+        (Loop.WallMs - diedMs).ShouldBeLessThanOrEqualTo(isSilent ? Loop.Options.PeerSilenceMs + 100 : 0);
+    }
+
     [Fact]
     public void Reads_write_nothing_while_all_copies_are_there_and_once_while_one_is_not()
     {
