@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Policies;
 using Torc.Node.Commands.Units;
 using Torc.Node.Jobs;
 using Torc.Node.Peers.Messages;
@@ -67,6 +68,8 @@ internal sealed class RequestRouting(Shard shard)
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Part || CanRunForwarded(request)));
         if (here)
             shard.RunHere(request);
+        else if (SiblingCommands.Refuses(request)) // its name would not go along
+            shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
         else if (forwarded && !(maySendOn && coordinator != Router.None))
             shard.Replies.Error(request, "UNAVAILABLE this replica cannot coordinate the request now", refused: true);
         else if (coordinator == Router.None)

@@ -16,7 +16,7 @@ internal sealed class RequestRuns(Shard shard)
     public void Run(Request request)
     {
         request.TakePolicy(shard.View.Map!);
-        if (request.Policy == KeyspacePolicy.Siblings && !SiblingCommands.Allows(request))
+        if (SiblingCommands.Refuses(request))
         {
             shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
             return;

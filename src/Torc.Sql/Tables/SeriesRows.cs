@@ -24,10 +24,10 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
         byte[] own = Store.Word(name);
         RespValue[] near = List(store, prefix.Length < own.Length ? prefix : own), one = Array.FindAll(near, series => KeyOf(series).SequenceEqual(own));
         RespValue[] all = one.Length > 0 ? one : Array.FindAll(near, series => KeyOf(series).StartsWith(prefix));
-        IEnumerable<string> labels = all.SelectMany(static series => series.Items[1].Items).CountBy(static label => label.Items[0].Text)
-            .OrderByDescending(static label => label.Value).Take(IndexDefinition.FieldsMax).Select(static label => label.Key).Order(StringComparer.Ordinal);
+        string[] labels = [.. all.SelectMany(static series => series.Items[1].Items).CountBy(static label => label.Items[0].Text)
+            .OrderByDescending(static label => label.Value).Take(IndexDefinition.FieldsMax).Select(static label => label.Key).Order(StringComparer.Ordinal)];
         return all.Length == 0 ? null : Table.OfSeries(name, one.Length > 0 ? own : prefix, one.Length > 0 ? SeriesScope.One : SeriesScope.Prefix,
-            [Key, Time, Value, .. labels.Select(static label => TableColumn.Of(label is "key" or "time" or "value" ? label + "_label" : label, SqlType.Text, Origin.Field, LabelMark + label))]);
+            [Key, Time, Value, .. labels.Select(label => TableColumn.Of(label is "key" or "time" or "value" ? Renamed(label, labels) : label, SqlType.Text, Origin.Field, LabelMark + label))]);
     }
 
     /// <summary>Pieces of rows, as shards answer them.</summary>
@@ -55,6 +55,8 @@ internal sealed class SeriesRows(Table table, RowScan scan, Store store, Budget 
             }
         }
     }
+
+    private static string Renamed(string name, string[] labels) => labels.Contains(name) ? Renamed(name + "_label", labels) : name;
 
     private static RespValue[] List(Store store, byte[] prefix) => [.. store.Call("TORC.ROWS", Store.Word("SERIES"), prefix).Items];
 

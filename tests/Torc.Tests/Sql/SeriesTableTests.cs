@@ -29,6 +29,14 @@ public sealed class SeriesTableTests : IDisposable
         _sql.Error!.Message.ShouldContain("TS.DEL");
     }
 
+    [Fact]
+    public void Each_label_has_a_column_of_its_own()
+    {
+        Redis("TS.ADD door:1 1000 1 LABELS key brass key_label front");
+
+        _sql.Run("SELECT key, key_label, key_label_label FROM door").ShouldBe("1|front|brass");
+    }
+
     [Theory]
     [InlineData("time > '1970-01-01 00:00:01'", "2")]
     [InlineData("time >= '1970-01-01 00:00:01.0005'", "2")]

@@ -45,12 +45,12 @@ internal static class SiblingCommands
 
     public static bool IsPut(Request request) => ReferenceEquals(request.Spec.Name, Put);
 
-    /// <summary>Whether a request that changes a key leaves its siblings alone, or is meant to replace them all.</summary>
-    public static bool Allows(Request request) => request.Kind switch
+    /// <summary>A request that changes a key with siblings has to leave them alone, or be meant to replace them all. No change is made once by its name there.</summary>
+    public static bool Refuses(Request request) => request.Policy == KeyspacePolicy.Siblings && request.Kind switch
     {
-        CommandKind.Write => request.Spec.Name != LongSet.Name,
-        CommandKind.ReadModifyWrite => request is { Change.IsNone: true, Spec.Name: "del" or "unlink" or InternalCommands.Expire },
-        _ => true,
+        CommandKind.Write => request.Spec.Name == LongSet.Name,
+        CommandKind.ReadModifyWrite => request is not { Change.IsNone: true, Spec.Name: "del" or "unlink" or InternalCommands.Expire },
+        _ => false,
     };
 
     /// <summary>What a put has to be stamped above: the values that it replaces, of which this copy may not have heard.</summary>

@@ -32,7 +32,7 @@ internal static class SampleWrites
 
     public static void OnIncrease(ref WriteContext context)
     {
-        var options = new SeriesOptions(SeriesSettings.Default);
+        var options = new SeriesOptions(SeriesSettings.Default, takesTime: true);
         Sample sample = default;
         string? error = options.Read(context.Arguments, 3) ?? ReadSample(options.TimeAt == 0 ? "*"u8 : context.Arguments[options.TimeAt], context.Arguments[2], context.Now, out sample);
         if (error is not null)

@@ -6,7 +6,8 @@ namespace Torc.Node.Commands.Series;
 
 /// <summary>The options of commands that make or alter a series.</summary>
 /// <param name="settings">Those that count where none is given.</param>
-internal struct SeriesOptions(SeriesSettings settings)
+/// <param name="takesTime">TIMESTAMP is one of them.</param>
+internal struct SeriesOptions(SeriesSettings settings, bool takesTime = false)
 {
     private const int ChunkBytesMin = 48, ChunkBytesMax = 1 << 20;
 
@@ -66,7 +67,7 @@ internal struct SeriesOptions(SeriesSettings settings)
         if (word.Is("TIMESTAMP"u8) && place < arguments.Count)
         {
             TimeAt = place;
-            return null;
+            return takesTime ? null : "only TS.INCRBY and TS.DECRBY take TIMESTAMP";
         }
         if (!word.Is("DUPLICATE_POLICY"u8) && !word.Is("ON_DUPLICATE"u8))
             return $"unknown option, or one without its value: there are LABELS, {string.Join(", ", Words)}";

@@ -82,11 +82,13 @@ public sealed class SiblingTests
     [InlineData("HSET h f v")]
     [InlineData("EVAL return(redis.call('GET',KEYS[1])) 1 k")]
     [InlineData("TORC.REQUEST 1 TORC.PUT k c")]
+    [InlineData("TORC.REQUEST 1 DEL k")]
     public void A_command_that_would_lose_values_is_refused(string command)
     {
         _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
 
-        _cluster.Ask(1, command).ShouldContain("this keyspace keeps siblings");
+        for (int node = 0; node < 3; node++)
+            _cluster.Ask(node, command).ShouldContain("this keyspace keeps siblings");
 
         Get(2).Values.ShouldBe("a b");
         _cluster.Ask(2, "DBSIZE").ShouldBe(":1");
