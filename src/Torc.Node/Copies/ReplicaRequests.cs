@@ -107,8 +107,13 @@ internal sealed class ReplicaRequests(Shard shard)
         return true;
     }
 
-    /// <summary>A register trusts no clock to end a promise. Elsewhere the repairs of reads have to pass, which come the same way.</summary>
-    private Version LeastWriteOf(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable ? shard.Promises.OfWrites(key) : shard.Promises.Floor;
+    /// <summary>A register trusts no clock to end a promise. Elsewhere the repairs of reads have to pass, which come the same way. Of siblings nothing was promised.</summary>
+    private Version LeastWriteOf(in RecordKey key) => shard.View.Map!.PolicyAt(key.Keyspace) switch
+    {
+        KeyspacePolicy.Linearizable => shard.Promises.OfWrites(key),
+        KeyspacePolicy.Siblings => Version.None,
+        _ => shard.Promises.Floor,
+    };
 
     /// <summary>A write by the last writer of a key, who did not read it again: taken on top of nothing newer than its last one.</summary>
     private bool TryFollow(ushort from, in PeerMessage message, ColdRead? finished)

@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
@@ -210,12 +211,12 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     /// <summary>
     /// A change of the key is under way, and over by the next tick. Or it was left half done: what finishes that is a change that leaves the row as it is. To begin with it would only be in
-    /// the way of those that go on. A register's changes are run here, so its read queues behind them.
+    /// the way of those that go on. A register's changes are run here, so its read queues behind them. Of siblings such a change would keep one value, so their read only asks again.
     /// </summary>
     public void OnOutbid(Version promised)
     {
         Shard.Clock.Observe(promised);
-        if (++_outbids < OutbidsMax && !Request.IsLinearizable)
+        if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : ++_outbids < OutbidsMax && !Request.IsLinearizable)
         {
             _read.Reset(KeptBytesMax);
             Shard.Operations.Renew(this);

@@ -1,12 +1,18 @@
+using Torc.Base;
+using Torc.Node.Copies;
+using Torc.Node.Shards;
 using Torc.Protocols.Resp;
+using Torc.Simulator.Disks;
+using Torc.Storage;
 using Torc.Tests.Node.Commands.Documents;
 using Torc.Tests.Node.Indexes;
+using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Policies;
 
 public sealed class SiblingTests
 {
-    private readonly IndexedCluster _cluster = new(3);
+    private readonly IndexedCluster _cluster = new(3, storage: new() { SegmentBytes = 1 << 20, Durability = Durability.Always });
 
     public SiblingTests() => _cluster.Ask(0, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
 
@@ -27,6 +33,43 @@ public sealed class SiblingTests
         Enumerable.Range(0, 3).ShouldAllBe(node => Get(node).Values == "left right" && _cluster.Ask(node, "GET k") == "$5 right");
         Put(2, "both", Get(1).Context).ShouldBe(":1");
         Get(0).Values.ShouldBe("both");
+    }
+
+    /// <summary>In other keyspaces it refuses repairs below what it may have promised.</summary>
+    [Fact]
+    public void A_read_repairs_a_restarted_copy_at_once()
+    {
+        _cluster[0].CallTogether("SELECT 1", "TORC.CONSISTENCY WRITE ALL", "INCR k", "SELECT 0", "TORC.CONSISTENCY READ ALL WRITE ONE").ShouldBe("+OK +OK :1 +OK +OK");
+        _cluster.Loop.Elapse(40);
+        _cluster.Loop.Kill(0);
+        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
+        _cluster.Loop.Kill(2);
+        _cluster.Loop.StartOn(2, [.. _cluster[2].Disks.Select(static disk => disk.CrashClone(new SeededRandom(1), new CrashOptions()))]);
+        _cluster.Loop.RestartLinks(2);
+        _cluster.Loop.RestartLinks(0);
+        _cluster[2].Node.Shards[_cluster[2].ShardOf("k")].Promises.Floor.WallMs.ShouldBeGreaterThan(_cluster.Loop.WallMs);
+
+        _cluster[0].Call("GET", "k").ShouldBe("$1 b");
+
+        Get(2).Values.ShouldBe("a b");
+    }
+
+    /// <summary>In other keyspaces the read then writes the row anew, with its one value.</summary>
+    [Fact]
+    public void A_read_whose_repair_is_refused_fails_and_loses_no_value()
+    {
+        _cluster.Ask(0, "TORC.CONSISTENCY READ ALL WRITE ONE").ShouldBe("+OK");
+        _cluster.Loop.Kill(0);
+        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
+        var key = new RecordKey(0, (ushort)_cluster[2].PartitionOf("k"), "k"u8);
+        Shard shard = _cluster[2].Node.Shards[_cluster[2].ShardOf("k")];
+        shard.Promises.Pin(Promises.GateOf(key), new Version((ulong)(_cluster.Loop.WallMs + 1) << Version.CounterBits, 1));
+        _cluster.Loop.RestartLinks(0);
+
+        _cluster.Ask(0, "GET k").ShouldStartWith("-TIMEOUT");
+
+        shard.Promises.Unpin(Promises.GateOf(key));
+        Get(0).Values.ShouldBe("a b");
     }
 
     [Theory]
