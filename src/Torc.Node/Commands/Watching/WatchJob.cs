@@ -23,7 +23,7 @@ internal enum WatchOutcome : byte
 {
     All,
 
-    /// <summary>Further partitions have changes, which did not fit.</summary>
+    /// <summary>Further partitions have changes, which did not fit or took too long to read.</summary>
     More,
 
     /// <summary>The history does not reach back to the revision.</summary>
@@ -43,10 +43,13 @@ internal sealed class WatchJob : RosterJob
 
     private const int PartialBytesUsual = 1 << 20, PartitionBytesMax = 32 << 20, KeysInStep = 1_024, BytesInStep = 4 << 20;
 
+    /// <summary>After so long it tells what it has. A look that runs out of time tells nothing, and the next would begin at the same place.</summary>
+    private const int UsualMs = 1_000;
+
     private readonly SortedDictionary<byte[], byte[]> _changes = new(BytesComparer.Instance);
     private Revision? _from;
     private WatchOutcome _outcome;
-    private long _bytes;
+    private long _bytes, _usualUntilMicros;
     private int _keysOfStep, _bytesOfStep;
 
     private WatchTerms Terms => (WatchTerms)Order.Subject;
@@ -67,6 +70,7 @@ internal sealed class WatchJob : RosterJob
     public override IEnumerable<Wait> Compute(ByteWriter partial)
     {
         partial.WriteByte(0);
+        _usualUntilMicros = Shard.Deadline(UsualMs);
         foreach (ushort partition in Partitions)
         {
             // Keys may change while they are read. So it goes on until the partition is still in the state that it has read last.
@@ -93,7 +97,8 @@ internal sealed class WatchJob : RosterJob
 
     private bool GoesOn(ByteWriter partial)
     {
-        if (_outcome == WatchOutcome.All && partial.Length > PartialBytesUsual)
+        bool isLate = partial.Length > sizeof(WatchOutcome) && Shard.Now.MonotonicMicros > _usualUntilMicros;
+        if (_outcome == WatchOutcome.All && (isLate || partial.Length > PartialBytesUsual))
             _outcome = WatchOutcome.More;
         return _outcome == WatchOutcome.All;
     }

@@ -121,6 +121,25 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void Keys_that_are_slow_to_read_come_in_several_answers()
+    {
+        Write([.. Enumerable.Range(0, 4_000).Select(static number => $"SET c:{number} v")]);
+        Watch(0).ShouldNotEndWith("more");
+        Queue<(int Shard, ColdRead Read)> held = _cluster[0].HeldReads = new();
+        _cluster[0].Receive("TORC.WATCH c: WAIT 0\r\n"u8.ToArray());
+
+        _cluster.Loop.Elapse(1_100);
+        _cluster[0].HeldReads = null;
+        while (held.TryDequeue(out (int Shard, ColdRead Read) next))
+            _cluster[0].Read(next.Shard, next.Read);
+        _cluster.Loop.Elapse(100);
+
+        string first = Take(_cluster[0].TakeOutputBytes());
+        first.ShouldEndWith("more");
+        $"{first} {Watch(1)}".Split(' ').Count(static word => word.StartsWith("c:", StringComparison.Ordinal)).ShouldBe(4_000);
+    }
+
+    [Fact]
     public void A_watcher_needs_the_right_to_its_prefix_for_as_long_as_it_waits()
     {
         Write("ACL SETUSER u on >pw ~c:* +torc.watch");
