@@ -160,14 +160,14 @@ public sealed class SimulationRun
     }
 
     /// <summary>Runs events until the condition holds; a violation when that takes longer than allowed.</summary>
-    private bool Converge(string what, Func<bool> condition)
+    private bool Converge(string what, Func<bool> condition, long microsMax = ConvergenceMicrosMax)
     {
-        long deadline = _queue.NowMicros + ConvergenceMicrosMax;
+        long deadline = _queue.NowMicros + microsMax;
         while (!condition())
         {
             if (_queue.NowMicros >= deadline)
             {
-                _violations.Add(new Violation(ConvergenceInvariant, $"{what} within {ConvergenceMicrosMax / 1_000_000} s: {DescribeMachines()}"));
+                _violations.Add(new Violation(ConvergenceInvariant, $"{what} within {microsMax / 1_000_000} s: {DescribeMachines()}"));
                 return false;
             }
             Step();
@@ -208,8 +208,11 @@ public sealed class SimulationRun
     {
         if (Converge("indexes were not built", () => _indexes.IsQuiet && IsWhole() && _machines.Members.All(IndexChecker.IsAtRest)))
             _violations.AddRange(_machines.Members.SelectMany(IndexChecker.Check).Take(ViolationsPerCheckerMax));
+        if (_observer.Placements.Newest!.Level < ClusterLevel.Rosters)
+            return; // it was never upgraded, and refuses watchers
         _indexes.Watchers.ForEach(static watcher => watcher.Compare());
-        if (!Converge("watchers did not come to the store's values", () => _indexes.Watchers.TrueForAll(static watcher => watcher.Difference is null)))
+        // One of all keys may have thousands to read, each by itself from a slow disk.
+        if (!Converge("watchers did not come to the store's values", () => _indexes.Watchers.TrueForAll(static watcher => watcher.Difference is null), 4 * ConvergenceMicrosMax))
             _violations.AddRange(_indexes.Watchers.Select(static watcher => watcher.Difference).OfType<string>().Select(static how => new Violation(WatchInvariant, $"a watcher differs from the store: {how}")));
     }
 
