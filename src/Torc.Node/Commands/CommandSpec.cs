@@ -165,10 +165,11 @@ public sealed record CommandSpec
     /// <summary>What it waits for when there is nothing for it.</summary>
     internal Units.Blocking? Blocking { get; init; }
 
-    /// <summary>For a command of a connection; within a unit only the steps run. At levels of one data centre there are no units.</summary>
+    /// <summary>For a command of a connection; within a unit only the steps run. At levels of one data centre there are no units, except where siblings are kept: they refuse one as a whole.</summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && Blocking.TimeoutMs(call.Arguments) >= 0 ? new Units.BlockingPlan(Blocking)
-        : IsUnit is not null && IsUnit(call.Arguments) && map.Level >= ClusterLevel.Collections && !Levels.IsLocal(call.WriteLevel) ? new Units.UnitPlan()
+        : IsUnit is not null && IsUnit(call.Arguments) && map.Level >= ClusterLevel.Collections
+            && (!Levels.IsLocal(call.WriteLevel) || map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) == KeyspacePolicy.Siblings) ? new Units.UnitPlan()
         : MakePlan?.Invoke() ?? new Strings.Long.LongSet();
 
     public ArgumentCheck? Check { get; init; }

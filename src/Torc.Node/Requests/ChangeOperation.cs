@@ -3,6 +3,7 @@ using Torc.Core.Cells.Counting;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Policies;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Copies;
 using Torc.Node.Peers.Messages;
@@ -266,6 +267,11 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
             return;
         }
         DecodeDelta(context, out RowView delta);
+        if (Request.Policy == KeyspacePolicy.Siblings && delta.HasDeadline)
+        {
+            Refuse(SiblingCommands.DeadlineError);
+            return;
+        }
         if (Shard.WantedEvents != KeyEventKinds.None)
             Events = KeyEvents.Of(context, delta);
         if (!HasRoom(delta, row))

@@ -216,7 +216,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     public void OnOutbid(Version promised)
     {
         Shard.Clock.Observe(promised);
-        if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : ++_outbids < OutbidsMax && !Request.IsLinearizable)
+        _outbids++;
+        if (Request.Policy == KeyspacePolicy.Siblings ? MayCoordinate : _outbids < OutbidsMax && !Request.IsLinearizable)
         {
             _read.Reset(KeptBytesMax);
             Shard.Operations.Renew(this);

@@ -14,6 +14,9 @@ internal static class SiblingCommands
     public const string OtherWriteError =
         "ERR this keyspace keeps siblings, and takes only TORC.PUT, DEL, plain SET of less than half a segment, and reads that do not wait: none in MULTI, scripts or TORC.REQUEST";
 
+    /// <summary>A row has one deadline. It would end what was put, unaware of it, on the other side of a cut.</summary>
+    public const string DeadlineError = "ERR this keyspace keeps siblings, and its keys do not expire: leave the deadline out, and DEL what is no longer needed";
+
     /// <summary>That one coordinator lets a key have. What meets from several may be more.</summary>
     private const int ValuesMax = 32;
 
@@ -48,7 +51,7 @@ internal static class SiblingCommands
     /// <summary>A request that changes a key with siblings has to leave them alone, or be meant to replace them all. No change is made once by its name there.</summary>
     public static bool Refuses(Request request) => request.Policy == KeyspacePolicy.Siblings && request.Kind switch
     {
-        CommandKind.Write => request.Spec.Name == LongSet.Name,
+        CommandKind.Write => request.Spec.Name is LongSet.Name or InternalCommands.Set,
         CommandKind.ReadModifyWrite => request is not { Change.IsNone: true, Spec.Name: "del" or "unlink" or InternalCommands.Expire },
         _ => false,
     };

@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Parts;
+using Torc.Core.Maps;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
 using Torc.Node.Jobs;
@@ -72,7 +73,8 @@ internal sealed class LongLoad : CommandPlan
             yield return true;
         }
         int partedBytesMax = Math.Min(limits.Parted.BytesMaxOf(arguments[KeyAt]), _head.Kind == RowKind.String ? RespLimits.RefusedBulkBytesMax : int.MaxValue);
-        bool isInParts = _head.MayBeInParts(_value) && length >= limits.Parted.BytesMin && length <= partedBytesMax && partedBytesMax > limits.RecordBytesMax;
+        bool keepsSiblings = context.Session.View.Map!.Keyspaces[context.Call.Keyspace].Policy == KeyspacePolicy.Siblings;
+        bool isInParts = !keepsSiblings && _head.MayBeInParts(_value) && length >= limits.Parted.BytesMin && length <= partedBytesMax && partedBytesMax > limits.RecordBytesMax;
         if (!isInParts && length + arguments[KeyAt].Length > limits.RecordBytesMax)
         {
             context.Reply.Error($"ERR this value of {length} bytes is too long for this cluster's segment-bytes: restore into a cluster whose segments are as large as those of the backup");

@@ -1,18 +1,22 @@
 using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Node.Commands.Restoring;
 using Torc.Node.Copies;
+using Torc.Node.Restoring;
 using Torc.Node.Shards;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Disks;
 using Torc.Storage;
 using Torc.Tests.Node.Commands.Documents;
 using Torc.Tests.Node.Indexes;
+using Torc.Tests.Node.Restoring;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Policies;
 
 public sealed class SiblingTests
 {
-    private readonly IndexedCluster _cluster = new(3, storage: new() { SegmentBytes = 1 << 20, Durability = Durability.Always });
+    private readonly IndexedCluster _cluster = new(3, storage: new() { SegmentBytes = 1 << 20, Durability = Durability.Always, LargeRows = new LargeCollections() });
 
     public SiblingTests() => _cluster.Ask(0, "TORC.CLUSTER POLICY 0 siblings").ShouldBe("+OK");
 
@@ -121,7 +125,12 @@ public sealed class SiblingTests
     [InlineData("APPEND k x")]
     [InlineData("EXPIRE k 100")]
     [InlineData("SET k x XX")]
+    [InlineData("SET k x PX 100")]
+    [InlineData("SETEX k 100 x")]
+    [InlineData("MSETEX 2 k x other y EX 100")]
     [InlineData("RENAME k other")]
+    [InlineData("COPY k other REPLACE")]
+    [InlineData("MOVE k 1")]
     [InlineData("HSET h f v")]
     [InlineData("EVAL return(redis.call('GET',KEYS[1])) 1 k")]
     [InlineData("TORC.REQUEST 1 TORC.PUT k c")]
@@ -130,11 +139,39 @@ public sealed class SiblingTests
     {
         _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b").ShouldBe(":1 :2");
 
-        for (int node = 0; node < 3; node++)
-            _cluster.Ask(node, command).ShouldContain("this keyspace keeps siblings");
+        foreach (string level in command.StartsWith("TORC.REQUEST", StringComparison.Ordinal) ? ["QUORUM"] : (string[])["QUORUM", "LOCAL_QUORUM"])
+        {
+            for (int node = 0; node < 3; node++)
+            {
+                _cluster.Ask(node, $"TORC.CONSISTENCY WRITE {level}").ShouldBe("+OK");
+                _cluster.Ask(node, command).ShouldStartWith("-ERR this keyspace keeps siblings", customMessage: level);
+            }
+        }
 
         Get(2).Values.ShouldBe("a b");
-        _cluster.Ask(2, "DBSIZE").ShouldBe(":1");
+        _cluster[2].CallTogether("DBSIZE", "SELECT 1", "DBSIZE").ShouldBe(":1 +OK :0");
+    }
+
+    [Theory]
+    [InlineData("QUORUM")]
+    [InlineData("LOCAL_QUORUM")]
+    public void Nothing_is_copied_over_them_from_another_keyspace(string level)
+    {
+        _cluster[0].CallTogether("TORC.PUT k a", "TORC.PUT k b", "SELECT 1", "SET k x", $"TORC.CONSISTENCY WRITE {level}").ShouldBe(":1 :2 +OK +OK +OK");
+
+        _cluster.Ask(0, "COPY k k DB 0 REPLACE").ShouldStartWith("-ERR this keyspace keeps siblings");
+
+        Get(1).Values.ShouldBe("a b");
+    }
+
+    [Fact]
+    public void A_string_that_other_keyspaces_keep_in_parts_is_restored_whole()
+    {
+        var saved = new SavedValue("k"u8.ToArray(), new ValueHead(RowKind.String, 0), [.. Enumerable.Repeat((byte)'v', 400_000)]);
+
+        _cluster.Loop.Load(saved, isLong: true).ShouldBe("+OK");
+
+        Get(1).Values.ShouldBe(new string('v', 400_000));
     }
 
     [Fact]
