@@ -4,6 +4,7 @@
 // other; every row of the keyspace there is read as joined with a delete at that version. Visiting and deleting each key would
 // cost a tombstone a key and let writes that the visit has passed survive; this costs one row and covers them all.
 
+using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Storage;
 
@@ -27,6 +28,9 @@ internal sealed class Floors(ShardStore store)
         Floor[]? floors = keyspace < _floors.Length ? _floors[keyspace] : null;
         return floors != null && partition < floors.Length ? floors[partition] : default;
     }
+
+    /// <summary>The partition was flushed after a change got its name.</summary>
+    public bool IsAbove(byte keyspace, ushort partition, ChangeName change) => Of(keyspace, partition).Version.Stamp > change.Number;
 
     /// <summary>A floor row was read or written. Drops the partition's records at once when all are older, else leaves them to the sweep.</summary>
     public void Raise(byte keyspace, ushort partition, Version version, long endOffset)

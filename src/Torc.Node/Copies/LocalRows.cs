@@ -264,6 +264,7 @@ internal sealed class LocalRows(
         if (found != FindOutcome.Found)
             return false;
         (ulong before, _) = trees.HashesOf(key, row, RowView.Absent);
+        replaced.AddIfRecent(key, row);
         if (store.Forget(key) != PutOutcome.Done)
             return false;
         outbox.Observe(store.AppendedOffset);

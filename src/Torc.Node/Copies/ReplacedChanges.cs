@@ -4,15 +4,15 @@ using Torc.Storage;
 namespace Torc.Node.Copies;
 
 /// <summary>
-/// Changes that rows of this copy named until a plain write or a FLUSHDB replaced them, which look at no old row and carry no names on. A coordinator may still run one of them: it was taken for
-/// dead, or got its request late. It asks a quorum first, and one of those remembers.
+/// Changes that rows of this copy named until a plain write or a FLUSHDB replaced them, which look at no old row and carry no names on; or until their tombstone was collected.
+/// A coordinator may still run one of them: it was taken for dead, or got its request late. It asks a quorum first, and one of those remembers.
 /// </summary>
 internal sealed class ReplacedChanges(long lifeMicros, long clientsLifeMicros)
 {
     private readonly record struct Entry(ulong Key, ChangeName Name, long UntilMicros);
 
     private readonly Queue<Entry> _inOrder = new(), _byClients = new();
-    private long _nowMicros;
+    private long _nowMicros, _wallMs;
     private readonly Dictionary<(ulong Key, ChangeName Name), byte[]> _answers = [];
 
     public bool IsEmpty => _answers.Count == 0;
@@ -31,6 +31,13 @@ internal sealed class ReplacedChanges(long lifeMicros, long clientsLifeMicros)
         }
     }
 
+    /// <summary>A row is collected. Most are far too old for their changes to run again, and may be millions.</summary>
+    public void AddIfRecent(in RecordKey key, in RowView row)
+    {
+        if (_wallMs - row.MaxVersion.WallMs < Math.Max(lifeMicros, clientsLifeMicros) / Instant.MicrosPerMs)
+            Add(key, row.Changes);
+    }
+
     public bool TryFind(in RecordKey key, ChangeName name, out byte[] answer)
     {
         answer = [];
@@ -39,7 +46,7 @@ internal sealed class ReplacedChanges(long lifeMicros, long clientsLifeMicros)
 
     public void OnTick(Instant now)
     {
-        _nowMicros = now.MonotonicMicros;
+        (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);
         Forget(_inOrder);
         Forget(_byClients);
     }

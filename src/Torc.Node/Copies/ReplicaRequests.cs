@@ -303,7 +303,9 @@ internal sealed class ReplicaRequests(Shard shard)
         }
         if (!read.WantsData && promise.Stamp.IsNone && row.HasValue)
             shard.Store.Cache.CountUse(key.Hash);
-        if (shard.Replaced.TryFind(key, promise.Change, out byte[] answer)) // reading the row may have shown that it was replaced
+        bool mayHaveForgotten = read.MindsFlush && shard.Floors.IsAbove(read.Keyspace, message.Partition, promise.Change) && !RowChanges.TryFind(row.Changes, promise.Change, out _);
+        // Reading the row may have shown that it was replaced. Without an answer the outcome counts as not known.
+        if (shard.Replaced.TryFind(key, promise.Change, out byte[] answer) || mayHaveForgotten)
             ReadReply.WriteMade(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
             ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Outbid, complete: true, row.MaxVersion);

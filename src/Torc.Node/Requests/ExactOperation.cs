@@ -174,7 +174,7 @@ internal class ExactOperation : ReadThenWriteOperation
         }
         Register();
         LeaveAttempt();
-        OnCounted(_count.Begin(RuleOf(ConsistencyLevel.Quorum), Request.Change, Shard.Clock.Stamp(Shard.Now, Above)));
+        OnCounted(_count.Begin(RuleOf(ConsistencyLevel.Quorum), Request.Change, Shard.Clock.Stamp(Shard.Now, Above), MindsFlush));
     }
 
     private void OnCounted(MadeOutcome outcome)
@@ -307,7 +307,7 @@ internal class ExactOperation : ReadThenWriteOperation
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         IsReading = true;
-        Reading.Begin(row, RuleOf(ReadLevel), _promise, Asker);
+        Reading.Begin(row, RuleOf(ReadLevel), _promise, Asker, mindsFlush: !_isNew && MindsFlush);
     }
 
     /// <param name="row">That a quorum has, or all that it has together; or that this node wrote last.</param>

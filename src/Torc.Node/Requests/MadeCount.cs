@@ -31,7 +31,7 @@ internal sealed class MadeCount(KeyOperation operation)
 
     public void Reset() => IsActive = false;
 
-    public MadeOutcome Begin(in QuorumRule rule, ChangeName change, Version stamp)
+    public MadeOutcome Begin(in QuorumRule rule, ChangeName change, Version stamp, bool mindsFlush)
     {
         int local = operation.LocalIndex;
         IsActive = true;
@@ -47,7 +47,7 @@ internal sealed class MadeCount(KeyOperation operation)
             if (operation.Shard.View.IsUp(node))
                 PromiseMessage.Write(
                     operation.Shard.Outbox.Immediate(node), operation.Request.Partition, operation.Id, operation.Request.Keyspace, wantsData: true,
-                    operation.Request.Key, stamp, change);
+                    operation.Request.Key, stamp, change, mindsFlush);
             else if (change.HasTime && operation.Shard.Hints.IsDownSince(node, BeganMicros(change)))
                 _apart = _apart.With(replica);
             else
@@ -69,7 +69,7 @@ internal sealed class MadeCount(KeyOperation operation)
     {
         int replica = operation.Replicas.IndexOf(from);
         if (replica >= 0)
-            Count(replica, reply.Status == ReadStatus.Made, reply.Status == ReadStatus.Answered, reply.Row);
+            Count(replica, reply.Status == ReadStatus.Made && !reply.Answer.IsEmpty, reply.Status == ReadStatus.Answered, reply.Row);
         return Outcome;
     }
 

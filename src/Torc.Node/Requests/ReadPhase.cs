@@ -46,6 +46,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private readonly ByteWriter _scratch = new();
     private Version _localVersion, _mergedVersion, _promise;
     private ChangeName _change;
+    private bool _mindsFlush;
     private AskerFloors? _floors; // of this copy, when its row was read
     private byte[]? _answer; // of that change, as the row of another copy has it
     private bool _hasMerged;
@@ -82,10 +83,12 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <param name="rule">What the level asks for.</param>
     /// <param name="promise">Of the change that follows: who answers takes nothing older; none: it is a read alone.</param>
     /// <param name="change">Its name, unless it is known that no other run made it.</param>
-    public void Begin(in RowView local, in QuorumRule rule, Version promise = default, ChangeName change = default)
+    /// <param name="mindsFlush">See <see cref="ReadMessage.MindsFlush"/>.</param>
+    public void Begin(in RowView local, in QuorumRule rule, Version promise = default, ChangeName change = default, bool mindsFlush = false)
     {
         _promise = promise;
         _change = change;
+        _mindsFlush = mindsFlush;
         _answer = null;
         _local.Clear();
         _isHead = local.Large is not null;
@@ -290,7 +293,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (_promise.IsNone)
             ReadMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _floors);
         else
-            PromiseMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _change, _floors);
+            PromiseMessage.Write(to, request.Partition, operation.Id, request.Keyspace, wantsData, request.Key, _promise, _change, _mindsFlush, _floors);
     }
 
     private void Decide()

@@ -30,8 +30,10 @@ internal abstract class ReadThenWriteOperation : ChangeOperation, IReadPhaseOwne
         && Shard.Now.WallMs - (long)(Request.Change.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4;
 
     /// <summary>A FLUSHDB came since the request: another run may have made the change before, and nothing is left that says so.</summary>
-    internal bool WasFlushed => (Request.Session is null || !IsFresh) && Request.Change.HasTime
-        && Shard.Floors.Of(Request.Keyspace, Request.Partition).Version.Stamp > Request.Change.Number;
+    internal bool WasFlushed => MindsFlush && Shard.Floors.IsAbove(Request.Keyspace, Request.Partition, Request.Change);
+
+    /// <summary>Other copies are asked about that, too: this one may have missed the FLUSHDB.</summary>
+    internal bool MindsFlush => (Request.Session is null || !IsFresh) && Request.Change.HasTime;
 
     protected override void Reset()
     {

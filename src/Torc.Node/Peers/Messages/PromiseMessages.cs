@@ -18,13 +18,13 @@ public readonly ref struct PromiseMessage
     public ReadMessage Read { get; private init; }
 
     public static void Write(
-        PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, Version stamp, ChangeName change, AskerFloors? floors = null)
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, Version stamp, ChangeName change, bool mindsFlush, AskerFloors? floors = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Promise, partition);
         body.WriteVersion(stamp);
         body.WriteUInt16(change.Node);
         body.WriteUInt64(change.Number);
-        ReadMessage.WriteBody(body, operation, keyspace, wantsData, key, floors);
+        ReadMessage.WriteBody(body, operation, keyspace, wantsData, key, floors, mindsFlush);
         to.End();
     }
 

@@ -21,11 +21,11 @@ public readonly record struct AskerFloors(ulong Floor, ulong Proven);
 
 /// <summary>
 /// Asks one replica for a row or for its digest: <c>operation u64 | keyspace u8 | flags u8 | key blob | floor u64 | proven u64</c>.
-/// Flags: 1, it wants the row; from level 5 on 2, it tells its floors, and 4, they follow. Otherwise they are 0.
+/// Flags: 1, it wants the row; from level 5 on 2, it tells its floors, and 4, they follow. Otherwise they are 0. Within a promise 8: <see cref="MindsFlush"/>.
 /// </summary>
 public readonly ref struct ReadMessage
 {
-    private const byte WantsDataFlag = 1, TellsFloorsFlag = 2, HasFloorsFlag = 4;
+    private const byte WantsDataFlag = 1, TellsFloorsFlag = 2, HasFloorsFlag = 4, MindsFlushFlag = 8;
 
     public ulong Operation { get; private init; }
 
@@ -38,6 +38,9 @@ public readonly ref struct ReadMessage
     /// <summary>Null: the answer is not for a client's read.</summary>
     public AskerFloors? Floors { get; private init; }
 
+    /// <summary>Another run may have made the change that it is for. A copy that was flushed since, and so has forgotten, says that it cannot tell.</summary>
+    public bool MindsFlush { get; private init; }
+
     public static void Write(PeerBuffer to, ushort partition, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, AskerFloors? floors = null)
     {
         WriteBody(to.Begin(PeerMessageKind.Read, partition), operation, keyspace, wantsData, key, floors);
@@ -45,11 +48,11 @@ public readonly ref struct ReadMessage
     }
 
     /// <summary>The body alone, within another message.</summary>
-    public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, AskerFloors? floors = null)
+    public static void WriteBody(ByteWriter body, ulong operation, byte keyspace, bool wantsData, ReadOnlySpan<byte> key, AskerFloors? floors = null, bool mindsFlush = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(keyspace);
-        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (floors is null ? 0 : TellsFloorsFlag) | (floors?.Proven > 0 ? HasFloorsFlag : 0)));
+        body.WriteByte((byte)((wantsData ? WantsDataFlag : 0) | (floors is null ? 0 : TellsFloorsFlag) | (floors?.Proven > 0 ? HasFloorsFlag : 0) | (mindsFlush ? MindsFlushFlag : 0)));
         body.WriteBlob(key);
         if (floors is not { Proven: > 0 } told)
             return;
@@ -76,6 +79,7 @@ public readonly ref struct ReadMessage
             Operation = operation,
             Keyspace = keyspace,
             WantsData = (flags & WantsDataFlag) != 0,
+            MindsFlush = (flags & MindsFlushFlag) != 0,
             Key = reader.ReadBlob(),
             Floors = (flags & HasFloorsFlag) != 0 ? new AskerFloors(reader.ReadUInt64(), reader.ReadUInt64()) : (flags & TellsFloorsFlag) != 0 ? default(AskerFloors) : null,
         };

@@ -90,6 +90,46 @@ public sealed class RepeatedChangeTests
         cluster[2].Call("GET", key).ShouldBe("$3 new");
     }
 
+    /// <summary>Its first coordinator gets it late and has missed the flush, with which the other copies forgot the change.</summary>
+    [Fact]
+    public void A_late_run_does_not_make_again_what_was_flushed()
+    {
+        var cluster = new LoopCluster(3, options: new NodeOptions { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
+        foreach (int other in (int[])[1, 2])
+        {
+            cluster.Cut(other, 0);
+            cluster.Cut(0, other);
+        }
+        cluster[1].Send("APPEND", _key, "once").ShouldBeEmpty();
+        cluster.Elapse(400);
+        cluster[1].TakeOutput().ShouldBe(":4");
+        cluster.EndLink(2, 0);
+        cluster[2].CallPatiently("FLUSHDB").ShouldBe("+OK");
+        cluster[2].CallPatiently("SET", _key, "new").ShouldBe("+OK");
+
+        cluster.Heal(0, 1);
+        cluster.Heal(1, 0);
+        cluster.Elapse(400);
+
+        cluster[2].CallPatiently("GET", _key).ShouldBe("$3 new");
+    }
+
+    /// <summary>Full memory collects tombstones sooner than a change may run again.</summary>
+    [Fact]
+    public void A_delete_is_made_once_though_its_tombstone_was_collected()
+    {
+        var cluster = new LoopCluster(3, options: new NodeOptions { TombstoneAgeMs = 1_000 });
+        cluster[0].Call("SET", _key, "old").ShouldBe("+OK");
+        cluster[0].Call("TORC.REQUEST", "a", "GETDEL", _key).ShouldBe("$3 old");
+        cluster.Elapse(10_000);
+        cluster[0].Node.Shards.Sum(static shard => shard.Tombstones.Collected).ShouldBe(1);
+        cluster[0].Call("SET", _key, "new").ShouldBe("+OK");
+
+        cluster[1].Call("TORC.REQUEST", "a", "GETDEL", _key).ShouldBe("$3 old");
+
+        cluster[2].Call("GET", _key).ShouldBe("$3 new");
+    }
+
     /// <summary>The clock of the client's node was ahead, and shows the same time again in its next run.</summary>
     [Fact]
     public void A_change_after_a_restart_is_not_taken_for_one_before_it()
