@@ -12,7 +12,7 @@ namespace Torc.SystemTests.Faults;
 public sealed class ReleasedVersionTests(ITestOutputHelper output)
 {
     private const string ReleasedLevel = "3";
-    private const string Level = "5";
+    private const string Level = "6";
     private const int CountsBetween = 100;
     private const int CountsOfEach = 300;
 

@@ -22,7 +22,7 @@ public class FrozenNumbersTests
             "40 TreeRoots", "41 TreeRootsReply", "42 TreeNodes", "43 TreeNodesReply", "44 Floor", "45 FloorReply", "48 Interest", "49 InterestHeard", "50 Publication",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);
-        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)5), "what came with a level stays at it");
+        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)6), "what came with a level stays at it");
         PeerFrame.HeaderBytes.ShouldBe(8);
         PeerFrame.MessageHeaderBytes.ShouldBe(15);
     }

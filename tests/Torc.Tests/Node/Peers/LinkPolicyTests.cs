@@ -39,10 +39,10 @@ public class LinkPolicyTests
     }
 
     [Theory]
-    [InlineData(2, 2, 0, "the cluster is at level 5 and node 5 goes up to 2")] // the version before, and it asks to join
-    [InlineData(2, 9, 5, null)] // the next version
-    [InlineData(6, 9, 6, "node 5 knows levels 6 to 9 and this one 2 to 5: their versions are too far apart")]
-    [InlineData(2, 9, 6, "the cluster is at level 6 and this node goes up to 5")]
+    [InlineData(2, 2, 0, "the cluster is at level 6 and node 5 goes up to 2")] // the version before, and it asks to join
+    [InlineData(2, 9, 6, null)] // the next version
+    [InlineData(7, 9, 7, "node 5 knows levels 7 to 9 and this one 2 to 6: their versions are too far apart")]
+    [InlineData(2, 9, 7, "the cluster is at level 7 and this node goes up to 6")]
     public void Versions_work_together_that_know_the_level_of_the_cluster(int oldest, int newest, int ofCluster, string? problem)
     {
         PeerGreeting peer = Peer(5, 105, Map.ClusterId) with { OldestLevel = (byte)oldest, NewestLevel = (byte)newest, LevelOfCluster = (byte)ofCluster };
