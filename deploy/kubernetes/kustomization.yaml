@@ -7,7 +7,8 @@ resources:
   - disruption-budget.yaml
 configMapGenerator:
   # Its name ends in a hash of the file, so a changed setting restarts one pod after the other.
-  - name: torc
+  # No other object may have its name: kustomize would add the hash to the resourceNames of a Role, too.
+  - name: torc-settings
     files:
       - torc.conf
 images:

@@ -114,7 +114,7 @@ spec:
       volumes:
         - name: config
           configMap:
-            name: torc
+            name: torc-settings
         - name: tmp
           emptyDir: {}
   volumeClaimTemplates:

@@ -6,6 +6,7 @@ using Torc.SystemTests.Harness;
 using Torc.SystemTests.Pages;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
+using Torc.Tests.Server.Scaling;
 
 namespace Torc.SystemTests.Deploy;
 
@@ -37,7 +38,37 @@ public sealed class KubernetesTests : IDisposable
         container.GetProperty("readinessProbe").GetProperty("httpGet").GetProperty("path").GetString().ShouldBe("/readyz");
         using var terminal = new PageTerminal();
         terminal.Alias(Folder, Checkout.Sub(Folder));
-        terminal.Take("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-)\w{10}");
+        terminal.Take("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-settings-)\w{10}");
+    }
+
+    /// <summary>Kustomize rewrites names, so only the rendered objects show what a cluster would get.</summary>
+    [SystemFact]
+    public void The_rendered_Role_lets_the_pods_scale_their_own_StatefulSet_and_no_more()
+    {
+        Manifests manifests = Manifests.Render("deploy/kubernetes-autoscale");
+        JsonElement set = manifests.One("StatefulSet"), role = manifests.One("Role"), binding = manifests.One("RoleBinding");
+        JsonElement pod = set.GetProperty("spec").GetProperty("template").GetProperty("spec");
+        JsonElement[] rules = [.. role.GetProperty("rules").EnumerateArray()];
+
+        IEnumerable<string> granted =
+            from rule in rules
+            from resource in Texts(rule, "resources")
+            from verb in Texts(rule, "verbs")
+            select $"{verb} {resource}";
+        granted.ShouldBe(AutoscalePermissions.All, ignoreOrder: true);
+        rules.Where(static rule => Texts(rule, "apiGroups").Contains("apps"))
+            .Select(static rule => Texts(rule, "resourceNames").Single()).ShouldBe([NameOf(set), NameOf(set)]);
+        pod.GetProperty("containers")[0].GetProperty("env").EnumerateArray()
+            .Single(static variable => variable.GetProperty("name").ValueEquals("TORC_AUTOSCALE_STATEFUL_SET"))
+            .GetProperty("value").GetString().ShouldBe(NameOf(set));
+
+        string account = NameOf(manifests.One("ServiceAccount"));
+        pod.GetProperty("serviceAccountName").GetString().ShouldBe(account);
+        binding.GetProperty("subjects")[0].GetProperty("name").GetString().ShouldBe(account);
+        binding.GetProperty("roleRef").GetProperty("name").GetString().ShouldBe(NameOf(role));
+        pod.GetProperty("volumes")[0].GetProperty("configMap").GetProperty("name").GetString()
+            .ShouldBe(NameOf(manifests.One("ConfigMap")));
+        set.GetProperty("spec").TryGetProperty("replicas", out _).ShouldBeFalse("an apply would undo the scaling");
     }
 
     /// <summary>Kubernetes starts the next pod when the one before is ready, unless it is told otherwise.</summary>
@@ -78,6 +109,11 @@ public sealed class KubernetesTests : IDisposable
             Array.ForEach(nodes, static node => node.Dispose());
         }
     }
+
+    private static string NameOf(JsonElement one) => one.GetProperty("metadata").GetProperty("name").GetString()!;
+
+    private static IEnumerable<string> Texts(JsonElement owner, string field) =>
+        owner.GetProperty(field).EnumerateArray().Select(static text => text.GetString()!);
 
     private static IEnumerable<int> Ports(JsonElement owner, string field) => owner.GetProperty("ports").EnumerateArray().Select(port => port.GetProperty(field).GetInt32());
 

@@ -3,7 +3,6 @@ using Torc.Core.Scaling;
 using Torc.Server.Scaling;
 using Torc.Server.Settings;
 using Torc.Tests.Core.Placement;
-using Torc.Tests.House;
 
 namespace Torc.Tests.Server.Scaling;
 
@@ -24,9 +23,7 @@ public sealed class KubernetesProvisionerTests
             api.Replicas.ShouldBe(4);
             api.Claims.ShouldBe(["data-torc-0", "data-torc-1", "data-torc-2", "data-torc-3"]);
         }
-
-        k8s.Models.V1Role role = k8s.KubernetesYaml.LoadAllFromString(Repository.Read("deploy/kubernetes-autoscale/role.yaml")).OfType<k8s.Models.V1Role>().Single();
-        api.Uses.ShouldBe(from rule in role.Rules from resource in rule.Resources from verb in rule.Verbs select $"{verb} {resource}", ignoreOrder: true);
+        api.Uses.ShouldBe(AutoscalePermissions.All, ignoreOrder: true);
     }
 
     [Theory]
