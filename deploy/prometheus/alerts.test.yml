@@ -21,6 +21,7 @@ tests:
       - {series: 'torc_disk_free_bytes{job="torc", instance="a"}', values: 200x60}
       - {series: 'torc_disk_size_bytes{job="torc", instance="a"}', values: 1000x60}
       - {series: 'torc_partitions_incomplete{job="torc", instance="a"}', values: 256-2x60}
+      - {series: 'torc_partitions_unavailable{job="torc", instance="a"}', values: 0x30 256 0x30}
       - {series: 'torc_events_total{job="torc", instance="a", event="hint_refused"}', values: 7x60}
       - {series: 'torc_events_total{job="torc", instance="a", event="hint_stored"}', values: 0+5x60}
       - {series: 'torc_segments_damaged{job="torc", instance="a", shard="0"}', values: 0x60}
@@ -38,10 +39,12 @@ tests:
   - name: each trouble raises its alert, once
     interval: 1m
     input_series:
+      - {series: 'up{job="torc", instance="a"}', values: 1x60}
       - {series: 'up{job="torc", instance="c"}', values: 0x60}
       - {series: 'torc_peer_up{job="torc", instance="a", peer="2"}', values: 0x60}
       - {series: 'torc_peer_up{job="torc", instance="b", peer="2"}', values: 0x60}
       - {series: 'torc_ready{job="torc", instance="a"}', values: 0x60}
+      - {series: 'torc_ready{job="torc", instance="b"}', values: 1x60}
       - {series: 'torc_commands_total{job="torc", instance="a", command="get", outcome="ok"}', values: 0+1000x60}
       - {series: 'torc_failures_total{job="torc", instance="a", error="TIMEOUT"}', values: 0+50x60}
       - {series: 'torc_command_seconds_bucket{job="torc", instance="a", command="get", le="0.131072"}', values: 0+900x60}
@@ -86,3 +89,78 @@ tests:
           - {labels: '{alertname="TorcNodesBusy"}', value: 1}
           - {labels: '{alertname="TorcBackupTrouble"}', value: 1}
           - {labels: '{alertname="TorcArchiveGap"}', value: 1}
+
+  - name: all nodes of one cluster are down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="torc", instance="a"}', values: 1x9 0x20}
+      - {series: 'up{job="torc", instance="b"}', values: 1x9 0x20}
+      - {series: 'up{job="torc", instance="c"}', values: 1x9 0x20}
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 1x9 stale}
+      - {series: 'up{job="torc-2", instance="x"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TorcClusterDown", job="torc"}', value: 1}
+
+  - name: two nodes are down, and the third is not ready and has no clients
+    interval: 1m
+    input_series:
+      - {series: 'up{job="torc", instance="a"}', values: 1x30}
+      - {series: 'up{job="torc", instance="b"}', values: 0x30}
+      - {series: 'up{job="torc", instance="c"}', values: 0x30}
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TorcNoNodeReady", job="torc"}', value: 1}
+
+  - name: the remaining nodes are ready, but some partitions have no quorum
+    interval: 1m
+    input_series:
+      - {series: 'up{job="torc", instance="a"}', values: 1x30}
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 1x30}
+      - {series: 'torc_partitions_unavailable{job="torc", instance="a"}', values: 77x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TorcPartitionsUnavailable", job="torc"}', value: 1}
+
+  - name: only a node that is cut off, and so not ready, lacks quorums
+    interval: 1m
+    input_series:
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 1x30}
+      - {series: 'torc_ready{job="torc", instance="b"}', values: 0x30}
+      - {series: 'torc_partitions_unavailable{job="torc", instance="a"}', values: 0x30}
+      - {series: 'torc_partitions_unavailable{job="torc", instance="b"}', values: 256x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples: []
+
+  - name: the targets of one cluster vanish, and another cluster stops pushing by OTLP
+    interval: 1m
+    input_series:
+      - {series: 'up{job="torc", instance="a"}', values: 1x9 stale}
+      - {series: 'torc_ready{job="torc", instance="a"}', values: 1x9 stale}
+      - {series: 'torc_ready{job="torc-pushed", instance="p"}', values: 1x9}
+      - {series: 'torc_ready{job="torc-2", instance="x"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TorcClusterVanished", job="torc"}', value: 1}
+          - {labels: '{alertname="TorcClusterVanished", job="torc-pushed"}', value: 1}
+
+  - name: no cluster was ever found
+    interval: 1m
+    input_series:
+      - {series: 'up{job="other", instance="x"}', values: 1x30}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="TorcMetricsAbsent"}', value: 1}

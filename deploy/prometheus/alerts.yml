@@ -3,6 +3,49 @@
 groups:
   - name: torc
     rules:
+      - alert: TorcClusterDown
+        expr: max by (job) (up{job=~"torc.*"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} answers"
+          description: Start the nodes. If they are running, check the route to their HTTP ports and Prometheus's password.
+
+      - alert: TorcNoNodeReady
+        expr: max by (job) (torc_ready) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} is ready"
+          description: The /readyz page of each node says why. Usually too few nodes are up for a quorum.
+
+      # Only ready nodes count: one that is cut off sees no quorum anywhere, but gets no clients.
+      - alert: TorcPartitionsUnavailable
+        expr: max by (job) (torc_partitions_unavailable and on (job, instance) torc_ready == 1) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.job }} have too few replicas to serve requests"
+          description: Bring back the nodes that torc status lists as down.
+
+      # Service discovery may drop targets, and nodes that push by OTLP have no series "up".
+      - alert: TorcClusterVanished
+        expr: group by (job) (last_over_time(torc_ready[1d])) unless on (job) (torc_ready or up)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "All nodes of {{ $labels.job }} have vanished from monitoring"
+          description: Check the nodes, and service discovery or the collector. If you removed the cluster, silence this for a day.
+
+      # Unlike the rule above, this one needs no history, and does not resolve after a day.
+      - alert: TorcMetricsAbsent
+        expr: absent(up{job=~"torc.*"}) and absent(torc_ready)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has no target and no metrics of any Torc cluster
+          description: Check the nodes, and the scrape configuration or the collector.
+
       - alert: TorcNodeNotScraped
         expr: up{job=~"torc.*"} == 0
         for: 2m

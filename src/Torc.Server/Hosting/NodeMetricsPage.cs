@@ -5,6 +5,7 @@ using Torc.Node.Control;
 using Torc.Node.Indexes;
 using Torc.Node.Monitoring;
 using Torc.Node.Peers.Messages;
+using Torc.Server.Health;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.HotKeys;
@@ -153,6 +154,13 @@ internal static class NodeMetricsPage
         {
             to.Single("torc_map_epoch", MetricType.Gauge, "Epoch of the cluster map.", map.Epoch);
             to.Single("torc_partitions_incomplete", MetricType.Gauge, "Partitions here that may lack acknowledged writes.", Incomplete(host, map));
+        }
+        if (Outlooks.Of(view, host.Parts.Node.IsCompleteHere) is { } outlook)
+        {
+            to.Single(
+                "torc_partitions_unavailable", MetricType.Gauge,
+                "Partitions with too few replicas up and in sync for the default consistency levels.",
+                outlook.PartitionsShort);
         }
         to.Single("torc_clock_trusted", MetricType.Gauge, "1 when this node's clock agrees with its peers'.", view.ClockIsTrusted ? 1 : 0);
         to.Family("torc_peer_up", MetricType.Gauge, "1 for each peer that this node takes to be up.");
