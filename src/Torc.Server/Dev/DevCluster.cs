@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Spectre.Console;
 using Torc.Server.CommandLine;
+using Torc.Server.Disks;
 using Torc.Server.Http;
 
 namespace Torc.Server.Dev;
@@ -35,7 +36,7 @@ internal sealed class DevCluster(IAnsiConsole console, IReadOnlyList<DevNodePlan
         using PosixSignalRegistration hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnSignal);
         foreach (DevNodePlan plan in plans)
         {
-            Directory.CreateDirectory(Path.GetDirectoryName(plan.Directory)!);
+            DurableFile.CreateDirectory(Path.GetDirectoryName(plan.Directory)!);
             _nodes.Add(DevNode.Start(plan));
         }
         bool started = await TryLetIn() && await WaitUntilReady();

@@ -1,4 +1,6 @@
 using System.Security.Cryptography;
+using System.Text;
+using Torc.Server.Disks;
 using Torc.Server.Settings;
 
 namespace Torc.Server.Dev;
@@ -28,8 +30,8 @@ internal static class DevClusterName
         if (File.Exists(path) && File.ReadAllText(path).Trim() is { Length: > 0 } known)
             return known;
         string name = $"dev-{Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(RandomBytes))}";
-        Directory.CreateDirectory(root);
-        File.WriteAllText(path, name + "\n");
+        DurableFile.CreateDirectory(root);
+        DurableFile.Replace(path, Encoding.ASCII.GetBytes(name + "\n"), DurableFile.Public);
         return name;
     }
 }

@@ -1,3 +1,5 @@
+using Torc.Server.Disks;
+
 namespace Torc.Server.Settings;
 
 /// <summary>A file that people keep and that may hold secrets: it is replaced whole or not at all.</summary>
@@ -9,36 +11,16 @@ internal static class WholeFile
     {
         bool isThere = File.Exists(path);
         string target = (isThere ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName : null) ?? Path.GetFullPath(path);
-        string temporary = target + ".new";
         try
         {
-            File.Delete(temporary); // one that is there would keep its own rights
-            var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-                options.UnixCreateMode = isThere ? File.GetUnixFileMode(target) : UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            using (var file = new FileStream(temporary, options))
-            {
-                file.Write(bytes);
-                file.Flush(flushToDisk: true);
-            }
-            File.Move(temporary, target, overwrite: true);
+            UnixFileMode mode = DurableFile.OwnerOnly;
+            if (isThere && !OperatingSystem.IsWindows())
+                mode = File.GetUnixFileMode(target);
+            DurableFile.Replace(target, bytes, mode);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            TryDelete(temporary);
             throw new SettingException($"{path} cannot be written: {error.Message}");
-        }
-    }
-
-    private static void TryDelete(string file)
-    {
-        try
-        {
-            File.Delete(file);
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            // The directory can't be written to: then there is none.
         }
     }
 }

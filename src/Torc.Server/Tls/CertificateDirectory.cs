@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Torc.Server.Disks;
 using Torc.Server.Settings;
 
 namespace Torc.Server.Tls;
@@ -13,9 +14,6 @@ internal sealed record PairPaths(string Certificate, string Key)
 /// <summary>The directory of an <see cref="Authority"/>: <c>ca.crt</c> and <c>ca.key</c>, and such a pair for each node and each client.</summary>
 internal sealed class CertificateDirectory(string path)
 {
-    private const UnixFileMode Secret = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode Public = Secret | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
-
     internal PairPaths OfAuthority => Paths("ca");
 
     internal PairPaths OfNode(string host) => Paths("node-" + host.Replace("*", "any", StringComparison.Ordinal).Replace(':', '-'));
@@ -47,29 +45,14 @@ internal sealed class CertificateDirectory(string path)
     {
         try
         {
-            Directory.CreateDirectory(path);
-            Write(paths.Key, pair.Key, Secret);
-            Write(paths.Certificate, pair.Certificate, Public);
+            DurableFile.CreateDirectory(path);
+            DurableFile.Replace(paths.Key, Encoding.ASCII.GetBytes(pair.Key), DurableFile.OwnerOnly);
+            DurableFile.Replace(paths.Certificate, Encoding.ASCII.GetBytes(pair.Certificate), DurableFile.Public);
         }
         catch (UnauthorizedAccessException error)
         {
             throw new IOException(error.Message, error);
         }
-    }
-
-    private static void Write(string file, string text, UnixFileMode mode)
-    {
-        string beside = file + ".new";
-        File.Delete(beside);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = mode;
-        using (var stream = new FileStream(beside, options))
-        {
-            stream.Write(Encoding.ASCII.GetBytes(text));
-            stream.Flush(flushToDisk: true);
-        }
-        File.Move(beside, file, overwrite: true);
     }
 
     private PairPaths Paths(string name) => new(Path.Combine(path, name + ".crt"), Path.Combine(path, name + ".key"));
