@@ -38,6 +38,9 @@ internal sealed class KeptHints(Shard shard) : IScanVisitor
     /// <summary>Bytes of hints by target; a target without any is not in it.</summary>
     public IReadOnlyDictionary<ushort, long> WaitingBytes => _waitingBytes;
 
+    /// <summary>When a delivered hint was last dropped from the log, in Unix milliseconds; 0: not in this run.</summary>
+    public long LastDeliveredMs { get; private set; }
+
     /// <summary>Of one target in this shard: an even part of the node's. In a cache they take the place of keys, so there they get little.</summary>
     private long BytesMax => Math.Min(shard.Options.HintBytesPerTargetMax / shard.ShardCount, shard.Store.Cache.Evicts ? shard.Store.Cache.BytesMax / CacheOneIn : long.MaxValue);
 
@@ -106,6 +109,7 @@ internal sealed class KeptHints(Shard shard) : IScanVisitor
     public void OnDelivered(ushort target, ushort partition, ReadOnlySpan<byte> name, ReadOnlySpan<byte> row)
     {
         Add(target, -BytesOf(name, row));
+        LastDeliveredMs = Math.Max(LastDeliveredMs, shard.Now.WallMs);
         shard.Emit(new NodeEvent(NodeEventKind.HintDelivered, partition, Node: target));
         if (_waitingBytes.ContainsKey(target))
             return;

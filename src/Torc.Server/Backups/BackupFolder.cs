@@ -76,7 +76,7 @@ internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationTo
         return manifests;
     }
 
-    /// <summary>A node whose part cannot be read is absent.</summary>
+    /// <summary>A node whose part is missing or damaged is absent. A failure of the destination is thrown.</summary>
     internal async Task<RestorePoint> Open(Manifest backup)
     {
         (List<NodeCopy> nodes, List<string> absent) = ([], []);
@@ -84,9 +84,12 @@ internal sealed record BackupFolder(IPlace Place, string Cluster, CancellationTo
         {
             try
             {
-                nodes.Add(node.Problem.Length == 0 ? await Read<NodeCopy>(FileOf(PartsOf(node.Folder), backup.Id)) : throw new BackupException(node.Problem));
+                if (node.Problem.Length == 0)
+                    nodes.Add(await Read<NodeCopy>(FileOf(PartsOf(node.Folder), backup.Id)));
+                else
+                    absent.Add($"node {node.Id}: {node.Problem}");
             }
-            catch (BackupException error)
+            catch (SpoiltFileException error)
             {
                 absent.Add($"node {node.Id}: {error.Message}");
             }

@@ -1,6 +1,8 @@
 // What the files of a place say (docs/formats/backup.md). Times are Unix milliseconds by the clock of the node that wrote them.
 // The names of the members are the format.
 
+using System.Text.Json.Serialization;
+
 namespace Torc.Server.Backups;
 
 /// <summary>Bytes of a segment's file, as they are on the node's disk.</summary>
@@ -19,7 +21,18 @@ internal sealed record StoredSegment(string Name, long Sequence, int Bytes, IRea
 /// <summary>One shard's log up to the end of a turn.</summary>
 /// <param name="EndOffset">A log offset.</param>
 /// <param name="Whole">Partitions of which the node was a replica, with a copy that counted.</param>
-internal sealed record ShardCopy(int Index, long EndOffset, IReadOnlyList<int> Whole, IReadOnlyList<StoredSegment> Segments);
+internal sealed record ShardCopy(int Index, long EndOffset, IReadOnlyList<int> Whole, IReadOnlyList<StoredSegment> Segments)
+{
+    /// <summary>
+    /// Every hint that this log has dropped was on its target before this time, by the clock of any node. A log that
+    /// was cut earlier may lack such a write. Null: the node's version did not record hint deliveries.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public long? HintsSettledMs { get; init; }
+
+    /// <summary>A damaged log vouches neither for its replicas nor for its hints.</summary>
+    internal ShardCopy AsDamaged() => this with { Whole = [], HintsSettledMs = long.MaxValue };
+}
 
 /// <summary>A snapshot of one node: its part of a backup, or a base of its archive.</summary>
 /// <param name="Folder">The node's, in the cluster's folder of nodes.</param>

@@ -43,7 +43,7 @@ internal static class Moments
                 if (await Find(folder, node, wallMs) is { } copy)
                     nodes.Add(copy);
             }
-            catch (BackupException error)
+            catch (SpoiltFileException error)
             {
                 problems[node] = error.Message;
             }
@@ -100,7 +100,7 @@ internal static class Moments
         internal void Add(ShardStretch stretch, long wallMs)
         {
             if (stretch.FromOffset > _last.EndOffset)
-                throw new BackupException($"the archive of shard {_last.Index} lacks the log from {_last.EndOffset} to {stretch.FromOffset}");
+                throw new SpoiltFileException($"the archive of shard {_last.Index} lacks the log from {_last.EndOffset} to {stretch.FromOffset}");
             _segments.AddRange(stretch.Log.Segments);
             _last = stretch.Log with { EndOffset = Math.Max(_startOffset, TimeMarks.OffsetAt(stretch.Marks, wallMs) ?? stretch.Log.EndOffset) };
         }

@@ -12,5 +12,11 @@ internal sealed record RestorePoint(long AtMs, IReadOnlyList<NodeCopy> Nodes, IR
     internal ClusterMap Map => field ??= Nodes.Select(Coverage.MapOf).MaxBy(static map => map.Epoch)!;
 
     /// <summary>Partitions that may lack acknowledged writes.</summary>
-    internal IReadOnlyList<int> Uncovered => field ??= Coverage.Uncovered(Nodes, Map.PartitionCount);
+    internal IReadOnlyList<int> Uncovered => field ??= Coverage.Uncovered(Nodes, Map.PartitionCount, AtMs);
+
+    /// <summary>The same, after what is known of each log has been revised.</summary>
+    internal IReadOnlyList<int> UncoveredIf(Func<NodeCopy, ShardCopy, ShardCopy> revise) => Coverage.Uncovered(
+        [.. Nodes.Select(node => node with { Shards = [.. node.Shards.Select(shard => revise(node, shard))] })],
+        Map.PartitionCount,
+        AtMs);
 }

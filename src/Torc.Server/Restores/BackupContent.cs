@@ -34,7 +34,12 @@ internal sealed class BackupContent : IDisposable
 
     /// <summary>Partitions that may lack acknowledged writes. A copy in a damaged log counts for nothing here, although what can be read of it is used.</summary>
     internal IReadOnlyList<int> Uncovered =>
-        Coverage.Uncovered([.. _point.Nodes.Select(node => node with { Shards = [.. node.Shards.Where(shard => !IsDamaged(node, shard))] })], Cluster.Map.PartitionCount);
+        _point.UncoveredIf((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
+
+    /// <summary>It is complete only if nodes that did not record their hint deliveries made none at that time.</summary>
+    internal bool DependsOnUnrecordedHints => Uncovered.Count == 0 && _point.UncoveredIf((node, shard) =>
+        IsDamaged(node, shard) ? shard.AsDamaged() : shard with { HintsSettledMs = shard.HintsSettledMs ?? long.MaxValue })
+        .Count > 0;
 
     /// <summary>Every acknowledged write is in it, as far as it was read.</summary>
     internal bool Suffices => Uncovered.Count == 0 && Cluster.LostValues == 0;
@@ -72,6 +77,11 @@ internal sealed class BackupContent : IDisposable
             content.Dispose();
             if (error is UnauthorizedAccessException)
                 throw new RestoreException($"{directory} cannot be written: give --work-dir");
+            if (error is BackupException)
+            {
+                throw new RestoreException($"the backup could not be downloaded: {error.Message.TrimEnd('.')}. "
+                    + "Nothing was changed. Run the command again when the backup destination can be read");
+            }
             throw;
         }
     }

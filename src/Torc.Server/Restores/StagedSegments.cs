@@ -9,6 +9,7 @@ namespace Torc.Server.Restores;
 /// <summary>
 /// One log's segments, put together from their pieces in a work directory. The files have no names there, so nothing is left however the process ends.
 /// What is encrypted in the place stays so. A piece that is missing or damaged costs no more than the records that it spoils.
+/// A piece that cannot be downloaded says nothing about the backup, so that failure ends the copy.
 /// </summary>
 internal sealed class StagedSegments(string directory) : IDisk, IDisposable
 {
@@ -77,7 +78,7 @@ internal sealed class StagedSegments(string directory) : IDisk, IDisposable
                 NoteGap(segment, done, from, problem);
                 done = end;
             }
-            catch (BackupException error) when (error.InnerException is null or IOException)
+            catch (SpoiltFileException error)
             {
                 problem = error.Message; // Each record has a checksum of its own, so what came is worth a look.
             }

@@ -28,7 +28,7 @@ internal sealed class Judge(BackupFolder folder, Order order)
 
         // A node that has left since still gave its part.
         NodeOutcome[] outcomes = [.. map.Nodes.Select(member => Outcome(member, view)).UnionBy(_heard.Values.Select(static heard => heard.Said).OfType<NodeOutcome>().Where(said => _parts.ContainsKey(said.Folder)), static outcome => outcome.Folder)];
-        int[] uncovered = Coverage.Uncovered([.. _parts.Values], map.PartitionCount);
+        int[] uncovered = Coverage.Uncovered([.. _parts.Values], map.PartitionCount, order.AskedMs);
         return map.Nodes.All(member => IsOver(member, view, uncovered.Length == 0)) ? new Manifest(order.Id, order.AskedMs, nowMs, order.IsScheduled, outcomes, uncovered) : null;
     }
 

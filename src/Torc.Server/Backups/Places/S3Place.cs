@@ -63,9 +63,9 @@ internal sealed class S3Place : IPlace
                 await response.ResponseStream.CopyToAsync(into, token);
                 return true;
             }
-            catch (AmazonS3Exception error) when (error is { StatusCode: HttpStatusCode.NotFound, ErrorCode: not "NoSuchBucket" })
+            catch (AmazonS3Exception error) when (error is { StatusCode: HttpStatusCode.NotFound, ErrorCode: "NoSuchKey" })
             {
-                return false;
+                return false; // Any other 404 is about the bucket, or comes from a proxy.
             }
             catch (Exception error) when (hasBegun && start >= 0 && retries < RetriesMax && error is IOException or AmazonClientException)
             {

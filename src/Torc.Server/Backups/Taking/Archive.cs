@@ -85,7 +85,8 @@ internal sealed class Archive(string node, NodeLogs logs, SegmentSender sender, 
             look.Segments.Add(await sender.SendTail(folder, log.Shard, segment, before.EndOffset - (segment.Sequence * logs.SegmentBytes)));
             logs.Held.HoldFrom(log.Shard, segment.Sequence);
         }
-        return new ShardStretch(before.EndOffset, look.Marks, new ShardCopy(log.Shard, log.EndOffset, [.. log.Whole.Intersect(before.Whole)], look.Segments));
+        ShardCopy gained = log.ToCopy(look.Segments) with { Whole = [.. log.Whole.Intersect(before.Whole)] };
+        return new ShardStretch(before.EndOffset, look.Marks, gained);
     }
 
     private async Task<Look> TakeLook(int index, CancellationToken cancelled)

@@ -10,12 +10,22 @@ namespace Torc.Server.Backups.Taking;
 /// <summary>A shard's log between two turns.</summary>
 /// <param name="Segments">Oldest first.</param>
 /// <param name="Whole">See <see cref="ShardCopy"/>.</param>
-internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] Whole, ClusterMap Map);
+internal sealed record LogState(int Shard, long EndOffset, LogExtent[] Segments, int[] Whole, ClusterMap Map)
+{
+    /// <summary>See <see cref="ShardCopy.HintsSettledMs"/>.</summary>
+    internal long HintsSettledMs { get; init; }
+
+    internal ShardCopy ToCopy(IReadOnlyList<StoredSegment> segments) =>
+        new(Shard, EndOffset, Whole, segments) { HintsSettledMs = HintsSettledMs };
+}
 
 /// <summary>The logs of a node at work, as a backup looks at them: for a moment under each shard's lock.</summary>
 internal sealed class NodeLogs(NodeHost host, HeldSegments held, int segmentBytes)
 {
     private const int PollMs = 5, PollsMax = 6_000;
+
+    /// <summary>An earlier run may have delivered hints until then.</summary>
+    private readonly long _startedMs = HostClock.Now.WallMs;
 
     internal int Count => host.Shards.Count;
 
@@ -82,8 +92,15 @@ internal sealed class NodeLogs(NodeHost host, HeldSegments held, int segmentByte
             if (view.Map is not { } map || host.Parts.Node.Shards[shard.Index].MapEpoch != map.Epoch)
                 return null;
             int[] whole = [.. Enumerable.Range(0, map.PartitionCount).Where(partition => partition % Count == shard.Index && shard.CompletePartitions[partition] && map.IsReplica(partition, view.Self))];
-            var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), whole, map);
+            var state = new LogState(shard.Index, shard.Store.AppendedOffset, shard.Store.ListSegments(), whole, map)
+            {
+                HintsSettledMs = HintsSettledMs(shard.Index),
+            };
             return meanwhile?.Invoke(shard, state) ?? state;
         }
     }
+
+    /// <summary>Two trusted clocks can each be off by the permitted skew, in opposite directions.</summary>
+    private long HintsSettledMs(int shard) =>
+        Math.Max(_startedMs, host.Parts.Node.LastHintDeliveredMs(shard)) + (2L * host.Parts.Node.Options.ClockSkewMsMax);
 }

@@ -136,7 +136,7 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, Ledger ledger, Pac
             _progress = _progress with { DoneBytes = _progress.DoneBytes + segment.Bytes, SentBytes = _progress.SentBytes + Sender.SentBytes - sentBefore };
             await KeepArchiving(folder);
         }
-        return new ShardCopy(state.Shard, state.EndOffset, isDamaged ? [] : state.Whole, segments);
+        return isDamaged ? state.ToCopy(segments).AsDamaged() : state.ToCopy(segments);
     }
 
     /// <summary>What the place has spoilt is sent once more.</summary>

@@ -26,6 +26,12 @@ public sealed class FormatTests
     }
 
     [Fact]
+    public void The_time_of_hint_deliveries_is_an_optional_member() => ShouldBe(
+        new NodeCopy("n", 2, 5, 4096, [1], [new ShardCopy(0, 64, [], []) { HintsSettledMs = 9 }]),
+        """{"folder":"n","id":2,"takenMs":5,"segmentBytes":4096,"map":"AQ==","shards":"""
+        + """[{"index":0,"endOffset":64,"whole":[],"segments":[],"hintsSettledMs":9}]}""");
+
+    [Fact]
     public void No_change_of_a_file_is_read_as_another_content()
     {
         var policy = new Policy(1_000, 2_000, true);

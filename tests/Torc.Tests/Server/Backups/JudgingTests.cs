@@ -27,14 +27,14 @@ public sealed class JudgingTests
     public void Those_left_out_must_be_too_few_to_acknowledge_a_write(int nodes, int dataCentres, ConsistencyLevel level, string present, bool isCovered)
     {
         ClusterMap map = Samples.Map(nodes, level, dataCentres);
-        Coverage.Uncovered([.. present.Select(node => Samples.Copy(map, node - '0'))], Samples.Partitions).ShouldBe(isCovered ? [] : Samples.AllPartitions);
+        Coverage.Uncovered([.. present.Select(node => Samples.Copy(map, node - '0'))], Samples.Partitions, 1).ShouldBe(isCovered ? [] : Samples.AllPartitions);
     }
 
     [Fact]
     public void A_copy_that_was_not_whole_counts_for_nothing()
     {
         ClusterMap map = Samples.Map(3);
-        Coverage.Uncovered([Samples.Copy(map, 0), Samples.Copy(map, 1, [0, 1, 2, 3]), Samples.Copy(map, 2, [3, 4, 5])], Samples.Partitions).ShouldBe([6, 7]);
+        Coverage.Uncovered([Samples.Copy(map, 0), Samples.Copy(map, 1, [0, 1, 2, 3]), Samples.Copy(map, 2, [3, 4, 5])], Samples.Partitions, 1).ShouldBe([6, 7]);
     }
 
     [Fact]

@@ -32,6 +32,9 @@ internal sealed class S3StandIn : IDisposable
     /// <summary>Every request is answered with 503.</summary>
     internal bool IsDown { get; set; }
 
+    /// <summary>Every request is answered with a bare 404, as by a proxy that has no route to the bucket.</summary>
+    internal bool IsUnrouted { get; set; }
+
     /// <summary>So many of the next objects that are read end a byte early.</summary>
     internal int RepliesToBreak { get; set; }
 
@@ -60,7 +63,9 @@ internal sealed class S3StandIn : IDisposable
             : path[0] != Bucket ? (404, "NoSuchBucket")
             : request.Method == "GET" && key.Length > 0 && !Objects.ContainsKey(key) ? (404, "NoSuchKey")
             : null;
-        if (refusal is (int status, string code))
+        if (IsUnrouted)
+            context.Response.StatusCode = 404;
+        else if (refusal is (int status, string code))
         {
             context.Response.StatusCode = status;
             await context.Response.WriteAsync(new XElement("Error", new XElement("Code", code), new XElement("Message", signature)).ToString());
