@@ -2,6 +2,7 @@ using Torc.Core.Membership;
 using Torc.Node.HotKeys;
 using Torc.Node.Indexes;
 using Torc.Node.Subscriptions;
+using Torc.Scripts;
 
 namespace Torc.Node;
 
@@ -77,6 +78,9 @@ public sealed record NodeOptions
     public SearchOptions Search { get; init; } = new();
 
     public HotKeyOptions HotKeys { get; init; } = new();
+
+    /// <summary>The limits of one run of a script or a function.</summary>
+    public ScriptLimits Scripts { get; init; } = new();
 
     /// <summary>A map-reduce that has not ended by then is answered TIMEOUT.</summary>
     public int MapReduceTimeoutMs { get; init; } = 300_000;

@@ -24,6 +24,9 @@ internal sealed class RunReply : IDisposable
 
     public ReadOnlySpan<byte> Written => _bytes.Written;
 
+    /// <summary>The last reply that was written reports the memory limit.</summary>
+    public bool IsOutOfMemory { get; private set; }
+
     /// <summary>Forgets the last reply. <paramref name="name"/> is what errors call the script.</summary>
     public void Reset(string name, RespProtocol protocol)
     {
@@ -33,9 +36,10 @@ internal sealed class RunReply : IDisposable
     }
 
     /// <summary>Writes the result; false when it is an error of the run.</summary>
-    public bool Write(bool isSuccess)
+    public bool Write(bool isSuccess, ScriptLimits limits)
     {
         _bytes.Clear();
+        IsOutOfMemory = false;
         if (isSuccess)
         {
             try
@@ -52,7 +56,9 @@ internal sealed class RunReply : IDisposable
             }
         }
         string place = _state.ErrorPlace is null ? "" : $" script: {_name}, on {_state.ErrorPlace}.";
-        _bytes.Error(System.Text.Encoding.Latin1.GetBytes(MessageOf(_state.Result) + place));
+        IsOutOfMemory = ReferenceEquals(_state.Result.Text, LuaError.OutOfMemoryText);
+        string message = IsOutOfMemory ? $"ERR {limits.MemoryError}" : MessageOf(_state.Result);
+        _bytes.Error(System.Text.Encoding.Latin1.GetBytes(message + place));
         return false;
     }
 

@@ -19,9 +19,9 @@ namespace Torc.Scripts;
 /// </summary>
 public sealed class ScriptMachine : IDisposable
 {
-    private const int LoadStepsMax = 5_000_000;
+    /// <summary>Loading a library has fixed limits, because it must have the same outcome on every node, always.</summary>
+    private const int LoadStepsMax = 5_000_000, LoadMemoryBytesMax = 64 << 20;
 
-    private readonly ScriptLimits _limits;
     private readonly LuaState _state = new();
     private readonly Operators _operators;
     private readonly Interpreter _interpreter;
@@ -32,7 +32,7 @@ public sealed class ScriptMachine : IDisposable
 
     public ScriptMachine(ScriptLimits limits)
     {
-        _limits = limits;
+        Limits = limits;
         _operators = new Operators(_state);
         var slow = new SlowPath(_state, _operators.Calls, _operators);
         _interpreter = new Interpreter(_state, _operators.Calls, slow);
@@ -42,6 +42,12 @@ public sealed class ScriptMachine : IDisposable
         _globals = new GlobalTables(_state, prelude);
         _reply = new RunReply(_state);
     }
+
+    /// <summary>May be changed between two runs.</summary>
+    public ScriptLimits Limits { get; set; }
+
+    /// <summary>The run has failed because it exceeded one of its <see cref="Limits"/>.</summary>
+    public bool HasExceededLimit { get; private set; }
 
     /// <summary>What the script wants to be run, or asks about.</summary>
     public CommandBuffer Command => _state.Command;
@@ -103,6 +109,9 @@ public sealed class ScriptMachine : IDisposable
         return Run();
     }
 
+    /// <summary>Counts work that the host did for the script, such as running a command.</summary>
+    public void Charge(long steps) => _state.StepsTaken += steps;
+
     /// <summary>Goes on after a pause.</summary>
     public ScriptStep Continue()
     {
@@ -147,7 +156,7 @@ public sealed class ScriptMachine : IDisposable
     internal LoadedLibrary Load(FunctionLibrary library)
     {
         var loaded = new LoadedLibrary();
-        _state.Reset(_limits.MemoryBytesMax);
+        _state.Reset(LoadMemoryBytesMax);
         _state.Globals = _globals.Loading;
         _state.Loading = loaded;
         _state.Steps = LoadStepsMax;
@@ -165,7 +174,8 @@ public sealed class ScriptMachine : IDisposable
 
     private void Reset(string name, in ScriptArguments arguments)
     {
-        _state.Reset(_limits.MemoryBytesMax);
+        HasExceededLimit = false;
+        _state.Reset(Limits.MemoryBytesMax);
         _state.Globals = _globals.Scripts;
         _globals.Reset(arguments.Seed);
         _reply.Reset(name, arguments.Protocol);
@@ -200,10 +210,10 @@ public sealed class ScriptMachine : IDisposable
     {
         if (_state.Signal == Signal.None)
         {
-            _sliceSteps = (int)Math.Min(_limits.StepsInSlice, _limits.StepsMax - _state.StepsTaken);
+            _sliceSteps = (int)Math.Clamp(Limits.StepsMax - _state.StepsTaken, 0, Limits.StepsInSlice);
             _state.Steps = _sliceSteps;
             _interpreter.Run();
-            _state.StepsTaken += _sliceSteps - Math.Max(_state.Steps, 0);
+            _state.StepsTaken += (long)_sliceSteps - _state.Steps;
         }
         switch (_state.Signal)
         {
@@ -211,10 +221,11 @@ public sealed class ScriptMachine : IDisposable
                 return ScriptStep.Calls;
             case Signal.Permission:
                 return ScriptStep.AsksPermission;
-            case Signal.Pause when _state.StepsTaken < _limits.StepsMax:
+            case Signal.Pause when _state.StepsTaken < Limits.StepsMax:
                 return ScriptStep.Paused;
             case Signal.Pause:
-                return Stop("Script took too many steps");
+                HasExceededLimit = true;
+                return Stop(Limits.StepsError);
             default:
                 return Finish();
         }
@@ -222,7 +233,8 @@ public sealed class ScriptMachine : IDisposable
 
     private ScriptStep Finish()
     {
-        bool isSuccess = _reply.Write(_state.Signal == Signal.End);
+        bool isSuccess = _reply.Write(_state.Signal == Signal.End, Limits);
+        HasExceededLimit |= _reply.IsOutOfMemory;
         _state.Main.Clear();
         _state.Command.Clear();
         _state.Result = default;

@@ -92,7 +92,7 @@ internal sealed class Interpreter(LuaState state, Calls calls, SlowPath slow)
             };
         }
         frame.Next = next;
-        state.Steps = Math.Max(steps, 0);
+        state.Steps = isDone ? steps + 1 : steps; // the step that ended the slice was not taken
         return !isDone;
     }
 }

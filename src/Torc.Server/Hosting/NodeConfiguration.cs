@@ -5,6 +5,7 @@ using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Node.Copies;
 using Torc.Protocols.Resp;
+using Torc.Scripts;
 using Torc.Server.Settings;
 using Torc.Storage;
 
@@ -35,6 +36,11 @@ internal static class NodeConfiguration
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),
         KeyEvents = settings.Get(SettingTable.KeyEvents),
+        Scripts = new ScriptLimits
+        {
+            StepsMax = (long)settings.Get(SettingTable.ScriptTimeMaxMs) * ScriptLimits.StepsPerMs,
+            MemoryBytesMax = settings.Get(SettingTable.ScriptMemoryMax),
+        },
         MapReduceTimeoutMs = settings.Get(MapReduceSettings.TimeoutMs),
         MapReduceMemoryBytesMax = settings.Get(MapReduceSettings.MemoryMax),
         TrackedKeysMax = settings.Get(SettingTable.TrackedKeysMax),

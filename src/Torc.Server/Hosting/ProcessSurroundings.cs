@@ -142,6 +142,8 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
             bool mayChange = !isKnown || setting is { IsLive: true, IsSecret: false };
             if (!mayChange && wish.Value.Equals(shown, StringComparison.OrdinalIgnoreCase))
                 continue;
+            if (RedisSettings.IsAlwaysMet(name, wish.Value))
+                continue;
             if (isKnown && setting is null)
                 return LiveSettings.Failed(given.Key, RedisSettings.WhyFixed(name, shown!));
             own.Add(wish);

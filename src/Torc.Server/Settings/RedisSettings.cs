@@ -11,7 +11,8 @@ internal static class RedisSettings
 
     private const string EachWrite = "each write is in the log before it is answered";
     private const string ByLevel = "the write level says how many replicas have a write before its reply: see torc keyspace and TORC.CONSISTENCY";
-    private const string OthersGoOn = "others get their turn while a script runs, and none runs for long";
+    private const string ScriptTime =
+        "it shows script-time-max-ms, after which a script is aborted instead of blocking others: set that instead";
     private const string NoMaster = "every node takes writes";
 
     private static readonly (string Name, string Value, string Why)[] Table =
@@ -24,24 +25,34 @@ internal static class RedisSettings
         ("maxmemory-clients", "0", "clients are never evicted"),
         ("min-replicas-to-write", "0", ByLevel),
         ("min-slaves-to-write", "0", ByLevel),
-        ("lua-time-limit", "0", OthersGoOn),
-        ("busy-reply-threshold", "0", OthersGoOn),
         ("replicaof", "", NoMaster),
         ("slaveof", "", NoMaster),
         ("daemonize", "no", "it stays with the process that started it"),
     ];
+
+    /// <summary>
+    /// They show the time limit of scripts, but do not set it: Redis lets a script finish after that time, so a program
+    /// that lowers them does not expect its scripts to be aborted.
+    /// </summary>
+    private static readonly string[] BusyThresholds = ["lua-time-limit", "busy-reply-threshold"];
 
     private static readonly (string OfRedis, string Own)[] LogLevels = [("debug", "debug"), ("verbose", "debug"), ("notice", "info"), ("warning", "warning"), ("nothing", "error")];
 
     /// <summary>By name, with their values.</summary>
     internal static IEnumerable<KeyValuePair<string, string>> Shown(SettingValues settings) =>
         Table.Select(static row => KeyValuePair.Create(row.Name, row.Value))
+            .Concat(BusyThresholds.Select(name =>
+                KeyValuePair.Create(name, SettingTable.ScriptTimeMaxMs.Show(settings.Get(SettingTable.ScriptTimeMaxMs)))))
             .Append(KeyValuePair.Create(LogLevel, Array.FindLast(LogLevels, level => level.Own == SettingTable.LogLevel.Show(settings.Get(SettingTable.LogLevel))).OfRedis));
+
+    /// <summary>A threshold of 0 asks that a script never makes other clients get BUSY, which is always so.</summary>
+    internal static bool IsAlwaysMet(string name, string value) => value == "0" && BusyThresholds.Contains(name);
 
     /// <summary>Why another value is refused.</summary>
     internal static string WhyFixed(string name, string value)
     {
-        string why = Array.Find(Table, row => row.Name == name).Why ?? "it follows from Torc's own settings";
+        string why = BusyThresholds.Contains(name) ? ScriptTime
+            : Array.Find(Table, row => row.Name == name).Why ?? "it follows from Torc's own settings";
         return $"can't set immutable config: in Torc it is '{value}', since {why}";
     }
 

@@ -26,6 +26,7 @@ public static class SettingTable
     private const string Requests = "Requests";
     private const string StorageGroup = "Storage";
     private const string ClientsGroup = "Clients";
+    private const string ScriptsGroup = "Scripts";
     private const string Operation = "Operation";
     internal const int ShardsMax = 64;
     private const int EventLoopsMax = 64;
@@ -95,6 +96,17 @@ public static class SettingTable
     public static readonly Setting<long> QueryBufferLimit = Size(ClientsGroup, "client-query-buffer-limit", "64mb", "1mb", "4gb", "Bytes of all arguments of one command; a larger one is refused. When it is not given there is always room for two of the greatest arguments.") with { IsLive = true };
     public static readonly Setting<long> BulkLengthMax = SizeOrNone(ClientsGroup, "proto-max-bulk-len", "1kb", "512mb", "Greatest argument of a command; one with a greater is refused. 0: 512 MiB. Only SET and its kin take more than half of --segment-bytes.") with { IsLive = true };
 
+    public static readonly Setting<int> ScriptTimeMaxMs = Number(
+        ScriptsGroup, "script-time-max-ms", 5_000, 1, HourMs, " ms",
+        "CPU time that one run of a script or function may use before it is aborted. The time is estimated from the "
+        + "work done, so waiting for other nodes or for a busy machine does not count.") with
+    { IsLive = true };
+
+    public static readonly Setting<long> ScriptMemoryMax = Size(
+        ScriptsGroup, "script-memory-max", "64mb", "1mb", "1gb",
+        "Memory that one run of a script or function may hold before it is aborted.") with
+    { IsLive = true };
+
     public static readonly Setting<ProcessorChoice> ProcessorPolicy = Choice(Operation, "processor-policy", ProcessorChoice.Batch, "How the node shares processors with other programs. batch (Linux's SCHED_BATCH): it does not interrupt a running program when a request comes, and answers more at once, for less processor time; normal: it does, for shorter waits where other programs keep every processor busy. A policy other than SCHED_OTHER that the process was started with stays.", ("batch", ProcessorChoice.Batch), ("normal", ProcessorChoice.Normal));
     public static readonly Setting<LineLevel> LogLevel = Choice(Operation, "log-level", LineLevel.Info, "Least important messages that are logged, to standard error.", ("debug", LineLevel.Debug), ("info", LineLevel.Info), ("warning", LineLevel.Warning), ("error", LineLevel.Error)) with { IsLive = true };
 
@@ -120,6 +132,7 @@ public static class SettingTable
         HotKeys.HotKeySettings.Taming,
         Dashboard.DashboardSettings.Commands,
         Dashboard.DashboardSettings.Watch,
+        ScriptTimeMaxMs, ScriptMemoryMax,
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,

@@ -8,6 +8,10 @@ internal static class NestedScript
     /// <summary>Others wait meanwhile: there is no turn to be given between two commands of a transaction.</summary>
     private const int SlicesMax = 100;
 
+    private const string TooLong =
+        "Script runs for too long within a transaction, where the limit is fixed and script-time-max-ms cannot raise it. "
+        + "Run it outside of MULTI.";
+
     public static void Run(UnitCommands commands, Request call, ByteWriter reply)
     {
         if (!ScriptCall.TryFind(commands.Session, call, reply, out ScriptCall? script))
@@ -17,10 +21,10 @@ internal static class NestedScript
         ScriptWait wait = run.Start(commands, reply);
         for (int slice = 0; wait == ScriptWait.Turn && slice < SlicesMax; slice++)
             wait = run.Continue(commands, reply);
-        if (wait != ScriptWait.None)
+        if (wait is ScriptWait.Turn or ScriptWait.Command)
         {
             reply.Truncate(start);
-            run.Stop(wait == ScriptWait.Turn ? "Script runs for too long within a transaction" : "PUBSUB and commands about all keys are not allowed from a script within a transaction", reply);
+            run.Stop(wait == ScriptWait.Turn ? TooLong : "PUBSUB and commands about all keys are not allowed from a script within a transaction", reply);
         }
     }
 }

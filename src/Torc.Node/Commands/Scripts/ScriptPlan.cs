@@ -8,9 +8,6 @@ namespace Torc.Node.Commands.Scripts;
 /// </summary>
 internal sealed class ScriptPlan : CommandPlan, IUnitBody
 {
-    /// <summary>Keys are held for no longer.</summary>
-    private const int RunMsMax = 1_500;
-
     private readonly List<byte[]> _answers = []; // to commands that others answer, in order: a script that runs again gets the same
     private PlanContext _context = null!;
     private ScriptCall? _script;
@@ -18,6 +15,9 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
     private ScriptRun? _run;
     private UnitCommands _commands = null!;
     private BesideUnit? _beside;
+    private LockRenewal? _renewal;
+    private int _issuedBeforeBeside;
+    private long _answerBytes;
     private int _answered, _turnPart = -1, _lookPart = -1, _brokerPart = -1;
     private long _startedMicros;
     private int? _seed; // the same for all runs
@@ -57,6 +57,12 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
         {
             _brokerPart = -1;
             _unit!.GoOn(Answer(reply.ToArray()));
+        }
+        else if (_renewal is { IsUnderWay: true })
+        {
+            _renewal.OnReply(part, reply);
+            if (!_renewal.IsUnderWay)
+                OnRenewed(_renewal);
         }
         else if (_beside is not null)
         {
@@ -137,7 +143,10 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
         {
             case ScriptWait.None:
                 return _commands.NeedsSession ? UnitOutcome.Waits : UnitOutcome.Done;
-            case ScriptWait.Turn or ScriptWait.Command when _unit!.IsInTurn:
+            case ScriptWait.Turn or ScriptWait.Command or ScriptWait.Limit when _unit!.IsInTurn:
+                return UnitOutcome.Waits;
+            case ScriptWait.Limit:
+                _unit!.Discard();
                 return UnitOutcome.Waits;
             case ScriptWait.Turn:
                 CountRunning(true);
@@ -147,6 +156,7 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
                 _brokerPart = _context.SendToBroker(CopyOf(_run.Request));
                 return UnitOutcome.Waits;
             default:
+                _issuedBeforeBeside = _context.Issued;
                 _beside = new BesideUnit(_context, _run!.Request);
                 return _beside.IsDone ? EndBeside() : UnitOutcome.Waits;
         }
@@ -154,14 +164,26 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
 
     private void OnTurn()
     {
-        bool isKilled = Cache.IsKilled(_startedMicros);
-        if (isKilled || _context.Session.Now.MonotonicMicros - _startedMicros > RunMsMax * Instant.MicrosPerMs)
-        {
-            _run!.Stop(isKilled ? "Script killed by user with SCRIPT KILL." : $"Script ran for longer than {RunMsMax} ms", _context.Reply);
-            _unit!.Discard();
-            return;
-        }
-        _unit!.GoOn(Handle(_run!.Continue(_commands, _context.Reply)));
+        _renewal ??= new LockRenewal(_context);
+        if (Cache.IsKilled(_startedMicros))
+            Abort("Script killed by user with SCRIPT KILL.");
+        else if (!_renewal.TryBegin(_unit!.Rows))
+            _unit.GoOn(Handle(_run!.Continue(_commands, _context.Reply)));
+    }
+
+    private void OnRenewed(LockRenewal renewal)
+    {
+        if (renewal.IsLost && !Cache.IsKilled(_startedMicros))
+            _unit!.RunAgain();
+        else
+            OnTurn();
+    }
+
+    /// <summary>Ends the script with an error, and discards its changes.</summary>
+    private void Abort(string error)
+    {
+        _run!.Stop(error, _context.Reply);
+        _unit!.Discard();
     }
 
     private void EndBesideIfDone()
@@ -175,6 +197,7 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
         byte[] answer = _beside!.Reply.ToArray();
         _beside.Dispose();
         _beside = null;
+        _run!.Charge(_context.Issued - _issuedBeforeBeside, answer.Length);
         return Answer(answer);
     }
 
@@ -188,6 +211,12 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
 
     private UnitOutcome Answer(byte[] answer)
     {
+        _answerBytes += answer.Length;
+        if (_answerBytes > _run!.Limits.MemoryBytesMax)
+        {
+            Abort(_run.Limits.MemoryError);
+            return UnitOutcome.Waits;
+        }
         _answers.Add(answer);
         _answered++;
         return Handle(Resume(answer));

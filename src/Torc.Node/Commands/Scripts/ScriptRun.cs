@@ -11,6 +11,9 @@ internal enum ScriptWait
     /// <summary>Nothing: the reply is written.</summary>
     None,
 
+    /// <summary>Nothing: the script has exceeded a limit, and the error is written.</summary>
+    Limit,
+
     /// <summary>Others are to have their turn.</summary>
     Turn,
 
@@ -27,6 +30,12 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>A script that stops in a turn of a shard begins anew with held keys, which costs far more than to go on for a while.</summary>
     private const int CallsInTurn = 10 * CallsInSlice;
 
+    /// <summary>Each command starts a new slice of the machine, so the steps between commands are added up here.</summary>
+    private const int StepsBetweenPausesMax = 20 * ScriptLimits.StepsPerMs;
+
+    /// <summary>What commands cost in steps: each call, each request to a partition, and the bytes that they handle.</summary>
+    private const int StepsPerCall = ScriptLimits.StepsPerMs / CallsInSlice, StepsPerRequest = 500, BytesPerStep = 16;
+
     private readonly Session _session;
     private readonly Request _call;
     private readonly ScriptCall _script;
@@ -35,7 +44,7 @@ internal sealed class ScriptRun : IDisposable
     private readonly byte _keyspace; // of the connection, which a script does not change
     private readonly int _seed;
     private ScriptStep _step;
-    private long _bytesAtTurn;
+    private long _bytesAtTurn, _stepsAtTurn;
     private int _calls;
 
     public ScriptRun(Session session, Request call, ScriptCall script, int seed)
@@ -48,11 +57,15 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>The command that the script runs.</summary>
     public Request Request { get; }
 
+    /// <summary>The limits that were in effect when the run started.</summary>
+    public ScriptLimits Limits => Lua.Limits;
+
     private ScriptMachine Lua => _machine.Lua;
 
     public ScriptWait Start(UnitCommands commands, ByteWriter reply)
     {
         Request.Keyspace = _keyspace;
+        Lua.Limits = _session.Node.Options.Scripts;
         _step = _script.Start(Lua, _call, _seed);
         return GoOn(commands, reply);
     }
@@ -63,6 +76,7 @@ internal sealed class ScriptRun : IDisposable
         if (_step == ScriptStep.Paused)
             _step = Lua.Continue();
         (_calls, _bytesAtTurn) = (0, commands.BytesWorkedOn);
+        _stepsAtTurn = Lua.StepsTaken;
         return GoOn(commands, reply);
     }
 
@@ -72,6 +86,10 @@ internal sealed class ScriptRun : IDisposable
         _step = Lua.Resume(commands.WithOwnKeys(Request, answer));
         return GoOn(commands, reply);
     }
+
+    /// <summary>Counts the work for a command about all keys, which ran outside the script's transaction.</summary>
+    public void Charge(int requests, int replyBytes) =>
+        Lua.Charge(((long)requests * StepsPerRequest) + (replyBytes / BytesPerStep));
 
     /// <summary>Ends it with an error that it cannot catch.</summary>
     public void Stop(string error, ByteWriter reply)
@@ -91,8 +109,10 @@ internal sealed class ScriptRun : IDisposable
     {
         while (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
         {
-            if (_step == ScriptStep.Calls && (_calls++ == (commands.IsInTurn ? CallsInTurn : CallsInSlice) || commands.BytesWorkedOn - _bytesAtTurn > BytesInSlice))
+            if (IsSliceOver(commands))
                 return Pause(commands);
+            _calls++;
+            Lua.Charge(StepsPerCall);
             _reply.Clear();
             if (_step == ScriptStep.AsksPermission)
                 AnswerPermission();
@@ -105,12 +125,18 @@ internal sealed class ScriptRun : IDisposable
         if (_step == ScriptStep.Paused)
             return Pause(commands);
         reply.Write(Lua.Reply);
-        return ScriptWait.None;
+        return Lua.HasExceededLimit && !commands.IsLacking ? ScriptWait.Limit : ScriptWait.None;
     }
+
+    private bool IsSliceOver(UnitCommands commands) =>
+        _calls >= (commands.IsInTurn ? CallsInTurn : CallsInSlice)
+        || commands.BytesWorkedOn - _bytesAtTurn > BytesInSlice
+        || Lua.StepsTaken - _stepsAtTurn > StepsBetweenPausesMax;
 
     /// <summary>False: others answer it.</summary>
     private bool TryRun(UnitCommands commands)
     {
+        long bytesBefore = commands.BytesWorkedOn;
         commands.Show(Request, isOfScript: true);
         if (Request.Kind == CommandKind.Broker && Request.Spec.IsForReplicas)
             Publish(commands);
@@ -118,6 +144,7 @@ internal sealed class ScriptRun : IDisposable
             return false;
         else
             commands.Run(Request, _reply);
+        Lua.Charge((commands.BytesWorkedOn - bytesBefore) / BytesPerStep);
         return true;
     }
 

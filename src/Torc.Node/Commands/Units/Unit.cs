@@ -418,6 +418,12 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
                 Run();
             return;
         }
+        RunAgain();
+    }
+
+    /// <summary>A lock was lost: releases the others, and starts over.</summary>
+    public void RunAgain()
+    {
         LetGo();
         if (++_attempts >= AttemptsMax)
             body.OnFailed(this, "BUSY the coordinators of these keys answer too late to change them as one; try again later"u8);

@@ -1,3 +1,4 @@
+using Torc.Scripts;
 using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Hosting.Shards;
@@ -17,7 +18,7 @@ public sealed class RedisSettingsTests
 
     [Theory]
     [InlineData("min-replicas-to-write", "0", null)]
-    [InlineData("lua-time-limit", "5000", "in Torc it is '0', since others get their turn")]
+    [InlineData("lua-time-limit", "10", "in Torc it is '5000', since it shows script-time-max-ms")]
     [InlineData("busy-reply-threshold", "0", null)]
     [InlineData("MIN-REPLICAS-TO-WRITE", "1", "in Torc it is '0', since the write level says")]
     [InlineData("appendfsync", "everysec", "in Torc it is 'always', since it follows from Torc's own settings")]
@@ -51,6 +52,16 @@ public sealed class RedisSettingsTests
         Set(("loglevel", given)).ShouldBeNull();
         _process.Configuration["log-level"].ShouldBe(own);
         _process.Configuration["loglevel"].ShouldBe(shown);
+    }
+
+    [Fact]
+    public void The_limits_of_scripts_are_live_and_shown_under_the_names_of_Redis()
+    {
+        Set(("script-time-max-ms", "20000"), ("script-memory-max", "100mb")).ShouldBeNull();
+        _process.Configuration["lua-time-limit"].ShouldBe("20000");
+        _process.Configuration["busy-reply-threshold"].ShouldBe("20000");
+        NodeConfiguration.Options(_live.Now).Scripts
+            .ShouldBe(new ScriptLimits { StepsMax = 20_000L * ScriptLimits.StepsPerMs, MemoryBytesMax = 100 << 20 });
     }
 
     [Fact]

@@ -1,0 +1,124 @@
+using Torc.Node;
+using Torc.Scripts;
+using Torc.Tests.Node.Parts;
+
+namespace Torc.Tests.Node.Commands.Units;
+
+/// <summary>A script is limited by the work that it does and the memory that it holds, never by waiting.</summary>
+public sealed class ScriptLimitTests
+{
+    private const string Allocates = "return #string.rep(string.rep('x', 2^10), 2^11)";
+
+    /// <summary>Pauses about 150 times between reading and writing its key.</summary>
+    private const string Slow =
+        "local n = redis.call('GET', KEYS[1]) for i = 1, 15e6 do end redis.call('SET', KEYS[1], n + 1) return n + 1";
+
+    private static readonly NodeOptions Tight = new()
+    {
+        Scripts = new ScriptLimits { StepsMax = 10 * ScriptLimits.StepsPerMs, MemoryBytesMax = 1 << 20 },
+    };
+
+    [Theory]
+    [InlineData(1, "while true do pcall(function() while true do end end) end", "10 ms of CPU time (script-time-max-ms)")]
+    [InlineData(3, "for i = 1, 2e6 do end", "script-time-max-ms")]
+    [InlineData(3, "for i = 1, 1e4 do redis.call('GET', KEYS[1]) end", "script-time-max-ms")]
+    [InlineData(3, "for i = 1, 1000 do redis.call('DBSIZE') end", "script-time-max-ms")]
+    [InlineData(1, Allocates, "1048576 bytes (script-memory-max)")]
+    [InlineData(3, Allocates, "script-memory-max")]
+    public void A_limit_names_its_setting_and_discards_the_changes(int nodes, string body, string error)
+    {
+        var cluster = new LoopCluster(nodes, options: Tight);
+        cluster.Ask(0, "EVAL", $"redis.call('SET', KEYS[1], 1) {body}", "1", "key").ShouldContain(error);
+        cluster.Ask(0, "EXISTS", "key").ShouldBe(":0");
+    }
+
+    [Fact]
+    public void A_long_library_call_counts_in_full()
+    {
+        var cluster = new LoopCluster(1, options: new() { Scripts = Tight.Scripts with { MemoryBytesMax = 64 << 20 } });
+        cluster.Ask(0, "EVAL", "for i = 1, 5 do string.rep('x', 2^24) end", "0").ShouldContain("script-time-max-ms");
+    }
+
+    [Fact]
+    public void The_kept_replies_about_all_keys_count_as_memory()
+    {
+        var cluster = new LoopCluster(1, options: new() { Scripts = new ScriptLimits { MemoryBytesMax = 1 << 20 } });
+        cluster.Ask(0, "SET", new string('k', 20_000), "v").ShouldBe("+OK");
+        cluster.Ask(0, "EVAL", "for i = 1, 100 do redis.call('KEYS', '*') end", "0").ShouldContain("script-memory-max");
+    }
+
+    [Fact]
+    public void Changed_limits_apply_to_the_next_function_call_but_not_to_loading_its_library()
+    {
+        var cluster = new LoopCluster(1, options: Tight);
+        string library = "#!lua name=limits\nlocal big = 'x' for i = 1, 21 do big = big .. big end big = nil\n"
+            + $"redis.register_function('allocates', function() {Allocates} end)";
+        cluster.Ask(0, "FUNCTION", "LOAD", library).ShouldEndWith("limits");
+        cluster.Ask(0, "FCALL", "allocates", "0").ShouldContain("script-memory-max");
+
+        cluster[0].Node.Configure(new NodeOptions(), cluster[0].Node.Limits);
+        cluster.Ask(0, "FCALL", "allocates", "0").ShouldBe(":2097152");
+    }
+
+    [Fact]
+    public void A_script_that_outlasts_the_lock_timeout_keeps_its_locks()
+    {
+        (LoopCluster cluster, LoopNode node) = StartSlow();
+        long startedMs = cluster.WallMs;
+        string reply = "";
+        for (int round = 0; round < 100 && reply.Length == 0; round++)
+        {
+            Starve(cluster, node, 200);
+            reply = node.TakeOutput();
+        }
+        reply.ShouldBe(":2");
+        (cluster.WallMs - startedMs).ShouldBeGreaterThan(2L * cluster.Options.OperationTimeoutMs);
+    }
+
+    [Fact]
+    public void A_script_whose_node_stalls_until_its_locks_expire_runs_again()
+    {
+        (LoopCluster cluster, LoopNode node) = StartSlow();
+        Starve(cluster, node, 20);
+        cluster.Paused = node.Index;
+        cluster.Elapse(cluster.Options.OperationTimeoutMs + 200);
+        cluster.Ask((node.Index + 1) % 3, "SET", KeyOf(node), "10").ShouldBe("+OK");
+        cluster.Paused = -1;
+        cluster.Elapse(1_000);
+        node.TakeOutput().ShouldBe(":11");
+    }
+
+    [Fact]
+    public void A_script_that_computes_between_its_commands_still_pauses()
+    {
+        var cluster = new LoopCluster(3);
+        LoopNode node = cluster[cluster[0].ReplicasOf("")[1]];
+        node.Send("EVAL", "for i = 1, 100 do for j = 1, 9e4 do end redis.call('PING') end", "0").ShouldBeEmpty();
+        node.Node.Scripts.IsRunning.ShouldBeTrue();
+    }
+
+    /// <summary>The node does not coordinate the empty key, so each pause of the script is a round trip.</summary>
+    private static (LoopCluster Cluster, LoopNode Node) StartSlow()
+    {
+        var cluster = new LoopCluster(3);
+        LoopNode node = cluster[cluster[0].ReplicasOf("")[1]];
+        cluster.Ask(0, "SET", KeyOf(node), "1").ShouldBe("+OK");
+        node.Send("EVAL", Slow, "1", KeyOf(node)).ShouldBeEmpty();
+        return (cluster, node);
+    }
+
+    /// <summary>A key that another node coordinates.</summary>
+    private static string KeyOf(LoopNode node) =>
+        Enumerable.Range(0, 100).Select(static number => $"key{number}").First(key => node.ReplicasOf(key)[0] != node.Index);
+
+    /// <summary>The node runs for a few messages, and then is not scheduled for a while.</summary>
+    private static void Starve(LoopCluster cluster, LoopNode node, int ms)
+    {
+        node.Tick();
+        for (int messages = 0; messages < 8; messages++)
+            cluster.RunOnce();
+        cluster.Paused = node.Index;
+        cluster.Elapse(ms);
+        cluster.Paused = -1;
+    }
+}
