@@ -38,8 +38,6 @@ public sealed class ControlPlane
     private FormationOutcome _made;
     private ClusterMap? _mapInUse;
     private ClusterMap? _mapUnderWay;
-    private long _nextHeartbeatMicros;
-    private int _heartbeatTurn;
 
     internal ControlPlane(TorcNode node, FormationSettings settings, NodeInfo self, ClusterMap? persisted)
     {
@@ -61,6 +59,8 @@ public sealed class ControlPlane
     public ClusterView View { get; private set; }
 
     public NodeInfo Self => _self;
+
+    public PauseRecovery PauseRecovery { get; } = new();
 
     /// <summary>Equal on all nodes that were told the same first nodes and settings; checked when a link opens.</summary>
     public ulong SettingsDigest => _settings.Digest();
@@ -215,19 +215,18 @@ public sealed class ControlPlane
     /// <summary>Called by the host every <see cref="NodeOptions.TickIntervalMs"/>.</summary>
     public void Tick(Instant now, Outbox outbox)
     {
+        bool wasPaused = PauseRecovery.Tick(now, View, _options);
         if (_standing >= Standing.Removed)
         {
             Refresh(now, outbox);
             return;
         }
-        if (now.MonotonicMicros >= _nextHeartbeatMicros)
+        if (_heartbeats.TryBeginRound(now, wasPaused))
         {
-            _nextHeartbeatMicros = now.MonotonicMicros + _options.HeartbeatIntervalMs * Instant.MicrosPerMs;
-            _heartbeatTurn++;
             _heartbeats.JudgeDisk(now, outbox);
             foreach (ushort node in _linked)
             {
-                if ((node + _heartbeatTurn) % _health.Stretch == 0)
+                if (wasPaused || _heartbeats.IsTurnOf(node, _health.Stretch))
                     Speak(node, now, outbox);
                 if (_standing == Standing.Forming || node == _register.VoterBehind)
                     SendGreeting(node, outbox);

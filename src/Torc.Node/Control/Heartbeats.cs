@@ -6,9 +6,12 @@ namespace Torc.Node.Control;
 /// <summary>What this node says of itself in each heartbeat, and what it takes from those of others: judgements of a node about itself, which all others follow.</summary>
 internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports reports)
 {
+    private readonly int _intervalMs = node.Options.HeartbeatIntervalMs;
     private readonly SlowDisks _slowDisks = new();
     private readonly HashSet<ushort> _knowOfStop = []; // over the present link
     private long _stopsSinceMicros = long.MaxValue;
+    private long _nextRoundMicros;
+    private int _round;
 
     public LogPositions Positions { get; } = new(node);
 
@@ -32,6 +35,19 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         node.Loads.LinkDown(from);
     }
 
+    /// <summary>Starts a round of heartbeats if one is due. After a pause, one is due at once.</summary>
+    public bool TryBeginRound(Instant now, bool wasPaused)
+    {
+        if (now.MonotonicMicros < _nextRoundMicros && !wasPaused)
+            return false;
+        _nextRoundMicros = now.MonotonicMicros + _intervalMs * Instant.MicrosPerMs;
+        _round++;
+        return true;
+    }
+
+    /// <summary>In a large cluster, a peer gets a heartbeat only once in <paramref name="stretch"/> rounds.</summary>
+    public bool IsTurnOf(ushort peer, int stretch) => (peer + _round) % stretch == 0;
+
     public void JudgeDisk(Instant now, Outbox outbox)
     {
         if (_slowDisks.Judge(node.SyncMicros, now))
@@ -53,6 +69,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     public void TakeEcho(ushort from, in HeartbeatMessage echo, Outbox outbox)
     {
         Take(from, echo, outbox);
+        node.Control.PauseRecovery.OnEcho(from, echo.SentMicros, echo.MapEpoch);
         if (echo.SentMicros >= _stopsSinceMicros)
             _knowOfStop.Add(from);
     }

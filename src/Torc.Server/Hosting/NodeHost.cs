@@ -74,6 +74,7 @@ internal sealed class NodeHost : IDisposable
         live.Changed += (_, now) => clients.LimitOutput(now.Get(SettingTable.OutputBufferLimit));
         live.Changed += (_, now) => node.Configure(NodeConfiguration.Options(now), NodeConfiguration.Limits(now));
         Surroundings.Metrics = node.Metrics;
+        PauseBarrier = new PauseBarrier(node.Control.PauseRecovery, _stopping.Token);
         Watch = new NodeWatch(node, home.DataPath);
         _scaling = new ScalingHost(node, live, _log, _stopping.Token);
         var links = new PeerLinks(OnLinkUp, OnLinkDown);
@@ -101,6 +102,8 @@ internal sealed class NodeHost : IDisposable
     internal ProcessSurroundings Surroundings { get; }
 
     internal NodeWatch Watch { get; }
+
+    internal PauseBarrier PauseBarrier { get; }
 
     internal IReadOnlyList<ShardHost> Shards => _shards;
 
@@ -190,7 +193,11 @@ internal sealed class NodeHost : IDisposable
         Session session = _parts.Node.OpenSession(id, address, localAddress, isOfCluster);
         if (connection.Features.Get<CertifiedVisitor>() is { User: { } user })
             session.Login.TryLogInAs(user);
-        return new ClientConnection(connection, session, _shards, _broker, _live.Now.Get(SettingTable.OutputBufferLimit));
+        OutputLimits limits = _live.Now.Get(SettingTable.OutputBufferLimit);
+        return new ClientConnection(connection, session, _shards, _broker, limits)
+        {
+            Pause = new PauseCheck(PauseBarrier, connection.Features),
+        };
     }
 
     private void OnLinkUp(ushort peer)
@@ -341,7 +348,7 @@ internal sealed class NodeHost : IDisposable
         _control.Tick();
         _broker.Tick();
         Watch.Tick();
-        if (_parts.Node.Pause.IsOver(HostClock.Now))
+        if (PauseBarrier.IsOpen && _parts.Node.Pause.IsOver(HostClock.Now))
             _parts.Clients.EndPause();
     }
 

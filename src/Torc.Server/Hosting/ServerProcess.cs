@@ -116,7 +116,7 @@ internal static class ServerProcess
         host.Start();
         host.Surroundings.BackupHost?.Start();
         report.Host = host;
-        listener.Start(host.OpenClient);
+        listener.Start(host.OpenClient, host.PauseBarrier);
         log.Ready(settings.Get(SettingTable.Port));
 
         log.Stopping(await stop.Requested);
@@ -159,7 +159,7 @@ internal static class ServerProcess
             if (ports.Has(MemcachedSettings.Port))
                 kestrel.Listen(ports.ForLoops(MemcachedSettings.Port, listener.Door), options => options.Run(host.Tls.AddDoor(MemcachedPort.Tls).Before(connection => MemcachedPort.Serve(connection, listener))));
             if (ports.Has(SqlSettings.Port))
-                kestrel.Listen(ports.ForLoops(SqlSettings.Port, listener.Door), options => options.Run(new PostgresPort(sql, listener, host.Tls).Serve));
+                kestrel.Listen(ports.ForLoops(SqlSettings.Port, listener.Door), options => options.Run(new PostgresPort(sql, listener, host.Tls, host.PauseBarrier).Serve));
             kestrel.Listen(ports.ForLoops(SettingTable.PeerPort, peers), options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);
@@ -167,7 +167,9 @@ internal static class ServerProcess
         WebApplication web = builder.Build();
         web.UseRouting();
         web.Use(HttpEndpoints.Guide);
-        web.Use(new HttpGate(host.Parts.Node.Access, host.Settings).Guard);
+        var gate = new HttpGate(host.Parts.Node.Access, host.Settings, host.PauseBarrier);
+        web.Use(gate.WaitAfterPause);
+        web.Use(gate.Guard);
         HttpEndpoints.Map(web, report, survey);
         new CommandDoor(host, report, survey).Map(web);
         new Configuration.WatchDoor(host, http.PlacesMax / 2).Map(web);

@@ -2,8 +2,10 @@ using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
 using Torc.Node.Access;
+using Torc.Server.Configuration;
 using Torc.Server.Dashboard;
 using Torc.Server.Hosting;
+using Torc.Server.Hosting.Clients;
 using Torc.Server.Settings;
 using Torc.Server.Tls;
 
@@ -13,9 +15,22 @@ namespace Torc.Server.Http;
 public sealed record TellsAs(string Command);
 
 /// <summary>Users over HTTP: Basic authentication (RFC 7617) with the names and passwords of Redis clients, else the user whom a certificate names.</summary>
-internal sealed class HttpGate(AccessControl access, LiveSettings live)
+internal sealed class HttpGate(AccessControl access, LiveSettings live, PauseBarrier barrier)
 {
     internal const string Challenge = "Basic realm=\"torc\", charset=\"UTF-8\"";
+
+    /// <summary>Applies <see cref="PauseCheck"/> to every route that depends on users. Probes never wait.</summary>
+    internal async Task WaitAfterPause(HttpContext context, RequestDelegate next)
+    {
+        bool dependsOnUsers = context.GetEndpoint() is RouteEndpoint route
+            && (route.Metadata.GetMetadata<TellsAs>() is not null
+                || route.RoutePattern.RawText is CommandDoor.LoginPath or CommandDoor.RunPath or WatchDoor.Path);
+        var pause = new PauseCheck(barrier, context.Features);
+        if (dependsOnUsers && pause.IsDue && !await pause.WaitAndAdmit(CancellationToken.None))
+            context.Abort();
+        else
+            await next(context);
+    }
 
     /// <summary>To be used between routing and the routes.</summary>
     internal Task Guard(HttpContext context, RequestDelegate next)

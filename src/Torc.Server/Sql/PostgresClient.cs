@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections;
 using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Server.Hosting;
+using Torc.Server.Hosting.Clients;
 using Torc.Server.Settings;
 using Torc.Sql;
 using Torc.Sql.Wire;
@@ -86,7 +87,7 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
     }
 
     /// <summary>Until the client or its inner connection ends. True: the inner one did.</summary>
-    internal async Task<bool> Serve()
+    internal async Task<bool> Serve(PauseCheck pause)
     {
         Task reading = ReadAhead();
         _ = _inner.Ended.ContinueWith(_ => _ahead.Reader.CancelPendingRead(), TaskScheduler.Default);
@@ -96,6 +97,8 @@ internal sealed class PostgresClient : SqlClient, IPostgresClient
             {
                 ReadResult read = await _ahead.Reader.ReadAsync();
                 if (read.IsCanceled || read.IsCompleted)
+                    break;
+                if (pause.IsDue && !await pause.WaitAndAdmit(CancellationToken.None))
                     break;
                 await Runner.Threads.Run(() => goesOn = Receive(read.Buffer));
                 _ahead.Reader.AdvanceTo(read.Buffer.End);

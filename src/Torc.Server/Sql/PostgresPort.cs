@@ -13,7 +13,7 @@ using Torc.Sql.Wire;
 namespace Torc.Server.Sql;
 
 /// <summary>Takes the clients of PostgreSQL, and logs them in. They ask for TLS in plain words first; from there on the door is that of all clients.</summary>
-internal sealed class PostgresPort(SqlRunner runner, RespListener listener, NodeTls tls)
+internal sealed class PostgresPort(SqlRunner runner, RespListener listener, NodeTls tls, PauseBarrier barrier)
 {
     private const int EncryptionRequestsMax = 2;
 
@@ -84,6 +84,7 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
             return;
         }
         Startup startup = opening as Startup ?? throw new SqlException(SqlState.ProtocolViolation, "encryption was asked for again");
+        await barrier.WhenOpen();
         CheckRoom(connection);
         InnerConnection inner = runner.Connect($"{connection.RemoteEndPoint}", $"{connection.LocalEndPoint}", connection.Features.Get<CertifiedVisitor>());
         var served = new PostgresClient(runner, connection, inner);
@@ -98,7 +99,7 @@ internal sealed class PostgresPort(SqlRunner runner, RespListener listener, Node
                 throw new SqlException(SqlState.TooManyConnections, $"sorry, too many clients: {runner.TooMany}");
             await runner.Threads.Run(() => served.LogIn(startup, password));
             late.Unregister();
-            if (await served.Serve())
+            if (await served.Serve(new PauseCheck(barrier, connection.Features)))
                 throw listener.IsStopping ? Stopping() : new SqlException(SqlState.Terminated, $"terminating connection: {(inner.Client.EndReason is { Length: > 0 } why ? why : "its user is gone")}");
         }
         finally

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Torc.Base;
 using Torc.Node;
-using Torc.Node.Commands;
 using Torc.Node.Memcached;
 using Torc.Node.Sessions;
 using Torc.Server.Hosting.Shards;
@@ -52,7 +51,6 @@ internal sealed class ClientConnection
     private OutputLimits _limits;
     private SubscriberPatience _patience;
     private readonly Lock _gate = new();
-    private readonly long _openedMicros = HostClock.MonotonicMicros;
     private TaskCompletionSource? _whenRested;
     private long _activeMicros = HostClock.MonotonicMicros;
     private long _inputBytes;
@@ -60,7 +58,6 @@ internal sealed class ClientConnection
     private long _unreadBytes; // of what came, those that the session has not taken
     private long _reads;
     private long _writes;
-    private int _replyBytesMax;
     private bool _waitsForAll;
     private long _refusingSinceMicros;
     private readonly CancellationTokenSource _ending = new();
@@ -93,6 +90,19 @@ internal sealed class ClientConnection
     internal EventLoop? Loop { get; }
 
     internal string EndReason => _endReason;
+
+    /// <summary>Null where the node has no ticks by which to notice a pause.</summary>
+    internal PauseCheck? Pause { private get; init; }
+
+    internal long OpenedMicros { get; } = HostClock.MonotonicMicros;
+
+    internal long ActiveMicros => Interlocked.Read(ref _activeMicros);
+
+    internal long UnreadBytes => Interlocked.Read(ref _unreadBytes);
+
+    internal int ReplyBytesMax { get; private set; }
+
+    internal long Descriptor => _connection.Features.Get<IConnectionSocketFeature>()?.Socket.Handle ?? -1;
 
     /// <summary>The client is gone, or is being sent away: what it asked for is not run any more.</summary>
     internal bool IsClosed => _closed || _endReason.Length > 0;
@@ -132,6 +142,14 @@ internal sealed class ClientConnection
             {
                 ReadResult read = await input.ReadAsync();
                 ReadOnlySequence<byte> bytes = read.Buffer;
+                if (!bytes.IsEmpty && Pause is { IsDue: true })
+                {
+                    input.AdvanceTo(bytes.Start);
+                    if (await Pause.WaitAndAdmit(_ending.Token))
+                        continue;
+                    End("it disconnected while this node was paused, so its waiting commands were dropped");
+                    return;
+                }
                 Take(ref bytes, out bool full, out close);
                 input.AdvanceTo(bytes.Start, full || close ? bytes.Start : bytes.End);
                 if (close || _isFinishing || IsClosed || (read.IsCompleted && bytes.IsEmpty))
@@ -306,38 +324,6 @@ internal sealed class ClientConnection
         _connection.Transport.Input.CancelPendingRead();
     }
 
-    /// <summary>
-    /// Takes no lock: CLIENT LIST asks from within another connection's lock, and two that list each other would wait for ever.
-    /// Each word it reads is whole by itself.
-    /// </summary>
-    internal ClientDescription Describe()
-    {
-        long now = HostClock.MonotonicMicros;
-        (long arrived, long free) = _session.Input;
-        return new ClientDescription(
-            Id, Address, _session.LocalAddress, _session.Name, (now - _openedMicros) / MicrosPerSecond, (now - Interlocked.Read(ref _activeMicros)) / MicrosPerSecond,
-            _session.Keyspace, (int)_session.Protocol, _session.LastCommand, _session.LibraryName, _session.LibraryVersion, WaitingBytes, Interlocked.Read(ref _unreadBytes) + arrived)
-        {
-            Descriptor = _connection.Features.Get<IConnectionSocketFeature>()?.Socket.Handle ?? -1,
-            User = _session.Login.UserText,
-            QueryFreeBytes = free,
-            ArgumentBytes = arrived,
-            ReplyBufferBytes = _session.Output.Capacity,
-            ReplyBytes = _session.Output.Length,
-            ReplyBytesMax = _replyBytesMax,
-            MemoryBytes = _session.BufferBytes + arrived + free,
-            NoEvict = _session.NoEvict,
-            NoTouch = _session.NoTouch,
-            IsBlocked = _session.IsWaiting,
-            Gathered = _session.Gathered,
-            IsMonitor = _session.Broker.Subscriber is { IsMonitor: true },
-            Channels = _session.Broker.Subscriber?.Channels ?? 0,
-            Patterns = _session.Broker.Subscriber?.Patterns ?? 0,
-            ShardChannels = _session.Broker.Subscriber?.ShardChannels ?? 0,
-            Tracking = _session.Broker.Subscriber?.Tracking,
-        };
-    }
-
     private bool IsSubscriber => _session.Broker is { Subscriber.IsListening: true };
 
     /// <summary>More waits for a subscriber than may.</summary>
@@ -406,7 +392,7 @@ internal sealed class ClientConnection
             return;
         Interlocked.Add(ref _outputBytes, length);
         _writes++;
-        _replyBytesMax = Math.Max(_replyBytesMax, length);
+        ReplyBytesMax = Math.Max(ReplyBytesMax, length);
         _sender.Send(output.Written);
         if (length > retainedBytesMax)
             output.Dispose();

@@ -20,6 +20,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     private static readonly byte[] Denied = Encoding.UTF8.GetBytes(TlsPort.Clients.Refusal(Exposure.Denial));
     private readonly ConcurrentDictionary<long, ConnectionContext> _early = new();
     private volatile ClientOpener? _open;
+    private PauseBarrier? _barrier;
     private volatile bool _isStopping;
 
     /// <summary>Whom the ports for clients take.</summary>
@@ -30,8 +31,9 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
     internal bool IsStopping => _isStopping;
 
     /// <summary>From now on clients are served, those that came too early included.</summary>
-    internal void Start(ClientOpener open)
+    internal void Start(ClientOpener open, PauseBarrier barrier)
     {
+        _barrier = barrier;
         _open = open;
         foreach ((_, ConnectionContext connection) in _early)
             connection.Transport.Input.CancelPendingRead();
@@ -52,6 +54,7 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
         long id = clients.NextId();
         if (_open is null && !await ServeEarly(connection, id, isOfCluster))
             return;
+        await _barrier!.WhenOpen(); // The current users decide whether a new connection has to log in.
         if (_isStopping)
         {
             await Farewell.Say(connection.Transport, MemcachedPort.InItsWords(connection, Stopping));

@@ -1,0 +1,45 @@
+using Torc.Base;
+using Torc.Node.Commands;
+using Torc.Node.Sessions;
+
+namespace Torc.Server.Hosting.Clients;
+
+/// <summary>
+/// Describes connections for CLIENT LIST. It takes no lock, because CLIENT LIST runs under the lock of its own
+/// connection and two clients that list each other would deadlock. Each value is read atomically by itself.
+/// </summary>
+internal static class ClientListing
+{
+    private const long MicrosPerSecond = 1_000 * Instant.MicrosPerMs;
+
+    internal static ClientDescription Describe(this ClientConnection client)
+    {
+        Session session = client.Session;
+        long now = HostClock.MonotonicMicros;
+        (long arrived, long free) = session.Input;
+        return new ClientDescription(
+            client.Id, client.Address, session.LocalAddress, session.Name,
+            (now - client.OpenedMicros) / MicrosPerSecond, (now - client.ActiveMicros) / MicrosPerSecond,
+            session.Keyspace, (int)session.Protocol, session.LastCommand, session.LibraryName, session.LibraryVersion,
+            client.WaitingBytes, client.UnreadBytes + arrived)
+        {
+            Descriptor = client.Descriptor,
+            User = session.Login.UserText,
+            QueryFreeBytes = free,
+            ArgumentBytes = arrived,
+            ReplyBufferBytes = session.Output.Capacity,
+            ReplyBytes = session.Output.Length,
+            ReplyBytesMax = client.ReplyBytesMax,
+            MemoryBytes = session.BufferBytes + arrived + free,
+            NoEvict = session.NoEvict,
+            NoTouch = session.NoTouch,
+            IsBlocked = session.IsWaiting,
+            Gathered = session.Gathered,
+            IsMonitor = session.Broker.Subscriber is { IsMonitor: true },
+            Channels = session.Broker.Subscriber?.Channels ?? 0,
+            Patterns = session.Broker.Subscriber?.Patterns ?? 0,
+            ShardChannels = session.Broker.Subscriber?.ShardChannels ?? 0,
+            Tracking = session.Broker.Subscriber?.Tracking,
+        };
+    }
+}

@@ -1,0 +1,96 @@
+using System.Net.Sockets;
+using Npgsql;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Memcached;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Users;
+
+/// <summary>What a node does with the commands that arrived while its process was stopped.</summary>
+public sealed class PausedNodeTests
+{
+    [SystemFact]
+    public void A_resumed_node_learns_the_current_users_before_it_runs_waiting_commands()
+    {
+        using TorcCluster cluster = TorcCluster.Start(3, "--storage=memory", "--partitions=8");
+        TorcNode paused = cluster[2];
+        using RespClient admin = cluster[0].Connect(), deleted = paused.Connect(), patient = paused.Connect();
+        admin.Text("ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all").ShouldBe("OK");
+        admin.Text("ACL", "SETUSER", "bob", "on", ">secret", "~*", "+@all").ShouldBe("OK");
+        deleted.Text("AUTH", "ada", "secret").ShouldBe("OK");
+        patient.Text("PING").ShouldBe("PONG");
+
+        paused.Process.Signal(Signals.Pause);
+        admin.Text("ACL", "DELUSER", "ada").ShouldBe("1"); // Answered once the paused node counts as down.
+        admin.Text("ACL", "SETUSER", "bob", "off").ShouldBe("OK");
+        admin.Text("ACL", "SETUSER", "default", ">secret").ShouldBe("OK");
+        Send(deleted, "INCR", "by-deleted");
+        Send(deleted, "ACL", "SETUSER", "ada", "on", ">secret", "~*", "+@all");
+        Send(patient, "ACL", "WHOAMI");
+        using RespClient disabled = paused.Connect(), stranger = paused.Connect();
+        Send(disabled, "AUTH", "bob", "secret");
+        Send(stranger, "INCR", "by-stranger");
+        paused.Process.Signal(Signals.Continue);
+
+        disabled.ReadReply().Text.ShouldStartWith("WRONGPASS");
+        stranger.ReadReply().Text.ShouldStartWith("NOAUTH");
+        deleted.IsClosedByNode().ShouldBeTrue();
+        patient.ReadReply().Text.ShouldBe("default");
+        admin.Text("EXISTS", "by-deleted", "by-stranger").ShouldBe("0");
+        admin.Call("ACL", "USERS").Items.Select(static user => user.Text).ShouldBe(["bob", "default"]);
+    }
+
+    [SystemFact]
+    public void A_resumed_node_drops_the_commands_of_clients_that_left_during_the_pause()
+    {
+        int ports = FreePorts.Take(2);
+        using TorcCluster cluster = TorcCluster.Start(
+            1, "--storage=memory", "--partitions=8", $"--memcached-port={ports}", $"--sql-port={ports + 1}");
+        TorcNode node = cluster[0];
+        using RespClient patient = node.Connect(), gone = node.Connect(), idle = node.Connect();
+        gone.Text("PING").ShouldBe("PONG");
+        idle.Text("PING").ShouldBe("PONG");
+        using NpgsqlConnection sql = OpenSql(ports + 1);
+        using (var create = new NpgsqlCommand("CREATE TABLE t (id int PRIMARY KEY, n int)", sql))
+            create.ExecuteNonQuery();
+
+        node.Process.Signal(Signals.Pause);
+        Send(patient, "INCR", "by-patient");
+        Send(gone, "INCR", "by-gone");
+        gone.Socket.Close();
+        using (RespClient neverAccepted = node.Connect())
+            Send(neverAccepted, "INCR", "by-never-accepted");
+        using (var memcached = new MemcachedClient(MemcachedClient.Connect(ports)))
+            memcached.Send("set by-memcached 0 0 1\r\n1");
+        using (var insert = new NpgsqlCommand("INSERT INTO t VALUES (1, 1)", sql) { CommandTimeout = 2 })
+            Should.Throw<NpgsqlException>(() => insert.ExecuteNonQuery()); // It times out and disconnects.
+        node.Process.Signal(Signals.Continue);
+
+        patient.ReadReply().Integer.ShouldBe(1);
+        Wait.UntilHolds(() => patient.Text("INFO", "clients")!.ShouldContain("connected_clients:2\r"));
+        using RespClient fresh = node.Connect();
+        foreach (RespClient halfClosing in (RespClient[])[idle, fresh])
+        {
+            Send(halfClosing, "SET", "after", "pause");
+            halfClosing.Socket.Shutdown(SocketShutdown.Send);
+            halfClosing.ReadReply().Text.ShouldBe("OK");
+        }
+        patient.Call("KEYS", "*").Items.Select(static key => key.Text).Order().ShouldBe(["after", "by-patient"]);
+    }
+
+    private static NpgsqlConnection OpenSql(int port)
+    {
+        var connection = new NpgsqlConnection(
+            $"Host=127.0.0.1;Port={port};Username=default;Pooling=false;Cancellation Timeout=-1;"
+            + "Server Compatibility Mode=NoTypeLoading");
+        connection.Open();
+        return connection;
+    }
+
+    private static void Send(RespClient client, params ReadOnlySpan<string> command)
+    {
+        client.Append(command);
+        client.Flush();
+    }
+}
