@@ -25,6 +25,7 @@ internal sealed record Caller(HttpContext Context, HttpCaller Login, CertifiedVi
                 IsLocal = Context.Connection.RemoteIpAddress is { } address && Exposure.IsLoopback(address)
                     && !headers.ContainsKey("Forwarded") && !headers.ContainsKey("X-Forwarded-For") && !headers.ContainsKey("X-Real-IP"),
                 HasCertificate = Certificate is not null,
+                IsFromNode = Certificate is { IsNode: true },
                 IsGuest = IsGuest,
             };
         }

@@ -96,6 +96,9 @@ internal sealed class CommandDoor(NodeHost host, INodeReport report, ClusterSurv
             return new NodeAnswer(node.Id, null, "A login by certificate counts for one node: log in with a password, or open that node's dashboard.");
         using var body = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(wish, DashboardJson.Default.CommandWish));
         body.Headers.Add(Visit.Mark, "1");
+        // Another node on this machine is reached over loopback, and must not take a remote visitor for a local one.
+        if (!caller.Visit.IsLocal)
+            body.Headers.Add("X-Forwarded-For", $"{caller.Context.Connection.RemoteIpAddress}");
         (NodeAnswer[]? answers, string problem) = await survey.Post(node, RunPath, body, caller.Context.Request.Headers.Authorization, DashboardJson.Default.NodeAnswerArray, cancelled);
         return answers is [{ } answer] && answer.Node == node.Id ? answer : new NodeAnswer(node.Id, null, answers is null ? problem : "another node answers at its address");
     }

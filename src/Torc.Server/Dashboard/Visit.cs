@@ -27,6 +27,12 @@ internal sealed record Visit
 
     internal bool HasCertificate { get; init; }
 
+    /// <summary>
+    /// The certificate belongs to a node. A node presents it when it forwards a visitor's request, so it satisfies the
+    /// port's demand for a certificate but proves nothing about the visitor.
+    /// </summary>
+    internal bool IsFromNode { get; init; }
+
     /// <summary>It would be let in without a password, or with any.</summary>
     internal required bool IsGuest { get; init; }
 
@@ -38,22 +44,27 @@ internal sealed record Visit
     /// <param name="isOpen">The node asks for no password.</param>
     internal string? Refusal(SettingValues settings, bool isOpen) => IsFromOtherSite ? "Commands are run for the dashboard's own page only."
         : settings.Get(DashboardSettings.Commands) == GuestChoice.Off ? "This node runs no commands for the dashboard: dashboard-commands is off."
-        : HasCertificate ? null
         : GuestRefusal(settings, isOpen, DashboardSettings.Commands);
 
     /// <summary>The same for a watcher. It needs no mark, which a browser's EventSource cannot send: it changes nothing, and another site cannot read the answer.</summary>
     internal string? WatchRefusal(SettingValues settings, bool isOpen) => settings.Get(DashboardSettings.Watch) == GuestChoice.Off ? "This node tells no keys over HTTP: http-watch is off."
         : !IsLocal && TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required && TlsSettings.ModeOf(settings, TlsSettings.Http) != TlsMode.Required
             ? $"Clients of this node have to use TLS, and the HTTP port does not ask for it: see {TlsSettings.Http.Name}."
-        : HasCertificate ? null
         : GuestRefusal(settings, isOpen, DashboardSettings.Watch);
 
     private string? GuestRefusal(SettingValues settings, bool isOpen, Setting<GuestChoice> guests)
     {
+        if (HasCertificate)
+            return IsFromNode ? PasswordlessRefusal(settings, guests) : null;
         if (TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required && settings.Get(TlsSettings.ClientCertificates) == CertificateDemand.Yes)
             return "Clients of this node have to show a certificate, and this browser has shown none. The HTTP port asks for one with tls-auth-http = optional.";
         if (isOpen && !IsLocal && settings.Get(TlsSettings.ProtectedMode) == SwitchChoice.On)
             return $"{Exposure.Denial}.";
+        return PasswordlessRefusal(settings, guests);
+    }
+
+    private string? PasswordlessRefusal(SettingValues settings, Setting<GuestChoice> guests)
+    {
         if (!IsGuest)
             return null;
         if (!IsLocal && settings.Get(guests) != GuestChoice.Any)

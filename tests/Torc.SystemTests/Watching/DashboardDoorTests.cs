@@ -67,6 +67,27 @@ public sealed class DashboardDoorTests : IDisposable
             Tool.Run("curl", ["-sS", "--noproxy", "*", "-X", "POST", "-H", "Torc-Dashboard: 1", "--cacert", files.Authority, .. proof, $"https://127.0.0.1:{cluster[0].HttpPort}/dashboard/login"]).ShouldSucceed().Output;
     }
 
+    [SystemFact]
+    public void A_node_certificate_does_not_make_a_remote_guest_local()
+    {
+        using var files = new CertificateSet();
+        using TorcCluster cluster = TorcCluster.Start(
+            1, ["--tls-http=optional", "--tls-auth-http=optional", .. files.NodeOptions(0)]);
+        string[] node = ["--cert", files.CertificateOf(1), "--key", files.KeyOf(1)];
+        string[] client = ["--cert", files.ClientCertificate, "--key", files.ClientKey];
+
+        AskRemotely("POST", "/dashboard/login", node).ShouldContain("dashboard-commands = any");
+        AskRemotely("GET", "/v1/watch", node).ShouldContain("http-watch = any");
+        AskRemotely("POST", "/dashboard/login", client).ShouldContain("\"user\":\"default\"");
+
+        string AskRemotely(string method, string path, string[] certificate) => Tool.Run(
+            "curl",
+            [
+                "-sS", "--noproxy", "*", "-X", method, "-H", "Torc-Dashboard: 1", "-H", "X-Forwarded-For: 192.0.2.1",
+                "--cacert", files.Authority, .. certificate, $"https://127.0.0.1:{cluster[0].HttpPort}{path}",
+            ]).ShouldSucceed().Output;
+    }
+
     private static (string, string) Login(string login) => ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}");
 
     private (int Code, string Text) Post(string body, params (string Name, string Value)[] headers)
