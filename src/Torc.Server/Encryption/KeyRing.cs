@@ -1,4 +1,5 @@
 using System.Buffers;
+using Torc.Base;
 using Torc.Server.Settings;
 
 namespace Torc.Server.Encryption;
@@ -34,10 +35,12 @@ internal sealed class KeyRing
     {
         var keys = new List<EncryptionKey>();
         bool writesClear = false;
-        string[] lines = text.Split('\n', StringSplitOptions.TrimEntries);
+        string[] lines = TextLines.Split(text);
         for (int index = 0; index < lines.Length; index++)
         {
-            string line = lines[index];
+            string line = lines[index].Trim();
+            if (line.StartsWith('#') && TextLines.CheckComment(line) is { } problem)
+                throw new SettingException($"line {index + 1} of {source}: {problem}.");
             if (line.Length == 0 || line[0] == '#')
                 continue;
             if (line == NoKey && keys.Count == 0)

@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Base;
 
 namespace Torc.Server.Settings;
 
@@ -44,9 +45,8 @@ internal static class SettingsFile
 
     internal static IEnumerable<SettingLine> Read(string path, string text)
     {
-        using var lines = new StringReader(text);
         int number = 0;
-        while (lines.ReadLine() is { } line)
+        foreach (string line in TextLines.Split(text))
         {
             number++;
             if (ReadLine(line, out string problem) is { } found)
@@ -72,22 +72,24 @@ internal static class SettingsFile
     private static string Rewrite(string text, IReadOnlyDictionary<string, string> values)
     {
         var missing = new SortedDictionary<string, string>(values.ToDictionary(), StringComparer.Ordinal);
-        string[] lines = text.Split('\n');
-        string lineEnd = lines[0].EndsWith('\r') ? "\r\n" : "\n";
+        string[] lines = TextLines.Split(text);
+        string lineEnd = lines.Length > 1 ? EndingOf(lines[0]) : "\n";
         for (int index = 0; index < lines.Length; index++)
         {
             if (ReadLine(lines[index], out _) is not { } found || SettingTable.Find(found.Name) is not { } setting || !missing.Remove(setting.Name, out string? value))
                 continue;
             string comment = found.Text.Comment.Length == 0 ? "" : " " + found.Text.Comment;
-            lines[index] = $"{setting.Name} = {ValueText.Write(value)}{comment}{(lines[index].EndsWith('\r') ? "\r" : "")}";
+            lines[index] = $"{setting.Name} = {ValueText.Write(value)}{comment}{EndingOf(lines[index])}";
         }
-        var rewritten = new StringBuilder(string.Join('\n', lines));
-        if (missing.Count > 0 && rewritten.Length > 0 && rewritten[^1] != '\n')
+        var rewritten = new StringBuilder(string.Concat(lines));
+        if (missing.Count > 0 && rewritten.Length > 0 && rewritten[^1] is not ('\n' or '\r'))
             rewritten.Append(lineEnd);
         foreach ((string name, string value) in missing)
             rewritten.Append(name).Append(" = ").Append(ValueText.Write(value)).Append(lineEnd);
         return rewritten.ToString();
     }
+
+    private static string EndingOf(string line) => line[line.AsSpan().TrimEnd("\r\n").Length..];
 
     /// <summary>Null when the line says nothing or, with a problem, cannot be read.</summary>
     private static SettingLine? ReadLine(string line, out string problem)
@@ -95,7 +97,10 @@ internal static class SettingsFile
         problem = "";
         string trimmed = line.Trim().Trim(Invisible).Trim();
         if (trimmed.Length == 0 || trimmed[0] == '#')
+        {
+            problem = CommentProblem(trimmed);
             return null;
+        }
         int nameEnd = 0;
         while (nameEnd < trimmed.Length && trimmed[nameEnd] != '=' && !char.IsWhiteSpace(trimmed[nameEnd]))
             nameEnd++;
@@ -109,6 +114,10 @@ internal static class SettingsFile
         if (problem.Length > 0)
             return null;
         bool isAfterSpace = !hasEquals || value.Length < rest.Length - 1;
-        return new SettingLine(0, trimmed[..nameEnd], ValueText.Read(value, isAfterSpace));
+        ValueText text = ValueText.Read(value, isAfterSpace);
+        problem = CommentProblem(text.Comment);
+        return problem.Length > 0 ? null : new SettingLine(0, trimmed[..nameEnd], text);
     }
+
+    private static string CommentProblem(string comment) => TextLines.CheckComment(comment) is { } why ? why + "." : "";
 }

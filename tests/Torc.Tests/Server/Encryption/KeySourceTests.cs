@@ -23,6 +23,15 @@ public sealed class KeySourceTests : IDisposable
         }
     }
 
+    [Fact]
+    public void A_comment_does_not_hide_the_current_key()
+    {
+        string previous = TestKeys.Text(0xcd);
+        KeyRing.Parse($"# current\r{Key}\n{previous}", "keys").Current!.Id.ShouldBe(TestKeys.Id(0xab));
+        Should.Throw<SettingException>(() => KeyRing.Parse($"# current\u2028{Key}\n{previous}", "keys"))
+            .Message.ShouldContain("line 1 of keys: the comment contains U+2028");
+    }
+
     [Theory]
     [InlineData("true", "the output of setting has no key")]
     [InlineData("echo; echo KEY0", "line 2 of the output of setting is no key")]

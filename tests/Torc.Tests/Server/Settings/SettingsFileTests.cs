@@ -85,6 +85,21 @@ public sealed class SettingsFileTests : IDisposable
         SettingSources.Read(None, None, Path).Get(SettingTable.RequirePass).ShouldBe("a # b");
     }
 
+    [Fact]
+    public void Rewriting_a_file_with_CR_line_endings_keeps_its_password()
+    {
+        File.WriteAllText(Path, "maxclients 5\rrequirepass secret\r");
+        SettingsFile.Save(Path, new Dictionary<string, string> { ["maxclients"] = "7", ["timeout"] = "9" });
+        File.ReadAllText(Path).ShouldBe("maxclients = 7\rrequirepass secret\rtimeout = 9\r");
+    }
+
+    [Theory]
+    [InlineData("# access")]
+    [InlineData("maxclients 5 # few")]
+    public void A_comment_cannot_hide_what_an_editor_shows_as_the_next_line(string line) =>
+        Should.Throw<SettingException>(() => Read($"port 7000\n{line}\u2028requirepass secret\n"))
+            .Message.ShouldContain("line 2: the comment contains U+2028");
+
     private SettingValues Read(string content)
     {
         File.WriteAllText(Path, content);
