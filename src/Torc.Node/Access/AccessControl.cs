@@ -55,6 +55,9 @@ public sealed class AccessControl(TorcNode node)
     /// <summary>The rules give <c>default</c> passwords of its own, or none at all: <c>requirepass</c> does not count.</summary>
     public bool IsPasswordOverruled => !Users.ByRules.Default.NeedsNoPassword;
 
+    /// <summary>The node's ACL file is in effect and lets clients in without a password.</summary>
+    public bool IsOpenByFile => File is not null && !Users.AreOfCluster && IsOpen;
+
     private UserTable OnlyDefault => new([User.Default(node.Commands)]);
 
     internal IUserFile? File { get; private set; }
@@ -69,8 +72,7 @@ public sealed class AccessControl(TorcNode node)
             IReadOnlyList<byte[]> passwords = node.Surroundings.Passwords;
             if (known is not null && known.Map == map && known.Passwords == passwords)
                 return known.Users;
-            ReadOnlyMemory<byte>? stored = _isRescued ? ReadOnlyMemory<byte>.Empty : map?.Users;
-            UsersInForce users = known is not null && known.Users.FollowFrom(stored, passwords) ? known.Users : new UsersInForce(stored, _isRescued ? OnlyDefault : _ofFile, passwords, node.Commands);
+            UsersInForce users = Resolve(map, passwords, known?.Users);
             Volatile.Write(ref _known, new Known(map, passwords, users));
             return users;
         }
@@ -80,11 +82,11 @@ public sealed class AccessControl(TorcNode node)
     public string? UseFile(IUserFile file)
     {
         File = file;
-        if (ReadFile(out string problem) is not { } users)
+        if (ReadFile(out string problem) is not { } content)
             return problem;
-        _ofFile = users;
+        _ofFile = content.Users;
         Volatile.Write(ref _known, null);
-        return null;
+        return content is { DefinesNoUser: true, IsBlank: false } && IsOpenByFile ? RuleText.NoUser(file.Name) : null;
     }
 
     /// <summary>Before the first session: the node knows only <c>default</c>, with all rights and its <c>requirepass</c>. Changes of users still change the cluster's, and leave that password out.</summary>
@@ -126,9 +128,22 @@ public sealed class AccessControl(TorcNode node)
     /// <summary>The password of a user who is not there is hashed too: the time does not tell which names exist.</summary>
     internal bool Accepts(User? user, ReadOnlySpan<byte> password) => (user ?? Users.Table.Default).Accepts(password) && user is not null;
 
+    /// <summary>The value of <see cref="Users"/> while this node uses the given map.</summary>
+    internal UsersInForce InForceUnder(ClusterMap map) => Resolve(map, node.Surroundings.Passwords, Users);
+
     /// <summary>Who would count here under a map.</summary>
     internal UsersInForce By(ClusterMap map) => new(map.Users, _ofFile, _isRescued ? [] : node.Surroundings.Passwords, node.Commands);
 
-    internal UserTable? ReadFile(out string problem) =>
-        File!.Read(out problem) is { } bytes && RuleText.TryRead(bytes, File.Name, node.Commands, NewHaveAllChannels, out UserTable? users, out problem) ? users : null;
+    /// <summary>Returns the users that the ACL file defines, or null and the problem.</summary>
+    internal UserFileContent? ReadFile(out string problem) => File!.Read(out problem) is { } bytes
+        ? RuleText.Read(bytes, File.Name, node.Commands, NewHaveAllChannels, out problem)
+        : null;
+
+    private UsersInForce Resolve(ClusterMap? map, IReadOnlyList<byte[]> passwords, UsersInForce? cached)
+    {
+        ReadOnlyMemory<byte>? stored = _isRescued ? ReadOnlyMemory<byte>.Empty : map?.Users;
+        return cached is not null && cached.FollowFrom(stored, passwords)
+            ? cached
+            : new UsersInForce(stored, _isRescued ? OnlyDefault : _ofFile, passwords, node.Commands);
+    }
 }

@@ -49,6 +49,11 @@ internal readonly record struct Denial(DenialReason Reason, int Place = 0)
         _ => $"NOPERM this user has no permissions to access one of the {Word}s used as arguments",
     };
 
+    /// <summary>For a command that uses all keys of a prefix.</summary>
+    public static string PrefixError(CommandSpec spec, KeyRights needed) =>
+        $"NOPERM this user has no permissions to {(needed == KeyRights.Read ? "read" : "change")} all keys of a prefix "
+        + $"that the '{spec.Name}' command uses";
+
     /// <summary>For a command between MULTI and EXEC that was allowed when it came.</summary>
     public string ErrorAtExec =>
         "NOPERM ACLs rules changed between the moment the transaction was accumulated and the EXEC call. This command is no longer allowed for the following reason: no permission to "

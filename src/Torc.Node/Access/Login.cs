@@ -48,6 +48,12 @@ public sealed class Login
     /// <summary>It waits for the answer to a change of users, which it gets even if its own user goes. Any thread may look.</summary>
     internal bool IsChangingUsers { get; set; }
 
+    /// <summary>
+    /// This connection disabled its own user. Unlike the user's other connections it may still change the cluster map,
+    /// so that a setup script can continue after <c>ACL SETUSER default off</c>.
+    /// </summary>
+    internal bool HasDisabledItself { get; set; }
+
     /// <summary>Takes over what has changed of the users. A connection whose user is gone has no rights any more, and ends.</summary>
     internal void Refresh()
     {
@@ -64,6 +70,18 @@ public sealed class Login
     {
         State state = Volatile.Read(ref _state);
         return state.IsIn ? users.Follow(state.User, state.Users.IsProvisional) : users.Table.Default;
+    }
+
+    /// <summary>
+    /// Returns a function that finds the current login among other users, or null where it is no longer valid.
+    /// A later AUTH on this connection does not affect the function.
+    /// </summary>
+    internal Func<UsersInForce, User?> Capture()
+    {
+        State state = _state;
+        if (state.IsIn)
+            return users => users.Follow(state.User, state.Users.IsProvisional);
+        return static users => users.Table.IsOpen ? users.Table.Default : null;
     }
 
     /// <summary>As a new connection.</summary>
@@ -154,7 +172,7 @@ public sealed class Login
         if (IsFree || User.MayUsePrefixWith(request.Spec, request.Arguments, prefix, needed))
             return true;
         NoteDenied(request, Origin, new Denial(DenialReason.Key), [.. prefix, (byte)'*']);
-        reply.Error($"NOPERM this user has no permissions to {(needed == KeyRights.Read ? "read" : "change")} all keys of a prefix that the '{request.Spec.Name}' command uses");
+        reply.Error(Denial.PrefixError(request.Spec, needed));
         return false;
     }
 
@@ -186,11 +204,12 @@ public sealed class Login
     private void Become(UsersInForce users, User user, bool isIn)
     {
         Volatile.Write(ref _state, new State(users, user, isIn));
+        HasDisabledItself &= !user.IsOn;
         IsIn = isIn || users.Table.IsOpen;
         IsFree = IsIn && user.MayAll && _access.Audit is null;
     }
 
-    private AuditRecord Record(Request request, CommandOrigin origin, string outcome) =>
+    internal AuditRecord Record(Request request, CommandOrigin origin, string outcome) =>
         new(_session.Now.WallMs, UserText, _session.Address, _session.Id, DenialLog.WordOf(origin), request.Spec.Name, outcome)
         {
             Arguments = request.Spec.IsAudited
@@ -198,5 +217,5 @@ public sealed class Login
                 : [],
         };
 
-    private static string Cut(ReadOnlySpan<byte> text) => text[..Math.Min(text.Length, DenialLog.SubjectBytesMax)].Text();
+    internal static string Cut(ReadOnlySpan<byte> text) => text[..Math.Min(text.Length, DenialLog.SubjectBytesMax)].Text();
 }

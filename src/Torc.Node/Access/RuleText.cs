@@ -1,8 +1,13 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Torc.Node.Commands;
 
 namespace Torc.Node.Access;
+
+/// <summary>What an ACL file defines.</summary>
+/// <param name="Users">Includes an unrestricted <c>default</c> user unless the file defines that user.</param>
+/// <param name="DefinesNoUser">The file has no <c>user</c> line.</param>
+/// <param name="IsBlank">The file has no comment either.</param>
+internal sealed record UserFileContent(UserTable Users, bool DefinesNoUser, bool IsBlank);
 
 /// <summary>Rules as people write them: as arguments of ACL SETUSER, and as the lines <c>user NAME RULE…</c> of a file.</summary>
 internal static class RuleText
@@ -44,24 +49,44 @@ internal static class RuleText
     /// <param name="name">What messages call it.</param>
     /// <param name="commands">Of the node.</param>
     /// <param name="newHasAllChannels">See <see cref="User.With"/>.</param>
-    /// <param name="users">With <c>default</c> as it is at first, unless the file has it.</param>
     /// <param name="problem">Of each line that has one. It shows no password.</param>
-    public static bool TryRead(ReadOnlySpan<byte> file, string name, CommandTable commands, bool newHasAllChannels, [NotNullWhen(true)] out UserTable? users, out string problem)
+    /// <returns>Null if there is a problem.</returns>
+    public static UserFileContent? Read(
+        ReadOnlySpan<byte> file, string name, CommandTable commands, bool newHasAllChannels, out string problem)
     {
+        if (file.Contains((byte)0))
+        {
+            problem = $"{name} contains NUL bytes, so it is UTF-16 or damaged. Save it as UTF-8.";
+            return null;
+        }
         var found = new Dictionary<string, User>(StringComparer.Ordinal);
         var problems = new StringBuilder();
-        string[] lines = Names.Of(file.StartsWith(Encoding.UTF8.Preamble) ? file[Encoding.UTF8.Preamble.Length..] : file).Split('\n');
+        string text = Names.Of(file.StartsWith(Encoding.UTF8.Preamble) ? file[Encoding.UTF8.Preamble.Length..] : file);
+        string[] lines = TextLines.Split(text);
         for (int line = 0; line < lines.Length; line++)
         {
-            string[] words = lines[line].Split([' ', '\t', '\r'], StringSplitOptions.RemoveEmptyEntries);
-            if (words is not ([] or [['#', ..], ..]) && ReadLine(words, found, commands, newHasAllChannels) is { } why)
+            string[] words = lines[line].Split([' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries);
+            string? why = words switch
+            {
+                [] => null,
+                [['#', ..], ..] => TextLines.CheckComment(Encoding.UTF8.GetString(Names.Bytes(lines[line]))),
+                _ => ReadLine(words, found, commands, newHasAllChannels),
+            };
+            if (why is not null)
                 problems.Append(name).Append(':').Append(line + 1).Append(": ").Append(why).Append(". ");
         }
+        problem = problems.ToString().TrimEnd();
+        if (problem.Length > 0)
+            return null;
+        bool definesNoUser = found.Count == 0;
         found.TryAdd(User.DefaultName, User.Default(commands));
-        users = problems.Length == 0 ? new UserTable(found.Values) : null;
-        problem = file.StartsWith(Encoding.Unicode.Preamble) || file.StartsWith(Encoding.BigEndianUnicode.Preamble) ? $"{name} is UTF-16. Save it as UTF-8." : problems.ToString().TrimEnd();
-        return users is not null;
+        return new UserFileContent(new UserTable(found.Values), definesNoUser, string.IsNullOrWhiteSpace(text));
     }
+
+    /// <summary>The error for a file without users that would open the node to everybody.</summary>
+    public static string NoUser(string name) =>
+        $"{name} defines no user, which would give every client all permissions. "
+        + "Add your users, or the line 'user default on nopass ~* &* +@all' if that is what you want.";
 
     private static string? ReadLine(string[] words, Dictionary<string, User> found, CommandTable commands, bool newHasAllChannels)
     {

@@ -70,7 +70,7 @@ public sealed class ChangeCoordinator
         else if (request.Wish is ClusterWish.RecoverVoters && isTakingOver)
             Report(request, ClusterRequestState.Refused, Texts.TakingOver); // It is judged by the map in use, and takes its place at once.
         else if (request.Wish is ClusterWish.RecoverVoters recovery)
-            return RecoverVoters(request, map, recovery.Lost, outbox);
+            return RefuseIfUnauthorized(request, map) ? null : RecoverVoters(request, map, recovery.Lost, outbox);
         else if (_waiting.Count < RequestsMax)
             _waiting.Enqueue(request);
         else
@@ -135,8 +135,18 @@ public sealed class ChangeCoordinator
             Report(request, ClusterRequestState.Refused, $"It may have been decided: look at another node. {why}");
     }
 
+    private bool RefuseIfUnauthorized(ClusterRequest request, ClusterMap map)
+    {
+        if (request.Wish.Authorize?.Invoke(map) is not { } error)
+            return false;
+        Report(request, ClusterRequestState.Refused, error);
+        return true;
+    }
+
     private void Propose(ClusterRequest request, ClusterMap map, Instant now)
     {
+        if (RefuseIfUnauthorized(request, map))
+            return;
         switch (request.Wish)
         {
             case ClusterWish.Change change when ScalingSteps.PlanOfOperator(map, change.Request) is var plan:

@@ -11,6 +11,12 @@ public sealed record ClusterRequest(long Number, ClusterWish Wish);
 
 public abstract record ClusterWish
 {
+    /// <summary>
+    /// Called for each map that the change is planned on. Returns the error if the users of that map do not allow the
+    /// change, or null. Unset for changes that no client asked for.
+    /// </summary>
+    public Func<ClusterMap, string?>? Authorize { get; init; }
+
     /// <summary>A change, planned when its turn comes.</summary>
     public sealed record Change(ChangeRequest Request) : ClusterWish;
 

@@ -12,6 +12,10 @@ internal static partial class UserMessages
     [LoggerMessage(403, LogLevel.Warning, "acl-rescue is on: the cluster's users do not count at this node. Mend them with ACL SETUSER or ACL LOAD, then start it again without")]
     internal static partial void Rescued(this ILogger log);
 
+    [LoggerMessage(404, LogLevel.Warning,
+        "{File} lets clients in without a password, as the user default. Add 'user default off' to require a login")]
+    internal static partial void UserFileLeavesNodeOpen(this ILogger log, string file);
+
     [LoggerMessage(402, LogLevel.Error, "lines of the audit are lost, and counted: {Problem}")]
     internal static partial void AuditNotWritten(this ILogger log, string problem);
 }

@@ -26,6 +26,8 @@ internal sealed class UsersHost : IDisposable
             access.Rescue();
             log.Rescued();
         }
+        if (access.IsOpenByFile)
+            log.UserFileLeavesNodeOpen(file);
         if (access.IsFileOverruled)
             log.UserFileOverruled(file);
         if (access.IsPasswordOverruled && settings.Passwords.Count > 0)

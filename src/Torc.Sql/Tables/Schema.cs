@@ -43,7 +43,7 @@ internal sealed class Schema(ISqlHost host, Store store)
             return indexed;
         if (_looks.TryGetValue(name, out (Table Table, long AtMicros) look) && host.MonotonicMicros - look.AtMicros < LookLifeMicros)
             return look.Table;
-        byte[] prefix = Store.Word(name[^1] == '*' ? name[..^1] : char.IsLetterOrDigit(name[^1]) ? name + ":" : name);
+        byte[] prefix = TableNames.PrefixOf(name);
         if ((Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { })) ?? SeriesRows.Look(name, prefix, store)) is not { } table)
             return null;
         if (_looks.Count == LooksMax)

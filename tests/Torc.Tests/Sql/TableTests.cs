@@ -162,6 +162,24 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
+    public void A_user_who_may_only_read_a_prefix_cannot_change_its_table_for_others()
+    {
+        _sql.Run("CREATE TABLE item (id int PRIMARY KEY, name text); CREATE TABLE empty (id int PRIMARY KEY)");
+        Redis("HSET item:1 name cup colour red", "HSET loose:1 colour red", "ACL SETUSER clerk on >secret +@all %R~*");
+        _cluster[0].Call("AUTH", "clerk", "secret").ShouldBe("+OK");
+
+        _sql.Run("ALTER TABLE item ADD COLUMN colour int").ShouldBe("42501");
+        _sql.Run("CREATE TABLE loose (id int PRIMARY KEY, colour int)").ShouldBe("42501");
+        _sql.Run("DROP TABLE empty").ShouldBe("42501");
+        _sql.Run("CREATE TABLE report (id int PRIMARY KEY, colour text) WITH (prefix = 'item:')")
+            .ShouldBe("CREATE TABLE");
+        _sql.Run("SELECT (SELECT count(*) FROM item), (SELECT count(*) FROM loose)").ShouldBe("1|1");
+
+        _cluster.Ask(1, "ACL SETUSER clerk %W~item:*").ShouldBe("+OK");
+        _sql.Run("ALTER TABLE item ADD COLUMN colour text").ShouldBe("ALTER TABLE");
+    }
+
+    [Fact]
     public void Bytes_that_are_no_scan_are_refused()
     {
         Redis("FT.CREATE i PREFIX 1 k SCHEMA n NUMERIC t TAG", "HSET k1 n 1 t a");

@@ -2,6 +2,7 @@ using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Core.Scaling;
+using Torc.Node.Access;
 using Torc.Node.Commands.Policies;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
@@ -88,7 +89,14 @@ internal static class ChangeCommands
     private static void OnChange(in SessionContext context)
     {
         if (TryPlan(context, 1, out ChangeRequest change, out PlacementPlan plan))
-            WritePlan(context, plan, context.Surroundings.AskForChange(new ClusterWish.Change(change)));
+            WritePlan(context, plan, Ask(context, new ClusterWish.Change(change)));
+    }
+
+    /// <summary>Returns the number of the request.</summary>
+    private static long Ask(in SessionContext context, ClusterWish wish)
+    {
+        var authorization = new MapAuthorization(context.Session, context.Request);
+        return context.Surroundings.AskForChange(wish with { Authorize = authorization.Check });
     }
 
     /// <summary>The map by which changes can be asked for. A node that was removed knows an old one, by which nothing is to be planned.</summary>
@@ -106,7 +114,7 @@ internal static class ChangeCommands
         if (!TryMap(context, out ClusterMap map))
             return;
         if (map.IsChanging)
-            context.Reply.Integer(context.Surroundings.AskForChange(new ClusterWish.Cancel()));
+            context.Reply.Integer(Ask(context, new ClusterWish.Cancel()));
         else
             context.Reply.Error("ERR no change is under way"u8);
     }
@@ -116,7 +124,7 @@ internal static class ChangeCommands
         if (!TryMap(context, out _))
             return;
         if (ChangeArguments.NodeIds(context.Arguments, 2, out string problem) is { } lost)
-            context.Reply.Integer(context.Surroundings.AskForChange(new ClusterWish.RecoverVoters(lost)));
+            context.Reply.Integer(Ask(context, new ClusterWish.RecoverVoters(lost)));
         else
             context.Reply.Error(problem);
     }

@@ -1,3 +1,5 @@
+using Torc.Core.Maps;
+using Torc.Node.Access;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
 
@@ -17,6 +19,7 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
     private long _request, _startedMicros;
     private bool _isDecided;
     private ulong _epoch;
+    private MapAuthorization? _authorization;
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
@@ -29,9 +32,16 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
     protected void Ask(PlanContext context, ClusterWish wish)
     {
         _startedMicros = context.Session.Now.MonotonicMicros;
-        _request = context.Session.Surroundings.AskForChange(wish);
+        _authorization = new MapAuthorization(context.Session, context.Call, PrefixRights);
+        _request = context.Session.Surroundings.AskForChange(wish with { Authorize = _authorization.Check });
         Wait(context);
     }
+
+    /// <summary>The users of the map that the change was to follow did not allow it.</summary>
+    protected bool IsDenied => _authorization?.Error is not null;
+
+    /// <summary>The rights on key prefixes that the command needs to change this map. Any thread may call it.</summary>
+    protected virtual IEnumerable<PrefixRight> PrefixRights(ClusterMap map) => [];
 
     /// <summary>Writes the answer, now that all nodes go by the change.</summary>
     protected virtual void OnDone(PlanContext context) => context.Reply.Ok();
@@ -50,7 +60,9 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
         if (_epoch == 0 && _isDecided)
             _epoch = view.Map!.Epoch; // reports of one turn are there before its map is
         _isDecided |= report is { State: ClusterRequestState.Decided };
-        if (report is { State: ClusterRequestState.Refused })
+        if (_authorization!.Error is { } denial)
+            context.Reply.Error(denial);
+        else if (report is { State: ClusterRequestState.Refused })
             OnRefused(context, report.Text);
         else if (_epoch > 0 && !IsAnyBehind(view))
             OnDone(context);

@@ -1,15 +1,22 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using System.Text.Unicode;
 using Torc.Core.Maps;
+using Torc.Node.Access;
 using Torc.Node.Commands.Cluster;
 using Torc.Node.Control;
 using Torc.Node.Indexes;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
+using Torc.Search.Rows;
 
 namespace Torc.Node.Commands.Search;
 
 /// <summary>A command that changes the indexes of the cluster. It is applied to those of the map that it is to follow, so changes through several nodes at once lose nothing.</summary>
+/// <remarks>
+/// Adding an index or an alias requires read access to the index's prefixes. Changing what an existing name returns
+/// affects every other user of that name, so it also requires write access.
+/// </remarks>
 internal abstract class IndexChange() : MapPlan("the indexes")
 {
     private volatile string? _error; // the control plane writes it
@@ -18,7 +25,8 @@ internal abstract class IndexChange() : MapPlan("the indexes")
     public sealed override void Start(PlanContext context)
     {
         _indexes = context.Session.Node.Indexes;
-        if (TryPrepare(context) && Next(context.Session.View.Map!) is not null)
+        ClusterMap map = context.Session.View.Map!;
+        if (TryPrepare(context) && TryAdmit(context, map) && Next(map) is not null)
         {
             Ask(context, new ClusterWish.ChangeIndexes(Next));
             return;
@@ -36,6 +44,18 @@ internal abstract class IndexChange() : MapPlan("the indexes")
     /// <param name="epoch">Of the map that is to have it.</param>
     protected abstract IndexCatalog? Apply(IndexCatalog catalog, ulong epoch);
 
+    /// <summary>The rights that the command needs to change this catalog. Any thread may call it.</summary>
+    protected abstract IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog);
+
+    protected sealed override IEnumerable<PrefixRight> PrefixRights(ClusterMap map) => RightsNeeded(_indexes.Of(map));
+
+    protected static IEnumerable<PrefixRight> ToRead(IndexDefinition? index) =>
+        index?.Prefixes.Select(static prefix => new PrefixRight(prefix, KeyRights.Read)) ?? [];
+
+    /// <summary>Reading and writing are listed separately because different key patterns may grant them.</summary>
+    protected static IEnumerable<PrefixRight> ToChange(IndexDefinition? index) =>
+        ToRead(index).Concat(ToRead(index).Select(static right => right with { Needed = KeyRights.Write }));
+
     protected IndexCatalog? Refuse(string error)
     {
         _error = error;
@@ -49,6 +69,9 @@ internal abstract class IndexChange() : MapPlan("the indexes")
         else
             base.OnRefused(context, why);
     }
+
+    private bool TryAdmit(PlanContext context, ClusterMap map) => PrefixRights(map).All(
+        right => context.Session.Login.TryAdmitPrefix(context.Call, right.Prefix, right.Needed, context.Reply));
 
     private byte[]? Next(ClusterMap map)
     {
@@ -74,8 +97,18 @@ internal sealed class CreateIndex : IndexChange
         else if (!IndexDefinition.TryParse(context.Arguments, out _definition, out string? error))
             context.Reply.Error(error);
         else
-            return NamedIndex.IsAllowed(context.Session, context.Call, _definition, context.Reply);
+            return true;
         return false;
+    }
+
+    /// <summary>An index named after its own prefix replaces the table that SQL derives from those keys.</summary>
+    protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog)
+    {
+        byte[] table = TableNames.PrefixOf(_definition!.Name);
+        byte[] name = Encoding.UTF8.GetBytes(_definition.Name);
+        bool replacesTable = catalog.Find(_definition.Name) is null
+            && _definition.Prefixes.Any(prefix => prefix.AsSpan().StartsWith(table) || prefix.SequenceEqual(name));
+        return replacesTable ? ToChange(_definition) : ToRead(_definition);
     }
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
@@ -91,12 +124,16 @@ internal abstract class ChangeOfIndex(int at = 1) : IndexChange
     private IndexEntry? _named;
     private string _unknown = "";
 
+    protected IndexDefinition Named => _named!.Definition;
+
     protected override bool TryPrepare(PlanContext context)
     {
         _unknown = NamedIndex.UnknownError(context.Call.Spec, context.Arguments[at]);
         _named = NamedIndex.Find(context.Session, context.Call, context.Reply, at);
         return _named is not null;
     }
+
+    protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) => ToChange(Named);
 
     protected sealed override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
         catalog.Indexes.GetValueOrDefault(_named!.Name) is { } index && index.Birth == _named.Birth ? Apply(catalog, index, epoch) : Refuse(_unknown);
@@ -147,8 +184,13 @@ internal sealed class SetAlias(bool replaces) : ChangeOfIndex(at: 2)
             return false;
         }
         _alias = name.Text();
-        IndexEntry? before = replaces ? NamedIndex.CatalogOf(context.Session).Find(_alias) : null;
-        return base.TryPrepare(context) && (before is null || NamedIndex.IsAllowed(context.Session, context.Call, before.Definition, context.Reply));
+        return base.TryPrepare(context);
+    }
+
+    protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog)
+    {
+        IndexEntry? before = replaces && catalog.Aliases.ContainsKey(_alias) ? catalog.Find(_alias) : null;
+        return before?.Name == Named.Name ? ToRead(Named) : ToRead(Named).Concat(ToChange(before?.Definition));
     }
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch) =>
@@ -166,8 +208,11 @@ internal sealed class DeleteAlias : IndexChange
     protected override bool TryPrepare(PlanContext context)
     {
         _alias = context.Arguments[1].Text();
-        return NamedIndex.CatalogOf(context.Session).Find(_alias) is not { } index || NamedIndex.IsAllowed(context.Session, context.Call, index.Definition, context.Reply);
+        return true;
     }
+
+    protected override IEnumerable<PrefixRight> RightsNeeded(IndexCatalog catalog) =>
+        ToChange(catalog.Aliases.ContainsKey(_alias) ? catalog.Find(_alias)?.Definition : null);
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, ulong epoch) =>
         catalog.Aliases.ContainsKey(_alias) ? catalog with { Aliases = catalog.Aliases.Remove(_alias) } : Refuse("Alias does not exist");

@@ -21,7 +21,8 @@ internal static class NamedIndex
     }
 
     /// <summary>False: the error is written.</summary>
-    public static bool IsAllowed(Session session, Request call, IndexDefinition definition, ByteWriter reply, KeyRights needed = KeyRights.Read) =>
+    private static bool IsAllowed(
+        Session session, Request call, IndexDefinition definition, ByteWriter reply, KeyRights needed) =>
         session.Login.IsFree || definition.Prefixes.All(prefix => session.Login.TryAdmitPrefix(call, prefix, needed, reply));
 
     /// <summary>Clients look for these words, which differ by command in Redis.</summary>

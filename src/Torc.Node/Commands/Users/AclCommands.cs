@@ -184,7 +184,7 @@ internal static class AclCommands
         AccessControl access = context.Session.Node.Access;
         UserTable users = access.Users.ByRules;
         byte[] text = RuleText.Write(users);
-        bool isReadBack = RuleText.TryRead(text, "", context.Table, access.NewHaveAllChannels, out UserTable? read, out _)
+        bool isReadBack = RuleText.Read(text, "", context.Table, access.NewHaveAllChannels, out _)?.Users is { } read
             && read.All.SelectMany(static user => user.StoredRules).SequenceEqual(users.All.SelectMany(static user => user.StoredRules));
         string? problem = access.File is null ? NoFile
             : !isReadBack ? "a file cannot say all of these users: a name is empty, a pattern in a selector has quotes or ends with a parenthesis, or a first argument has a space. ACL LIST shows them"

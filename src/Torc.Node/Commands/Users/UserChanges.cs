@@ -10,6 +10,8 @@ namespace Torc.Node.Commands.Users;
 internal abstract class UserChange() : MapPlan("the users")
 {
     private volatile string? _error; // the control plane writes it
+    private volatile bool _disablesCaller;
+    private string _caller = "";
 
     protected AccessControl Access { get; private set; } = null!;
 
@@ -18,6 +20,7 @@ internal abstract class UserChange() : MapPlan("the users")
     public sealed override void Start(PlanContext context)
     {
         (Access, Commands) = (context.Session.Node.Access, context.Session.Node.Commands);
+        _caller = context.Session.Login.UserName;
         _error = Prepare(context.Arguments);
         if (_error is not null || Next(context.Session.View.Map!) is null)
         {
@@ -48,14 +51,19 @@ internal abstract class UserChange() : MapPlan("the users")
 
     protected sealed override void Finish(PlanContext context)
     {
-        context.Session.Login.Refresh();
-        context.Session.Login.IsChangingUsers = false;
+        Login login = context.Session.Login;
+        login.Refresh();
+        login.HasDisabledItself |= _disablesCaller && !IsDenied && !login.User.IsOn;
+        login.IsChangingUsers = false;
         context.Finish();
     }
 
     private byte[]? Next(ClusterMap map)
     {
-        byte[]? users = Apply(Access.By(map), map.Epoch + 1, out string? error)?.Encode();
+        UsersInForce before = Access.By(map);
+        UserTable? after = Apply(before, map.Epoch + 1, out string? error);
+        _disablesCaller = before.ByRules.Find(_caller) is { IsOn: true } && after?.Find(_caller) is { IsOn: false };
+        byte[]? users = after?.Encode();
         _error = users is { Length: > ClusterMap.UsersBytesMax } ? $"all users together may take {ClusterMap.UsersBytesMax} bytes of rules. Delete some, or give them fewer patterns" : error;
         return _error is null ? users : null;
     }
@@ -117,7 +125,7 @@ internal sealed class DeleteUsers : UserChange
 /// <summary>The file of the node that is asked replaces all users of the cluster. Connections of users who stay go on, with their new rights.</summary>
 internal sealed class LoadUsers : UserChange
 {
-    private UserTable? _ofFile;
+    private UserFileContent? _ofFile;
 
     protected override string? Prepare(CommandBuffer arguments)
     {
@@ -129,7 +137,13 @@ internal sealed class LoadUsers : UserChange
 
     protected override UserTable? Apply(UsersInForce users, ulong birth, out string? error)
     {
+        if (_ofFile!.DefinesNoUser && !users.ByRules.IsOpen)
+        {
+            error = RuleText.NoUser(Access.File!.Name);
+            return null;
+        }
         error = null;
-        return new UserTable(_ofFile!.All.Select(user => user.BornAt(users.ByRules.Find(user.Name)?.Birth ?? birth)));
+        return new UserTable(
+            _ofFile.Users.All.Select(user => user.BornAt(users.ByRules.Find(user.Name)?.Birth ?? birth)));
     }
 }

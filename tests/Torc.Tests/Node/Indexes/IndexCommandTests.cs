@@ -205,4 +205,26 @@ public sealed class IndexCommandTests
         _cluster.Ask(1, "FT.CREATE all SCHEMA t TAG").StartsWith("-NOPERM", StringComparison.Ordinal).ShouldBe(rule != "~*");
         _cluster.Ask(1, "FT.DROPINDEX i DD").ShouldStartWith(deletes ? "+OK" : "-NOPERM");
     }
+
+    [Theory]
+    [InlineData("FT.ALTER i SCHEMA ADD t AS u NUMERIC")]
+    [InlineData("FT.SYNUPDATE i group odd even")]
+    [InlineData("FT.DROPINDEX i")]
+    [InlineData("FT.DROP i KEEPDOCS")]
+    [InlineData("FT.ALIASDEL a")]
+    [InlineData("FT.ALIASUPDATE a mine")]
+    [InlineData("FT.CREATE d PREFIX 1 d: SCHEMA t NUMERIC")]
+    public void Changing_what_others_see_requires_the_right_to_write_the_prefixes(string command)
+    {
+        _cluster.Ask(0, "FT.ALIASADD a i").ShouldBe("+OK");
+        _cluster.Ask(0, "ACL SETUSER reader on nopass %R~d:* +@all").ShouldBe("+OK");
+        _cluster.Ask(1, "AUTH reader any").ShouldBe("+OK");
+        _cluster.Ask(1, "FT.CREATE mine PREFIX 1 d: SCHEMA t TAG").ShouldBe("+OK");
+        _cluster.Ask(1, "FT.ALIASUPDATE new mine").ShouldBe("+OK");
+
+        _cluster.Ask(1, command).ShouldStartWith("-NOPERM this user has no permissions to change all keys of a prefix");
+
+        _cluster.Call(0, "ACL", "SETUSER", "reader", $"(~d:* +{command.Split(' ')[0]})").ShouldBe("+OK");
+        _cluster.Ask(1, command).ShouldBe("+OK");
+    }
 }
