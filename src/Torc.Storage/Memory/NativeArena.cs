@@ -61,6 +61,7 @@ public sealed unsafe class NativeArena : IDisposable
             if (_slots[slot] == null)
                 return false;
             MappedBytes += SlotBytes;
+            NativeBalance.Add(SlotBytes);
         }
         if (!_free.Remove(slot))
             _slotsSeen++;
@@ -150,6 +151,7 @@ public sealed unsafe class NativeArena : IDisposable
         MemoryMap.Unmap(_slots[slot], SlotBytes);
         _slots[slot] = null;
         MappedBytes -= SlotBytes;
+        NativeBalance.Add(-SlotBytes);
     }
 
     // The old table is left as it is: a Populate on another thread may still read it, and finds the same pointers.

@@ -19,6 +19,7 @@ internal sealed unsafe class NativeBuffer : IDisposable
         _start = IsMapped ? MemoryMap.Map(bytes, NativeArena.HugePageBytes) : (byte*)NativeMemory.AllocZeroed((nuint)Math.Max(bytes, 1));
         if (_start == null)
             throw new InsufficientMemoryException($"The system has no {bytes} bytes left.");
+        NativeBalance.Add(bytes);
     }
 
     public long Length { get; }
@@ -47,5 +48,6 @@ internal sealed unsafe class NativeBuffer : IDisposable
         else
             NativeMemory.Free(_start);
         _start = null;
+        NativeBalance.Add(-Length);
     }
 }
