@@ -18,6 +18,7 @@ using Torc.Simulator.Policies;
 using Torc.Simulator.Time;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
+using Torc.Storage.Memory;
 
 namespace Torc.Simulator.Runs;
 
@@ -112,6 +113,7 @@ public sealed class SimulationRun
 
     public static RunResult Run(RunPlan plan)
     {
+        long nativeBytes = NativeBalance.BytesOfThread;
         var run = new SimulationRun(plan);
         try
         {
@@ -123,6 +125,8 @@ public sealed class SimulationRun
             run._violations.Add(new Violation(0, $"at {run._queue.NowMicros} us: {failure.GetType().Name}: {failure.Message}\n{failure.StackTrace}"));
         }
         run.StopMachines();
+        if (NativeBalance.BytesOfThread - nativeBytes is not 0 and long leaked)
+            run._violations.Add(new Violation(0, $"the run leaked {leaked} bytes of native memory"));
         return run.MakeResult();
     }
 

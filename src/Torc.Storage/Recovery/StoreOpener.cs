@@ -62,9 +62,17 @@ internal static class StoreOpener
         ShardStore store = Assemble(options, ReachedFile.Open(disk, logId), logId, survey.SequenceMax + 1, now, (segments, partitions, edited) => Fill(options, segments, partitions, edited, cut.Kept, missing, logId, report), supply,
             (segments, log) => StartRun(disk, options, segments, supply, log));
         report.Records = store.Statistics.Records;
-        if (cut.LastWitness != null)
-            DismissWitness(disk, cut.LastWitness, isSucceeded: store.HasActiveSegment);
-        return store;
+        try
+        {
+            if (cut.LastWitness != null)
+                DismissWitness(disk, cut.LastWitness, isSucceeded: store.HasActiveSegment);
+            return store;
+        }
+        catch
+        {
+            store.Dispose();
+            throw;
+        }
     }
 
     private static ulong NewLogId(StorageOptions options, Instant now) =>
@@ -210,11 +218,24 @@ internal static class StoreOpener
         var partitions = new PartitionTable(new BucketArena(options.DirectoryBytesMax), segments);
         var limit = new MemoryLimit(options, segments, partitions.Buckets);
         var edited = new EditedRows(options, segments, new LargeRows(options, segments, partitions, limit));
-        fill(segments, partitions, edited);
-        MemoryBudget? budget = options.Mode == StorageMode.Memory ? new MemoryBudget(limit) : null;
-        var log = new LogTail(segments, supply, options, limit, budget, reached, logId, run, run * options.SegmentBytes, now);
-        start ??= (table, tail) => StartRun(disk: null!, options, table, supply, tail);
-        start(segments, log);
-        return new ShardStore(options, segments, supply, limit, budget, partitions, log, edited);
+        try
+        {
+            fill(segments, partitions, edited);
+            MemoryBudget? budget = options.Mode == StorageMode.Memory ? new MemoryBudget(limit) : null;
+            long startOffset = run * options.SegmentBytes;
+            var log = new LogTail(segments, supply, options, limit, budget, reached, logId, run, startOffset, now);
+            start ??= (table, tail) => StartRun(disk: null!, options, table, supply, tail);
+            start(segments, log);
+            return new ShardStore(options, segments, supply, limit, budget, partitions, log, edited);
+        }
+        catch
+        {
+            // No store owns the native memory yet, and the garbage collector does not free it.
+            edited.Dispose();
+            partitions.Dispose();
+            segments.Dispose();
+            reached?.Dispose();
+            throw;
+        }
     }
 }

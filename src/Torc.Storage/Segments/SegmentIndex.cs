@@ -89,12 +89,20 @@ internal sealed unsafe class SegmentIndex : IDisposable
     {
         if (length is < HeaderBytes or > int.MaxValue)
             return null;
-        var file = new NativeBuffer((int)length);
         using IDiskFile opened = disk.Open(name);
-        SegmentIndex? index = opened.Read(0, file.Span) == DiskOutcome.Done ? TryDecode(file, logId, sequence, segmentBytes) : null;
-        if (index == null)
-            file.Dispose();
-        return index;
+        var file = new NativeBuffer((int)length);
+        SegmentIndex? index = null;
+        try
+        {
+            if (opened.Read(0, file.Span) == DiskOutcome.Done)
+                index = TryDecode(file, logId, sequence, segmentBytes);
+            return index;
+        }
+        finally
+        {
+            if (index == null)
+                file.Dispose();
+        }
     }
 
     public ReadOnlySpan<byte> File => _file.Span;

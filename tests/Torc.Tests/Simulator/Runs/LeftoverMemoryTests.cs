@@ -1,0 +1,44 @@
+using System.Runtime.CompilerServices;
+using Torc.Simulator.Faults;
+using Torc.Simulator.Runs;
+using Torc.Storage.Memory;
+
+namespace Torc.Tests.Simulator.Runs;
+
+/// <summary>One process runs hundreds of seeds, so a finished run must leave no memory behind.</summary>
+public sealed class LeftoverMemoryTests
+{
+    private const long DurationMicros = 4_000_000;
+
+    [Fact]
+    public void A_run_with_crashes_leaves_no_node_and_no_native_memory_behind()
+    {
+        long before = NativeBalance.BytesOfThread;
+
+        WeakReference options = RunWithCrashes();
+        GC.Collect();
+
+        (NativeBalance.BytesOfThread - before).ShouldBe(0);
+        options.IsAlive.ShouldBeFalse("a static field or a pool still refers to a node of the run");
+    }
+
+    /// <summary>Returns the options of the nodes, which stay reachable for as long as any node does.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static WeakReference RunWithCrashes()
+    {
+        var settings = new RunSettings
+        {
+            Node = new(),
+            Faults = new FaultOptions
+            {
+                Kinds = [FaultKind.Kill, FaultKind.PowerLoss, FaultKind.SyncFailure],
+                IntervalMeanMicros = 200_000,
+                DurationMicrosMax = 300_000,
+            },
+        };
+        RunResult result = SimulationRun.Run(RunPlan.Of(1, settings, DurationMicros));
+        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+        result.Faults.GetValueOrDefault(FaultKind.Kill).ShouldBePositive();
+        return new WeakReference(settings.Node);
+    }
+}
