@@ -150,6 +150,9 @@ internal sealed class SetFinisher(Shard shard, ChangeSet set, Request? client) :
     {
         shard.Sets.Forget(set.Name);
         Send(shard, SetStep.Drop, set);
+        // A former replica that handed the batch over is no member. It would retry forever, renewing the promises.
+        if (client is { Session: null, Owner: null } && !shard.View.Map!.IsMember(set.Partition, client.OriginNode))
+            ChangeSetMessage.Write(shard.Outbox.Immediate(client.OriginNode), 0, SetStep.Drop, set);
     }
 
     /// <summary>To all other copies. Nobody waits for what they say.</summary>
