@@ -61,7 +61,10 @@ public sealed class FloorAgreement
 
     public FloorStep Step { get; private set; } = FloorStep.Close;
 
-    /// <summary>Every replica has the floor.</summary>
+    /// <summary>The attempt finishes after this step.</summary>
+    public FloorStep LastStep { get; init; } = FloorStep.Raise;
+
+    /// <summary>The last step is done; after <see cref="FloorStep.Raise"/> every replica has the floor.</summary>
     public bool IsFinished { get; private set; }
 
     public bool HasFailed { get; private set; }
@@ -87,7 +90,7 @@ public sealed class FloorAgreement
         if (_done.Count < Asked.Count)
             return false;
         _done.Clear();
-        IsFinished = Step == FloorStep.Raise;
+        IsFinished = Step == LastStep;
         if (!IsFinished)
             Step++;
         return !IsFinished;

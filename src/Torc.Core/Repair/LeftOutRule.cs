@@ -4,11 +4,27 @@ using Torc.Core.Replication;
 namespace Torc.Core.Repair;
 
 /// <summary>
-/// Without whom a garbage floor may be agreed, in a cache that would else fill with the deletes of evicted keys. A replica that was left out stops counting when it meets the floor,
-/// and drops what only it has below it.
+/// Which nodes a garbage floor may be agreed without: nodes that the operator has declared gone, and any unavailable
+/// node of a cache that would otherwise fill with the tombstones of evicted keys. A replica that was left out stops
+/// counting when it meets the floor, and drops what only it has below it.
 /// </summary>
 public static class LeftOutRule
 {
+    /// <summary>
+    /// Counter bits that mark the stamp of an agreement without gone nodes. The log stores only stamps, so this is
+    /// how a replica knows after a restart that some node did not promise to stay above one. The value is persisted.
+    /// </summary>
+    private const ulong WithoutGoneMark = 0xFF00;
+
+    /// <summary>The highest unmarked stamp of a millisecond.</summary>
+    public static ulong LastUnmarked(long wallMs) =>
+        ((ulong)wallMs << Clocks.Version.CounterBits) + WithoutGoneMark - 1;
+
+    /// <summary>The marked stamp that follows <see cref="LastUnmarked"/> for the replica at an index.</summary>
+    public static ulong MarkedAfter(ulong lastUnmarked, int replica) => lastUnmarked + 1 + (ulong)replica;
+
+    public static bool IsWithoutGone(ulong stamp) => (stamp & WithoutGoneMark) == WithoutGoneMark;
+
     /// <summary>A majority of the replicas takes part: any two agreements, and each agreement and each quorum, have a replica in common.</summary>
     public static bool LeavesMajority(ClusterMap map, int partition, ReadOnlySpan<ushort> leftOut) =>
         map.Level >= ClusterLevel.FloorsOfMajorities && Count(map, partition, leftOut, dataCentre: null) <= Levels.LeftOutByQuorum(map.ReplicasOf(partition).Length);

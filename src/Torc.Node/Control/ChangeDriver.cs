@@ -18,6 +18,9 @@ public static class ChangeDriver
         /// <summary>The node told last that it keeps writes for nodes that were down.</summary>
         bool KeepsHints(ushort node);
 
+        /// <summary>The node last reported that it is out of memory or disk space.</summary>
+        bool HasFullDisk(ushort node);
+
         /// <summary>The birth that the node greeted with, or the map's when it did not.</summary>
         ulong BirthOf(ushort node);
 
@@ -64,7 +67,7 @@ public static class ChangeDriver
                 planned.Add(partition);
             else if (StepRules.MayComplete(map, partition, reports))
                 ready.Add(partition);
-            else if (mayPutOff && !StepRules.CanServe(map, partition, reports.IsAlive))
+            else if (mayPutOff && !CanProceed(map, partition, reports))
                 stuck.Add(partition);
             else
             {
@@ -95,7 +98,8 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// The new set of a move that has begun has lost its majority, as far as this node sees. One that has just started, or is cut off from a majority of the voters, sees nobody: it is not to judge by that.
+    /// The new set of a move that has begun has lost its majority or has a full newcomer, as far as this node sees.
+    /// A node that has just started, or is cut off from most voters, sees nobody and must not judge by that.
     /// </summary>
     public static bool IsStuck(ClusterMap map, IReports reports)
     {
@@ -103,11 +107,18 @@ public static class ChangeDriver
             return false;
         for (int partition = 0; partition < map.PartitionCount; partition++)
         {
-            if (map.IsPending(partition) && !StepRules.CanServe(map, partition, reports.IsAlive))
+            if (map.IsPending(partition) && !CanProceed(map, partition, reports))
                 return true;
         }
         return false;
     }
+
+    /// <summary>
+    /// A majority of the new set lives, and its newcomers have space. A move that waits for space must not stay
+    /// pending, because the tombstones of a pending partition are not collected, and they may be what fills the nodes.
+    /// </summary>
+    private static bool CanProceed(ClusterMap map, int partition, IReports reports) =>
+        StepRules.CanServe(map, partition, reports.IsAlive) && !Newcomers(map, partition).Exists(reports.HasFullDisk);
 
     /// <summary>
     /// Hints may have counted towards a write's level: nodes that leave alive deliver theirs first. Those of a dead one are lost with it, as any
@@ -133,7 +144,7 @@ public static class ChangeDriver
         var chosen = new List<int>();
         foreach (int partition in planned)
         {
-            bool mayBegin = StepRules.CanServe(map, partition, reports.IsAlive);
+            bool mayBegin = CanProceed(map, partition, reports);
             foreach (ushort node in Newcomers(map, partition))
                 mayBegin &= busy.GetValueOrDefault(node) < copiesPerNodeMax && reports.MapEpochOf(node) != 0;
             if (!mayBegin)

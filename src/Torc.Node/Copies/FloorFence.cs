@@ -16,17 +16,29 @@ internal sealed class FloorFence(Shard shard)
 {
     private readonly ulong[] _stamps = new ulong[shard.PartitionsOfCluster];
     private bool _knowsEarlierRuns;
+    private bool _knowsEarlierEvictions;
 
     /// <summary>Writes of peers at or below it are not taken; none for a partition whose floors all nodes have agreed.</summary>
     public Version Of(ushort partition)
     {
-        if (!_knowsEarlierRuns && shard.Options.Eviction != EvictionPolicy.None)
+        if (!_knowsEarlierRuns || (!_knowsEarlierEvictions && shard.Options.Eviction != EvictionPolicy.None))
             RecallEarlierRuns();
         return _stamps[partition] == 0 ? Version.None : GarbageFloors.VersionOf(_stamps[partition]);
     }
 
     /// <summary>This copy closes a stamp that another node does not.</summary>
     public void Raise(ushort partition, ulong stamp) => _stamps[partition] = Math.Max(_stamps[partition], stamp);
+
+    /// <summary>Restores the fence from stored or inherited stamps that were agreed without gone nodes.</summary>
+    public void Recall(ushort partition)
+    {
+        CopyFloor own = shard.Garbage.Of(partition);
+        foreach (ulong stamp in (ReadOnlySpan<ulong>)[own.Floor, own.Held, own.Closed])
+        {
+            if (LeftOutRule.IsWithoutGone(stamp))
+                Raise(partition, stamp);
+        }
+    }
 
     /// <summary>Whether a peer's write would add a value at or below the fence. What is held already, or covered by the floor, is answered as ever.</summary>
     public bool Stops(in RecordKey key, in RowView delta, ColdRead? finished)
@@ -65,11 +77,16 @@ internal sealed class FloorFence(Shard shard)
         return hasRecord;
     }
 
-    /// <summary>The log does not say who took part in what was closed.</summary>
+    /// <summary>The log does not say which nodes took part in a cache's agreements, so all of them count.</summary>
     private void RecallEarlierRuns()
     {
         _knowsEarlierRuns = true;
+        _knowsEarlierEvictions = shard.Options.Eviction != EvictionPolicy.None;
         for (ushort partition = 0; partition < _stamps.Length; partition++)
-            Raise(partition, shard.Garbage.Of(partition).Closed);
+        {
+            Recall(partition);
+            if (_knowsEarlierEvictions)
+                Raise(partition, shard.Garbage.Of(partition).Closed);
+        }
     }
 }

@@ -134,7 +134,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
 
     private bool IsDeliverable(ushort target)
     {
-        bool isReplica = Map.IsReplica(_partition, target);
+        bool isReplica = Map.IsReplica(_partition, target) && Map.NodeOf(target)!.State != NodeState.Gone;
         if (isReplica && Map.PendingOf(_partition).IsEmpty)
             return shard.View.IsUp(target);
         (ushort[] owners, int required) = HintOwners.Of(Map, _partition, target);

@@ -50,7 +50,7 @@ internal sealed class CacheFloors(Shard shard)
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
             if ((isShort || HasLeftovers(partition)) && attempts.MayBegin(map, partition) && TryLeaveOut(map, partition) && IsDue(map, partition))
-                attempts.Begin(map, partition, _ageMs, [.. _leftOut], isOfCache: true);
+                attempts.Begin(partition, _ageMs, [.. _leftOut], FloorAttemptKind.Cache);
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private int _nextFetch, _merged, _fetchedInTick, _restFailures;
     private ulong _holding, _peerFloor, _peerProven;
     private bool _wantsFloors, _wantsPromises, _asksAgain;
-    private bool _waitsForLog; // to take the peer's promises: it begins again with the next tick
+    private bool _waitsForLog; // to take the peer's promises or rows: it begins again with the next tick
     private bool _isEnded;
 
     public ushort Partition => partition;
@@ -264,7 +264,12 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     /// <summary>A row could not be had: the peer is asked again from the beginning, or another one.</summary>
     public void OnRowFailed(PartitionExchange exchange)
     {
-        if (exchange == _exchange)
+        if (exchange != _exchange)
+            return;
+        // Without space an immediate retry would fail again, in a busy loop with the peer.
+        if (Shard.Store.IsMemoryFull || Shard.Store.IsDiskFull)
+            _waitsForLog = true;
+        else
             StartOver();
     }
 

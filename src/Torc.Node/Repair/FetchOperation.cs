@@ -49,6 +49,11 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
             Finish(merged: false); // it has moved away meanwhile, and what is left of the copy goes
             return;
         }
+        if (Shard.Store.IsDiskFull && !Shard.Owns(owner.Partition))
+        {
+            Finish(merged: false); // tombstones of a move would use up the reserve that collecting tombstones needs
+            return;
+        }
         if (!Core.Cells.RowView.TryDecode(_version, _row.Written, out Core.Cells.RowView row))
             throw new InvariantException("a fetched row does not decode");
         var key = new RecordKey(_keyspace, owner.Partition, _key);

@@ -1,12 +1,15 @@
 using Torc.Core.Maps;
+using Torc.Core.Repair;
 using Torc.Node.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Repair;
 
 /// <summary>
-/// Decides when this node attempts to raise the floor of one of its partitions: when it holds enough tombstones there, the floor could rise by a good part of the age, and every node of the map is up.
-/// One attempt at a time in each shard. The first replica begins; the others only when it has not, later by one such part each. A shard that evicts makes more (<see cref="CacheFloors"/>).
+/// Decides when this node attempts to raise the floor of one of its partitions: when it holds enough tombstones there,
+/// the floor could rise by a good part of the age, and every node of the map is up or gone. Each shard makes one
+/// attempt at a time, unless space is short. The first replica begins; the others only when it has not, later by one
+/// such part each. A shard that evicts makes more (<see cref="CacheFloors"/>).
 /// </summary>
 /// <remarks>The age keeps floors from rising for a handful of tombstones, and away from writes under way; no safety hangs on it.</remarks>
 internal sealed class FloorAttempts(Shard shard)
@@ -27,8 +30,14 @@ internal sealed class FloorAttempts(Shard shard)
     /// <summary>Another's attempt asks again much sooner while it lasts; two that ran against each other would both come to nothing.</summary>
     private const int YieldMs = 1_000;
 
-    /// <summary>Without memory for writes tombstones go as soon as no write of their time can be under way: then they are most of what can be freed.</summary>
+    /// <summary>While a node is out of memory or disk space, tombstones are collected at this age.</summary>
     private const long AgeWhenFullMs = 10_000;
+
+    /// <summary>Space counts as short for this long afterwards, or collection would stop after one partition.</summary>
+    private const int ShortageMs = 60_000;
+
+    /// <summary>An attempt may itself wait for space, which only attempts for other partitions can free.</summary>
+    private const int AttemptsWhenFullMax = 8;
 
     /// <summary>An attempt of a cache that cannot go on makes way for those of other partitions.</summary>
     private const int CacheTimeoutMs = 5_000;
@@ -36,6 +45,7 @@ internal sealed class FloorAttempts(Shard shard)
     private readonly HashSet<ushort> _underWay = [];
     private readonly CacheFloors _cache = new(shard);
     private long[] _notBeforeMicros = [];
+    private long _shortageEndsMicros;
     private int _next;
 
     public int UnderWay => _underWay.Count;
@@ -49,14 +59,17 @@ internal sealed class FloorAttempts(Shard shard)
         shard.Now.MonotonicMicros >= _notBeforeMicros[partition] && shard.Owns(partition) && shard.IsComplete(partition) && !map.IsPending(partition) && !_underWay.Contains(partition);
 
     /// <summary>The stamp is each replica's own: two that make an attempt in the same millisecond have different ones.</summary>
-    public void Begin(ClusterMap map, ushort partition, long ageMs, ushort[] leftOut, bool isOfCache)
+    public void Begin(ushort partition, long ageMs, ushort[] leftOut, FloorAttemptKind kind)
     {
-        ulong stamp = (ulong)(shard.Now.WallMs - ageMs) << Version.CounterBits | (uint)map.ReplicasOf(partition).IndexOf(shard.View.Self);
-        var operation = new FloorOperation(shard, partition, stamp, map, leftOut, isOfCache);
-        _underWay.Add(partition);
-        shard.Operations.Add(operation, shard.Deadline(isOfCache ? Math.Min(CacheTimeoutMs, shard.Options.FloorTimeoutMs) : shard.Options.FloorTimeoutMs));
-        operation.Begin();
+        long wallMs = shard.Now.WallMs - ageMs;
+        ulong stamp = kind == FloorAttemptKind.DrainHints
+            ? LeftOutRule.LastUnmarked(wallMs)
+            : (ulong)wallMs << Version.CounterBits | (uint)OwnIndex(partition);
+        Start(partition, stamp, leftOut, kind);
     }
+
+    public void OnHintsDrained(ushort partition, ulong stamp, ushort[] gone) =>
+        Start(partition, LeftOutRule.MarkedAfter(stamp, OwnIndex(partition)), gone, FloorAttemptKind.Ordinary);
 
     public void OnEnded(ushort partition, bool isOfCache, bool wasRaised)
     {
@@ -75,17 +88,46 @@ internal sealed class FloorAttempts(Shard shard)
             return;
         if (_notBeforeMicros.Length == 0)
             _notBeforeMicros = new long[map.PartitionCount];
+        NoteShortage();
         _cache.Run(this, map);
-        for (int looked = 0; _underWay.Count == 0 && looked < Math.Min(PartitionsPerTickMax, map.PartitionCount); looked++)
+        int attemptsMax = IsSpaceShort ? AttemptsWhenFullMax : 1;
+        int lookedMax = Math.Min(PartitionsPerTickMax, map.PartitionCount);
+        for (int looked = 0; _underWay.Count < attemptsMax && looked < lookedMax; looked++)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
-            if (!IsDue(map, partition) || !AreAllUp(map, partition))
+            if (!IsDue(map, partition) || !TryLeaveOutGone(map, partition, out ushort[] gone))
                 continue;
-            Begin(map, partition, AgeMs, leftOut: [], isOfCache: false);
+            Begin(partition, AgeMs, gone, gone.Length == 0 ? FloorAttemptKind.Ordinary : FloorAttemptKind.DrainHints);
             return;
         }
     }
+
+    private int OwnIndex(ushort partition) => shard.View.Map!.ReplicasOf(partition).IndexOf(shard.View.Self);
+
+    private void Start(ushort partition, ulong stamp, ushort[] leftOut, FloorAttemptKind kind)
+    {
+        var operation = new FloorOperation(shard, partition, stamp, shard.View.Map!, leftOut, kind);
+        int timeoutMs = shard.Options.FloorTimeoutMs;
+        if (kind == FloorAttemptKind.Cache)
+            timeoutMs = Math.Min(CacheTimeoutMs, timeoutMs);
+        _underWay.Add(partition);
+        shard.Operations.Add(operation, shard.Deadline(timeoutMs));
+        operation.Begin();
+    }
+
+    /// <summary>A full peer counts too: the tombstones here may be what it cannot take over in a move.</summary>
+    private void NoteShortage()
+    {
+        if (!shard.View.HasFullPeer && !shard.Node.HasFullDisk)
+            return;
+        // The pauses between attempts were derived from the long age.
+        if (!IsSpaceShort)
+            Array.Clear(_notBeforeMicros);
+        _shortageEndsMicros = shard.Deadline(ShortageMs);
+    }
+
+    private bool IsSpaceShort => shard.Now.MonotonicMicros < _shortageEndsMicros;
 
     private void Wait(ushort partition, long milliseconds)
     {
@@ -93,7 +135,8 @@ internal sealed class FloorAttempts(Shard shard)
             _notBeforeMicros[partition] = Math.Max(_notBeforeMicros[partition], shard.Now.MonotonicMicros + milliseconds * Instant.MicrosPerMs);
     }
 
-    private long AgeMs => shard.Store.IsMemoryFull ? Math.Min(shard.Options.TombstoneAgeMs, AgeWhenFullMs) : shard.Options.TombstoneAgeMs;
+    private long AgeMs =>
+        IsSpaceShort ? Math.Min(shard.Options.TombstoneAgeMs, AgeWhenFullMs) : shard.Options.TombstoneAgeMs;
 
     private long StepMs => Math.Max(1, AgeMs / StepsPerAge);
 
@@ -101,7 +144,7 @@ internal sealed class FloorAttempts(Shard shard)
     {
         if (!MayBegin(map, partition))
             return false;
-        int place = map.ReplicasOf(partition).IndexOf(shard.View.Self);
+        int place = OwnIndex(partition);
         long floorMs = (long)(shard.Garbage.Of(partition).Floor >> Version.CounterBits);
         long risesByMs = shard.Now.WallMs - AgeMs - floorMs;
         return risesByMs >= StepMs * (place + 1) && IsWorthReading(partition, risesByMs >= StepMs * StepsMax);
@@ -119,13 +162,18 @@ internal sealed class FloorAttempts(Shard shard)
         return false;
     }
 
-    private bool AreAllUp(ClusterMap map, ushort partition)
+    /// <summary>Finds the gone nodes that cannot take part. False: the attempt has to wait for some node.</summary>
+    private bool TryLeaveOutGone(ClusterMap map, ushort partition, out ushort[] gone)
     {
+        gone = [];
         foreach (NodeInfo node in map.Nodes)
         {
-            if (node.Id != shard.View.Self && !IsReady(shard, map, partition, node.Id))
+            if (node.Id == shard.View.Self || IsReady(shard, map, partition, node.Id))
+                continue;
+            if (node.State != NodeState.Gone)
                 return false;
+            gone = [.. gone, node.Id];
         }
-        return true;
+        return gone.Length == 0 || LeftOutRule.LeavesMajority(map, partition, gone);
     }
 }

@@ -18,6 +18,7 @@ internal sealed class FloorKeeping(Shard shard)
     /// <summary>By partition that this node is no replica of: what it was asked to close last, and the operation before that.</summary>
     private readonly Dictionary<ushort, (ulong Stamp, ulong LastOperation)> _asked = [];
     private readonly List<KeyValuePair<ushort, Hold>> _walk = [];
+    private int _walkStart;
 
     public void OnMessage(ushort from, in FloorMessage message, ushort partition)
     {
@@ -81,8 +82,11 @@ internal sealed class FloorKeeping(Shard shard)
     {
         _walk.Clear();
         _walk.AddRange(_holds);
-        foreach ((ushort partition, Hold hold) in _walk)
+        // Start elsewhere each tick, so that pulls that keep failing for lack of space do not starve the others.
+        _walkStart = _walkStart + 1 < _walk.Count ? _walkStart + 1 : 0;
+        for (int index = 0; index < _walk.Count; index++)
         {
+            (ushort partition, Hold hold) = _walk[(_walkStart + index) % _walk.Count];
             if (hold.IsHeld || catchUp.IsUnderWay(partition))
                 continue;
             foreach (ushort peer in shard.View.Map!.ReplicasOf(partition))

@@ -5,6 +5,20 @@ using Torc.Node.Shards;
 
 namespace Torc.Node.Repair;
 
+internal enum FloorAttemptKind
+{
+    Ordinary,
+
+    /// <summary>Started by <see cref="CacheFloors"/>.</summary>
+    Cache,
+
+    /// <summary>
+    /// Precedes an attempt without gone nodes, and ends after the first step, when no node has old hints left. The
+    /// fence of the attempt itself would refuse such a hint, which may be the last copy of a gone node's write.
+    /// </summary>
+    DrainHints,
+}
+
 /// <summary>
 /// One attempt to raise a partition's garbage floor: <see cref="FloorAgreement"/> decides, this asks. Any change of the map, a node that goes down, or time ends it; what
 /// others have promised meanwhile does no harm.
@@ -16,15 +30,25 @@ internal sealed class FloorOperation : Operation
     private readonly FloorAgreement _agreement;
     private readonly ushort _partition;
     private readonly ushort[] _leftOut;
-    private readonly bool _isOfCache;
+    private readonly FloorAttemptKind _kind;
     private long _askAgainMicros;
 
-    public FloorOperation(Shard shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut, bool isOfCache)
+    public FloorOperation(
+        Shard shard, ushort partition, ulong stamp, ClusterMap map, ushort[] leftOut, FloorAttemptKind kind)
         : base(shard)
     {
-        (_partition, _leftOut, _isOfCache) = (partition, leftOut, isOfCache);
-        _agreement = new FloorAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), [.. map.ReplicasOf(partition).ToArray().Except(leftOut)]);
+        _partition = partition;
+        _leftOut = leftOut;
+        _kind = kind;
+        ushort[] replicas = [.. map.ReplicasOf(partition).ToArray().Except(leftOut)];
+        _agreement = new FloorAgreement(stamp, map.Nodes.Select(node => node.Id).Except(leftOut), replicas)
+        {
+            LastStep = kind == FloorAttemptKind.DrainHints ? FloorStep.Close : FloorStep.Raise,
+        };
     }
+
+    /// <summary>Naming them makes replicas raise their fence, which has to wait until the hints are drained.</summary>
+    private ushort[] NamedLeftOut => _kind == FloorAttemptKind.DrainHints ? [] : _leftOut;
 
     public void Begin() => Ask();
 
@@ -56,12 +80,12 @@ internal sealed class FloorOperation : Operation
     /// <summary>Asks all that the step waits for, this node too: with each step it may go on at once.</summary>
     private void Ask()
     {
-        _askAgainMicros = Shard.Deadline(_isOfCache ? CacheAsksAgainMs : AskAgainMs);
+        _askAgainMicros = Shard.Deadline(_kind == FloorAttemptKind.Cache ? CacheAsksAgainMs : AskAgainMs);
         bool hasNext = true;
         while (hasNext)
         {
             hasNext = _agreement.Awaits(Shard.View.Self)
-                && _agreement.Answered(Shard.View.Self, _agreement.Step, Shard.Tombstones.Keeping.Answer(_agreement.Step, _partition, _agreement.Stamp, _leftOut));
+                && _agreement.Answered(Shard.View.Self, _agreement.Step, Shard.Tombstones.Keeping.Answer(_agreement.Step, _partition, _agreement.Stamp, NamedLeftOut));
         }
         if (_agreement.HasFailed || _agreement.IsFinished)
         {
@@ -73,13 +97,17 @@ internal sealed class FloorOperation : Operation
         foreach (ushort node in _agreement.Asked)
         {
             if (node != Shard.View.Self && _agreement.Awaits(node))
-                new FloorMessage(Id, _agreement.Step, _agreement.Stamp, _leftOut).Write(Shard.Outbox.Gated(node), _partition);
+                new FloorMessage(Id, _agreement.Step, _agreement.Stamp, NamedLeftOut).Write(Shard.Outbox.Gated(node), _partition);
         }
     }
 
     private void End()
     {
         Leave();
-        Shard.Tombstones.Attempts.OnEnded(_partition, _isOfCache, _agreement.IsFinished);
+        FloorAttempts attempts = Shard.Tombstones.Attempts;
+        if (_kind == FloorAttemptKind.DrainHints && _agreement.IsFinished)
+            attempts.OnHintsDrained(_partition, _agreement.Stamp, _leftOut);
+        else
+            attempts.OnEnded(_partition, _kind == FloorAttemptKind.Cache, _agreement.IsFinished);
     }
 }

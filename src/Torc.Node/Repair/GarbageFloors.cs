@@ -130,6 +130,7 @@ internal sealed class GarbageFloors
         if (!TrySave(shard, partition, floor))
             return false;
         shard.Clock.Observe(VersionOf(floor.Closed));
+        shard.Replicas.Fence.Recall((ushort)partition);
         return true;
     }
 

@@ -27,13 +27,22 @@ public static class ChangeWaits
             if (isUp && view.PeerOf(node.Id) is { MapEpoch: > 0 } peer && peer.MapEpoch < map.Epoch)
                 waits.Add($"Node {node.Id} goes by the map of epoch {peer.MapEpoch} still, and the newest is {map.Epoch}: if that stays so, look at its log. Is its disk full?");
         }
+        waits.AddRange(NodesWithoutSpace(view).Select(static node =>
+            $"Node {node} is to take replicas and is out of memory or disk space. Tombstones are collected "
+            + "automatically; if the change still waits after a minute, delete keys or give the node more space."));
         int votersUp = map.Voters.Count(view.IsUp);
         if (votersUp <= map.Voters.Count / 2)
             waits.Add($"{votersUp} of {map.Voters.Count} voters are up (nodes {string.Join(", ", map.Voters)} vote): start the others.");
         return waits;
     }
 
-    /// <summary>The same for a change that is only planned.</summary>
+    /// <summary>Nodes that the change under way cannot move replicas to, because they are full.</summary>
+    public static IEnumerable<ushort> NodesWithoutSpace(ClusterView view) =>
+        from peer in view.Peers
+        where peer.HasFullDisk && view.IsUp(peer.Node.Id) && TakesCopies(view.Map!, peer.Node.Id)
+        select peer.Node.Id;
+
+    /// <summary>What a change that is only planned would wait for.</summary>
     public static IEnumerable<string> Before(ClusterView view, PlacementPlan plan) =>
         from node in view.Map!.Nodes
         where plan.Moves.Count > 0 && !view.IsUp(node.Id) && plan.First!.NodeOf(node.Id) is { State: not NodeState.Gone }

@@ -20,6 +20,9 @@ internal sealed class FloorModel
     private readonly (ulong Version, bool IsDelete)[] _acknowledged = new (ulong, bool)[Keys];
     private readonly bool _skipsHolding;
     private readonly double _lossShare;
+    private readonly HashSet<ulong> _stampsWithoutGone = [];
+    private bool _isLastGone;
+    private bool _isLastCutOff;
     private int _pullShare;
     private ulong _wall = 1_000;
 
@@ -35,6 +38,17 @@ internal sealed class FloorModel
         _skipsHolding = skipsHolding;
     }
 
+    /// <summary>
+    /// The last replica is sometimes declared gone, and floors are then agreed without it. The declaration is wrong:
+    /// the replica keeps running, cut off or not, and its removal is cancelled later.
+    /// </summary>
+    public bool RemovesReplica { get; init; }
+
+    /// <summary>A deliberate defect: a replica that was left out adopts the floor without catching up.</summary>
+    public bool AdoptsFloorUnchecked { get; init; }
+
+    public int RaisedWithoutGone { get; private set; }
+
     public int Raised { get; private set; }
 
     public int Collected { get; private set; }
@@ -48,6 +62,11 @@ internal sealed class FloorModel
     {
         _wall += (ulong)_random.Below(5) << 4;
         Replica replica = _replicas[_random.Below(Nodes)], other = Another(replica);
+        if (RemovesReplica && (_random.Chance(0.003) || !withFaults))
+        {
+            _isLastGone = withFaults && !_isLastGone;
+            _isLastCutOff = _isLastGone && _random.Chance(0.7);
+        }
         int choice = _random.Below(100);
         if (choice < 75 - _pullShare)
             Deliver();
@@ -107,7 +126,8 @@ internal sealed class FloorModel
 
     private void Check()
     {
-        foreach (Replica replica in _replicas.Where(replica => replica.IsComplete))
+        // FloorFence keeps a replica that was left out of a floor away from quorum reads until it has caught up.
+        foreach (Replica replica in _replicas.Where(one => one.IsComplete && one.Floor.Proven >= one.LeftOutOf))
         {
             foreach ((int key, Row row) in replica.Rows)
             {
@@ -148,7 +168,7 @@ internal sealed class FloorModel
         ulong version = at.Clock;
         bool isDelete = _random.Chance(0.6);
         Apply(at, key, version, isDelete);
-        foreach (Replica other in _replicas.Where(other => other != at && !_random.Chance(_lossShare)))
+        foreach (Replica other in _replicas.Where(other => other != at && Reaches(at, other) && !_random.Chance(_lossShare)))
             Send(() => Apply(other, key, version, isDelete));
     }
 
@@ -156,6 +176,8 @@ internal sealed class FloorModel
     private void Apply(Replica at, int key, ulong version, bool isDelete)
     {
         at.Clock = Math.Max(at.Clock, version);
+        if (version <= at.Fence && !isDelete)
+            return;
         if (!at.Rows.ContainsKey(key) && version <= at.Floor.Floor)
             return;
         Merge(at, key, version, isDelete);
@@ -179,6 +201,8 @@ internal sealed class FloorModel
     /// <summary>An exchange in two steps: what the peer tells, and later what it holds, as of some moment between.</summary>
     private void Pull(Replica at, Replica from)
     {
+        if (!Reaches(at, from))
+            return;
         int run = at.Run, fromRun = from.Run;
         ulong holding = at.Hold?.Stamp ?? 0, floor = from.IsComplete ? from.Floor.Floor : 0, proven = from.IsComplete ? from.Floor.Proven : 0;
         bool wasComplete = from.IsComplete;
@@ -199,6 +223,8 @@ internal sealed class FloorModel
             return;
         if (at.Floor.MayRaise(floor))
             at.Floor = at.Floor.Raise(floor);
+        else if (AdoptsFloorUnchecked && at.LeftOutOf >= floor)
+            at.Floor = at.Floor.BecameComplete(floor, floor);
         else
             at.BecomeIncomplete();
     }
@@ -230,8 +256,20 @@ internal sealed class FloorModel
             at.FloorMet = Math.Max(at.FloorMet, floor);
             at.ProvenMet = Math.Max(at.ProvenMet, proven);
         }
-        if (at.CompletePulled.Count >= Nodes - 1 || at.PulledFrom.Count == Nodes - 1)
-            at.BecomeComplete();
+        if (at.CompletePulled.Count < Nodes - 1 && at.PulledFrom.Count < Nodes - 1)
+            return;
+        at.BecomeComplete();
+        RecallFence(at);
+    }
+
+    /// <summary>The fence is in memory only. A replica restores it from the stamps that it has stored.</summary>
+    private void RecallFence(Replica at)
+    {
+        foreach (ulong stamp in (ulong[])[at.Floor.Floor, at.Floor.Held, at.Floor.Closed])
+        {
+            if (_stampsWithoutGone.Contains(stamp))
+                at.Fence = Math.Max(at.Fence, stamp);
+        }
     }
 
     private void Attempt(Replica leader)
@@ -240,13 +278,25 @@ internal sealed class FloorModel
         {
             ulong stamp = (_wall >> 4 << 4) - ((ulong)_random.Below(30) << 4) + (ulong)leader.Id;
             // Mostly one yields to another.
-            bool yields = _replicas.Any(other => other != leader && other.Attempt is { IsFinished: false, HasFailed: false }) && !_random.Chance(0.02);
+            bool yields = _replicas.Any(other => other != leader && Reaches(leader, other)
+                && other.Attempt is { IsFinished: false, HasFailed: false }) && !_random.Chance(0.02);
             if (!leader.IsComplete || stamp <= leader.Floor.Floor || yields || !_random.Chance(0.3))
                 return;
-            leader.Attempt = agreement = new FloorAgreement(stamp, All, All.ToArray());
+            bool leavesOut = _isLastGone && leader != Last;
+            // Stamps of the two kinds of agreement never coincide.
+            stamp += leavesOut ? 8UL : 0;
+            if (leavesOut)
+                _stampsWithoutGone.Add(stamp);
+            ushort[] asked = [.. All.Where(id => !leavesOut || id != Last.Id)];
+            leader.Attempt = agreement = new FloorAgreement(stamp, asked, asked);
         }
         foreach (Replica replica in _replicas.Where(replica => agreement.Awaits((ushort)replica.Id)))
         {
+            if (!Reaches(leader, replica))
+            {
+                leader.Attempt = null;
+                return;
+            }
             FloorStep step = agreement.Step;
             Send(() =>
             {
@@ -258,8 +308,13 @@ internal sealed class FloorModel
 
     private IEnumerable<ushort> All => _replicas.Select(replica => (ushort)replica.Id);
 
+    private Replica Last => _replicas[^1];
+
+    private bool Reaches(Replica one, Replica other) => !_isLastCutOff || (one != Last && other != Last);
+
     private FloorAnswer Answer(Replica at, FloorStep step, ulong stamp)
     {
+        bool leavesOut = _stampsWithoutGone.Contains(stamp);
         if (!at.IsComplete)
             return FloorAnswer.Refused;
         switch (step)
@@ -267,6 +322,8 @@ internal sealed class FloorModel
             case FloorStep.Close:
                 at.Floor = at.Floor.Close(stamp);
                 at.Clock = Math.Max(at.Clock, stamp);
+                if (leavesOut)
+                    at.Fence = Math.Max(at.Fence, stamp);
                 if (at.Closed.Stamp < stamp)
                     at.Closed = (stamp, at.Appended);
                 return FloorAnswer.Done;
@@ -277,7 +334,10 @@ internal sealed class FloorModel
                         return FloorAnswer.Refused;
                     at.Hold = new Hold(stamp, at.Closed.Appended);
                 }
-                if (at.Hold.Pulled.Count < Nodes - 1 && !_skipsHolding)
+                if (leavesOut && at.Floor.Held < stamp && at.Floor.Closed > stamp)
+                    return FloorAnswer.Refused;
+                int pulled = at.Hold.Pulled.Count(id => !leavesOut || id != Last.Id);
+                if (pulled < Nodes - (leavesOut ? 2 : 1) && !_skipsHolding)
                     return FloorAnswer.NotYet;
                 at.Floor = at.Floor.Hold(stamp);
                 return FloorAnswer.Done;
@@ -286,6 +346,11 @@ internal sealed class FloorModel
                     return FloorAnswer.Refused;
                 at.Floor = at.Floor.Raise(stamp);
                 Raised++;
+                if (leavesOut)
+                {
+                    RaisedWithoutGone++;
+                    Last.LeftOutOf = Math.Max(Last.LeftOutOf, stamp);
+                }
                 if (at.Hold?.Stamp == stamp)
                     at.Sweeps = (stamp, at.Hold.Appended);
                 return FloorAnswer.Done;
@@ -329,6 +394,7 @@ internal sealed class FloorModel
                 at.BecomeIncomplete(isDamaged: true);
                 break;
         }
+        RecallFence(at);
     }
 
     private sealed record Row(ulong Version, bool IsDelete, long Appended, Row? Before);
@@ -370,6 +436,12 @@ internal sealed class FloorModel
 
         public HashSet<int> CompletePulled { get; } = [];
 
+        /// <summary>Values of peers at or below this stamp are refused.</summary>
+        public ulong Fence { get; set; }
+
+        /// <summary>The highest floor that was raised without this replica. Only the checker knows it.</summary>
+        public ulong LeftOutOf { get; set; }
+
         public ulong FloorMet { get; set; }
 
         public ulong ProvenMet { get; set; }
@@ -377,6 +449,7 @@ internal sealed class FloorModel
         public void Restart()
         {
             Run++;
+            Fence = 0;
             Attempt = null;
             Closed = default;
             Hold = null;

@@ -27,9 +27,29 @@ public sealed class FloorModelTests
     public void A_floor_that_is_raised_before_all_hold_everything_is_caught() =>
         Enumerable.Range(1, 300).Any(seed => Run((ulong)seed, 3, skipsHolding: true).Violation is not null).ShouldBeTrue();
 
-    private static FloorModel Run(ulong seed, int replicas, bool skipsHolding = false)
+    [Fact]
+    public void Floors_without_a_removed_replica_are_safe_even_if_it_keeps_running_and_returns()
     {
-        var model = new FloorModel(seed, replicas, skipsHolding);
+        int raised = 0;
+        for (ulong seed = 1; seed <= 300; seed++)
+        {
+            FloorModel model = Run(new FloorModel(seed, 3) { RemovesReplica = true });
+            model.Violation.ShouldBeNull($"seed {seed}");
+            raised += model.RaisedWithoutGone;
+        }
+        raised.ShouldBeGreaterThan(100);
+    }
+
+    [Fact]
+    public void A_removed_replica_that_returns_without_catching_up_is_caught() => Enumerable.Range(1, 300)
+        .Select(seed => Run(new FloorModel((ulong)seed, 3) { RemovesReplica = true, AdoptsFloorUnchecked = true }))
+        .Any(model => model.Violation is not null).ShouldBeTrue();
+
+    private static FloorModel Run(ulong seed, int replicas, bool skipsHolding = false) =>
+        Run(new FloorModel(seed, replicas, skipsHolding));
+
+    private static FloorModel Run(FloorModel model)
+    {
         for (int step = 0; step < Steps; step++)
             model.Step(withFaults: true);
         model.Settle();

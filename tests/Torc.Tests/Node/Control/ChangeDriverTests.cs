@@ -229,6 +229,8 @@ public class ChangeDriverTests
 
         public bool KeepsHints(ushort node) => KeepingHints.Contains(node);
 
+        public bool HasFullDisk(ushort node) => false;
+
         public ulong BirthOf(ushort node) => Births.GetValueOrDefault(node, (ulong)node + 1);
 
         public byte LevelOf(ushort node) => Levels.GetValueOrDefault(node, ClusterLevel.Newest);
