@@ -74,8 +74,18 @@ internal static class StatusCommand
 
     /// <summary>What the dashboard's first screen says. The nodes' own warnings stand above in full.</summary>
     internal static IEnumerable<string> LinesOf(Verdict verdict) => verdict.Findings.Where(static finding => finding.Kind != Finding.Security)
-        .Select(static finding => $"- {finding.Title}. {finding.Advice}{(finding.Change.Count > 0 ? $" (torc {string.Join(' ', finding.Change)})" : "")}")
+        .SelectMany(LinesOfFinding)
         .Prepend($"{verdict.Headline}. {verdict.Summary}");
+
+    /// <summary>The title, then the consequences and the advice, one sentence per line.</summary>
+    private static IEnumerable<string> LinesOfFinding(Finding finding)
+    {
+        string command = finding.Change.Count > 0 ? $" (torc {string.Join(' ', finding.Change)})" : "";
+        string[] lines = $"{finding.Detail} {finding.Advice}".Trim()
+            .Replace(". ", ".\n", StringComparison.Ordinal).Split('\n');
+        lines[^1] += command;
+        return lines.Select((line, index) => index == 0 ? $"- {finding.Title}. {line}" : $"  {line}");
+    }
 
     private static void PrintTls(ClusterStatus cluster)
     {

@@ -33,7 +33,7 @@ internal static class ClusterFindings
     }
 
     /// <summary>Members that neither have a link nor answer, and that nobody has given up.</summary>
-    private static int[] DownOf(ClusterStatus cluster, Outlook outlook) =>
+    internal static int[] DownOf(ClusterStatus cluster, Outlook outlook) =>
         [.. outlook.Members.Where(member => member is { IsUp: false, Role: not "gone" } && !cluster.Nodes.Any(node => node.Id == member.Id && node.State != "down")).Select(static member => member.Id)];
 
     private static bool HasMajority(Outlook outlook) => 2 * outlook.Members.Count(static member => member is { IsVoter: true, IsUp: true }) > outlook.Members.Count(static member => member.IsVoter);
@@ -43,10 +43,7 @@ internal static class ClusterFindings
         if (DownOf(cluster, outlook) is not { Length: > 0 } down)
             return null;
         bool isOne = down.Length == 1, isShort = outlook.PartitionsShort > 0;
-        string detail = isShort ? "Keys that lack copies are answered with UNAVAILABLE at the default levels."
-            : outlook.PartitionsAtRisk == cluster.Partitions ? "Clients go on through the others, but no key can spare another copy."
-            : outlook.PartitionsAtRisk > 0 ? $"Clients go on through the others, but {Wording.Percent(outlook.PartitionsAtRisk, cluster.Partitions)} of the keys cannot spare another copy."
-            : "Clients go on through the others.";
+        string detail = CostOfWaiting(cluster, outlook);
         string advice = isOne ? "Start it again with the same command and data: it fetches what it missed." : "Start them again with the same commands and data: they fetch what they missed.";
         var finding = new Finding(isShort ? Severity.Critical : Severity.Warning, "node-down", $"{Wording.Nodes(down)} {(isOne ? "is" : "are")} down", detail, advice) { Nodes = down };
 
@@ -54,12 +51,29 @@ internal static class ClusterFindings
         if (isShort || outlook.IsChanging || !HasMajority(outlook))
             return finding;
         if (isOne && outlook.Candidates is [string candidate])
-            return finding with { Advice = $"{advice} Only if it is gone for ever, put the new node in its place.", Change = ["replace", $"{down[0]}", candidate] };
+            return finding with { Advice = $"{advice} If it is permanently lost, replace it with the new node.", Change = ["replace", $"{down[0]}", candidate] };
         return finding with
         {
-            Advice = $"{advice} Remove {(isOne ? "it only if it is" : "them only if they are")} gone for ever.",
+            Advice = $"{advice} If {(isOne ? "it is" : "they are")} permanently lost, "
+                + $"remove or replace {(isOne ? "it" : "them")}.",
             Change = ["remove", .. down.Select(static id => id.ToString(CultureInfo.InvariantCulture))],
         };
+    }
+
+    private static string CostOfWaiting(ClusterStatus cluster, Outlook outlook)
+    {
+        string ShareOf(int partitions) => Wording.Percent(partitions, cluster.Partitions);
+        string risk = outlook switch
+        {
+            { PartitionsShort: > 0 } =>
+                $"Requests for {ShareOf(outlook.PartitionsShort)} of the keys fail with UNAVAILABLE.",
+            { PartitionsAtRisk: > 0 } => "If another replica fails, requests for up to "
+                + $"{ShareOf(outlook.PartitionsAtRisk)} of the keys fail with UNAVAILABLE.",
+            _ => "The default consistency levels tolerate the failure of another node.",
+        };
+        return $"{outlook.PartitionsDegraded} of {cluster.Partitions} partitions are missing a replica, "
+            + $"which is not replaced automatically. {risk} "
+            + "Tombstones are not collected, so deleted and expired keys keep using memory or disk space.";
     }
 
     private static Finding? Short(ClusterStatus cluster, Outlook outlook) => outlook.PartitionsShort == 0 || DownOf(cluster, outlook).Length > 0 ? null : new Finding(
@@ -118,9 +132,15 @@ internal static class ClusterFindings
         Work? work = cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy)?.Vitals?.Work.FirstOrDefault(static work => work is { Kind: Work.Change, EndedMs: 0 });
         string what = work?.What ?? "A change", progress = work is { Total: > 0 } ? $"{work.Done} of {work.Total} partitions have moved." : "";
 
-        // Between two maps a change waits for a moment, too.
-        return outlook.Waits.Count > 0 && outlook.Members.Any(static member => member is { IsUp: false, Role: not "gone" })
-            ? new Finding(Severity.Warning, "change-waits", $"{what} may have to wait", progress, string.Join(' ', outlook.Waits)) { Change = ["cancel"] }
+        // Between two maps a change waits for a moment, too. Cancelling frees no space, so it is not offered for that.
+        bool waitsForNode = outlook.Waits.Count > 0
+            && outlook.Members.Any(static member => member is { IsUp: false, Role: not "gone" });
+        string waits = string.Join(' ', outlook.Waits);
+        return waitsForNode || outlook.WaitsForSpace
+            ? new Finding(Severity.Warning, "change-waits", $"{what} may have to wait", progress, waits)
+            {
+                Change = waitsForNode ? ["cancel"] : [],
+            }
             : new Finding(Severity.Notice, "change", $"{what} is under way", string.Join(' ', [progress, .. outlook.Waits]).Trim(), "It goes on by itself.");
     }
 

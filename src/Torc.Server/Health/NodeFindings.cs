@@ -44,9 +44,11 @@ internal static class NodeFindings
     private static Rule[] Rules(ClusterStatus cluster) =>
     [
         new(Severity.Critical, "disk-full", "has a full disk", "have full disks", static node => node.Vitals is { IsDiskFull: true },
-            static _ => "Writes that need the disk are refused with DISKFULL. Reads and deletes go on.", "Free space there, or enlarge the disk. The node notices by itself."),
+            static _ => "Writes that need the disk are refused with DISKFULL. Reads and deletes go on.",
+            WithDownNodes(cluster, "Free space there, or enlarge the disk. The node notices by itself.")),
         new(Severity.Critical, "memory-full", "has no memory left", "have no memory left", static node => node.Vitals is { IsMemoryFull: true },
-            static _ => "Writes that need more are refused with OOM. Reads and deletes go on.", "Delete keys, raise maxmemory, or add nodes."),
+            static _ => "Writes that need more are refused with OOM. Reads and deletes go on.",
+            WithDownNodes(cluster, "Delete keys, raise maxmemory, or add nodes.")),
         new(Severity.Warning, "replaced", "runs twice", "run twice", static node => node.State == "replaced",
             static _ => "Two processes have copies of one data directory.", "Stop the one that you do not want."),
         new(Severity.Warning, "damage", "has damaged files", "have damaged files", static node => node.Vitals is { DamagedSegments: > 0 },
@@ -69,6 +71,12 @@ internal static class NodeFindings
         new(Severity.Notice, "busy", "uses all its processors", "use all their processors", static node => node.Vitals is { Load: { } load } vitals && load.Processors >= BusyShareMin * vitals.Processors,
             static _ => "More load will mean more latency.", "Look at the hot keys. If all nodes are busy, add some.") { ExplainsProblem = false },
     ];
+
+    /// <summary>A node that is down blocks the collection of tombstones, which may be what takes the space.</summary>
+    private static string WithDownNodes(ClusterStatus cluster, string advice) =>
+        cluster.Outlook is { } outlook && ClusterFindings.DownOf(cluster, outlook) is { Length: > 0 } down
+            ? $"Start or remove {Wording.Nodes(down, "node")} first, so that tombstones can be collected. {advice}"
+            : advice;
 
     /// <summary>A node's warning tells what is so, and in its last sentence what mends it. Those with the same remedy are one finding, in the words of the first node.</summary>
     private static IEnumerable<Finding> Warnings(NodeStatus[] nodes) =>

@@ -93,12 +93,18 @@ public sealed record Outlook
     /// <summary>Partitions that lack a replica, and cannot spare another.</summary>
     public int PartitionsAtRisk { get; init; }
 
+    /// <summary>Partitions with at least one replica on a node that is down.</summary>
+    public int PartitionsDegraded { get; init; }
+
     /// <summary>Peer addresses of nodes that wait for <c>torc join</c>.</summary>
     public IReadOnlyList<string> Candidates { get; init => field = value ?? []; } = [];
 
     public ScalingOutlook? Scaling { get; init; }
 
     public bool IsChanging { get; init; }
+
+    /// <summary>The change under way waits for memory or disk space on some node.</summary>
+    public bool WaitsForSpace { get; init; }
 
     /// <summary>Why the change under way does not go on, a sentence each.</summary>
     public IReadOnlyList<string> Waits { get; init => field = value ?? []; } = [];

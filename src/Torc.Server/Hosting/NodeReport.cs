@@ -26,7 +26,15 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
 
     internal Exposure Exposure => exposure;
 
-    public string? NotReadyBecause
+    public string? NotReadyBecause => StartProblem ?? (Host is { View: { Standing: Standing.Member } view } host
+        ? OthersReadiness.Unservable(view, host.Parts.Node.IsCompleteHere)
+        : null);
+
+    /// <summary>
+    /// All conditions of readiness but the replicas of each partition. <c>/startz</c> must not wait for those, because
+    /// the missing replicas may be on nodes that are started only after this one.
+    /// </summary>
+    private string? StartProblem
     {
         get
         {
@@ -55,7 +63,7 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
     {
         get
         {
-            string? reason = NotReadyBecause;
+            string? reason = StartProblem;
             if (reason is null || Host is not { IsServing: true, IsStopping: false } host)
                 return reason;
             bool lacksOthers = host.View.Standing switch
@@ -68,7 +76,11 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
         }
     }
 
-    public string? Limitation => Host is { IsServing: true } host ? LimitationOf(host) : null;
+    public string? Limitation => Host is { IsServing: true } host ? LimitationOf(host) ?? PartlyUnservable(host) : null;
+
+    private static string? PartlyUnservable(NodeHost host) => host.View is { Standing: Standing.Member } view
+        ? OthersReadiness.PartlyUnservable(view, host.Parts.Node.IsCompleteHere)
+        : null;
 
     private static string? LimitationOf(NodeHost host)
     {

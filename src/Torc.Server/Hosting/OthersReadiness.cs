@@ -1,6 +1,7 @@
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Control;
+using Torc.Server.Health;
 
 namespace Torc.Server.Hosting;
 
@@ -30,6 +31,30 @@ internal static class OthersReadiness
         int up = nodes.Count(node => view.IsUp(node.Id));
         return up >= needed ? null : $"{up} of {nodes.Length} nodes{(isLocal ? " of this data centre" : "")} are up, and a quorum takes {needed}";
     }
+
+    /// <summary>
+    /// The default consistency levels cannot be met for a partition that this node stores, or for most partitions.
+    /// A few partitions of other nodes do not count: all nodes would turn unready at once, and a load balancer would
+    /// turn the loss of two nodes in a large cluster into a total outage.
+    /// </summary>
+    public static string? Unservable(ClusterView view, Func<int, bool> isCompleteHere)
+    {
+        ClusterMap map = view.Map!;
+        int[] partitions = Outlooks.ShortPartitions(view, isCompleteHere);
+        bool affectsThisNode = partitions.Length > map.PartitionCount / 2
+            || Array.Exists(partitions, partition => map.IsReplica(partition, view.Self));
+        return affectsThisNode ? Describe(partitions, map) : null;
+    }
+
+    /// <summary>The default consistency levels cannot be met for some partition, wherever it is stored.</summary>
+    public static string? PartlyUnservable(ClusterView view, Func<int, bool> isCompleteHere) =>
+        Outlooks.ShortPartitions(view, isCompleteHere) is { Length: > 0 } partitions
+            ? Describe(partitions, view.Map!)
+            : null;
+
+    private static string Describe(int[] partitions, ClusterMap map) =>
+        $"{partitions.Length} of {map.PartitionCount} partitions have too few replicas that are up and in sync "
+        + "for the default consistency levels; start the nodes that are down, and let them catch up";
 
     /// <summary>A member that may live is not linked yet.</summary>
     public static string? Unlinked(ClusterView view, TimeSpan serving)

@@ -48,12 +48,30 @@ public sealed class VerdictTests
     public void One_node_that_is_down_needs_attention_and_is_to_be_started() => StatusCommand.LinesOf(Verdict.Of(Cluster(3, down: [2]))).ShouldBe(
     [
         "Needs attention. 2 of 3 nodes are up. Every key can be read and written.",
-        "- Node 2 is down. Start it again with the same command and data: it fetches what it missed. Remove it only if it is gone for ever. (torc remove 2)",
+        "- Node 2 is down. 64 of 64 partitions are missing a replica, which is not replaced automatically.",
+        "  If another replica fails, requests for up to 100 % of the keys fail with UNAVAILABLE.",
+        "  Tombstones are not collected, so deleted and expired keys keep using memory or disk space.",
+        "  Start it again with the same command and data: it fetches what it missed.",
+        "  If it is permanently lost, remove or replace it. (torc remove 2)",
     ]);
+
+    [Fact]
+    public void Deleting_keys_is_not_advised_for_full_memory_while_a_node_is_down()
+    {
+        ClusterStatus cluster = With(
+            Cluster(4, down: [3]), 1, static node => node with { Vitals = new() { IsMemoryFull = true } });
+        Verdict.Of(cluster).Findings.Single(static finding => finding.Kind == "memory-full").Advice
+            .ShouldStartWith("Start or remove node 3 first");
+    }
 
     [Fact]
     public void The_keys_that_cannot_spare_another_copy_are_those_of_the_node_that_is_down() =>
         Verdict.Of(Cluster(5, down: [4])).Findings.ShouldHaveSingleItem().Detail.ShouldContain($"{100.0 * Map(5).CountReplicasOn(4) / Partitions:0} % of the keys");
+
+    [Fact]
+    public void The_partitions_that_are_missing_a_replica_are_counted() =>
+        Verdict.Of(Cluster(5, down: [4], ConsistencyLevel.One)).Findings.ShouldHaveSingleItem().Detail
+            .ShouldStartWith($"{Map(5).CountReplicasOn(4)} of {Partitions} partitions are missing a replica");
 
     [Fact]
     public void Without_a_quorum_requests_are_refused_and_no_removal_is_offered()

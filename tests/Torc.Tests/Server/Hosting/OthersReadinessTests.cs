@@ -31,6 +31,32 @@ public class OthersReadinessTests
         OthersReadiness.Unheard(View(true, false, isSecondUp: false), static _ => true, JustNow).ShouldNotBeNull();
     }
 
+    [Theory]
+    [InlineData(false, true, true)]
+    [InlineData(true, true, true)]
+    [InlineData(false, false, true)]
+    [InlineData(true, false, false)]
+    public void A_node_serves_while_a_quorum_is_up_and_in_sync(bool firstCatchesUp, bool isSecondUp, bool serves) =>
+        (OthersReadiness.Unservable(View(firstCatchesUp, false, isSecondUp), static _ => true) is null)
+            .ShouldBe(serves);
+
+    [Fact]
+    public void Two_dead_nodes_of_a_large_cluster_make_only_the_replicas_of_their_common_partitions_unready()
+    {
+        ClusterMap map = Health.VerdictTests.Map(20);
+        ushort[] dead = map.ReplicasOf(0)[1..].ToArray();
+        ClusterView[] views = [.. map.Nodes.Where(self => !dead.Contains(self.Id)).Select(self => new ClusterView(
+            self.Id, map, [.. map.Nodes.Select(node => new PeerState(node, !dead.Contains(node.Id), [], 0, 0))],
+            clockIsTrusted: true, Standing.Member))];
+        ushort[] unready = [.. views
+            .Where(static view => OthersReadiness.Unservable(view, static _ => true) is not null)
+            .Select(static view => view.Self)];
+        unready.ShouldContain(map.ReplicasOf(0)[0]);
+        unready.Length.ShouldBeLessThan(views.Length / 2);
+        foreach (ClusterView view in views)
+            OthersReadiness.PartlyUnservable(view, static _ => true).ShouldNotBeNull();
+    }
+
     private static ClusterView View(bool firstCatchesUp, bool secondCatchesUp, bool isSecondUp) => new(
         0,
         Map,
