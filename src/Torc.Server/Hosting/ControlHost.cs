@@ -23,6 +23,7 @@ internal sealed class ControlHost(HostParts parts, Action<ClusterMap> saveMap, A
 {
     private readonly ConcurrentQueue<object> _toPersist = new();
     private readonly ControlPlane _control = parts.Node.Control;
+    private readonly bool _hadMap = parts.Node.Identity.Map is not null;
     private ClusterView _published = parts.Node.Control.View;
     private ShardHost[] _shards = [];
     private PeerDialers? _dialers;
@@ -49,7 +50,7 @@ internal sealed class ControlHost(HostParts parts, Action<ClusterMap> saveMap, A
 
     internal void OnLinkDown(ushort node)
     {
-        Add(new ControlWork(ControlWorkKind.LinkDown, node));
+        Add(new ControlWork(ControlWorkKind.LinkDown, node, parts.Links.LastEndReasonOf(node)));
         Pump();
     }
 
@@ -118,6 +119,7 @@ internal sealed class ControlHost(HostParts parts, Action<ClusterMap> saveMap, A
     {
         Outbox outbox = parts.Outboxes.Rent();
         step(_control, HostClock.Now, outbox);
+        parts.Events.PeerDowns.OnEvents(outbox.Events, _published);
         parts.Events.Take(outbox.Events);
         parts.Links.SendImmediate(outbox);
         parts.Links.SendGated(outbox);
@@ -137,6 +139,7 @@ internal sealed class ControlHost(HostParts parts, Action<ClusterMap> saveMap, A
 
     private void Run(ControlPlane control, ControlWork work, Instant now, Outbox outbox)
     {
+        parts.Events.PeerDowns.BeginTurn(work, now, control.LinkSilenceMs);
         switch (work.Kind)
         {
             case ControlWorkKind.LinkUp:
@@ -169,6 +172,7 @@ internal sealed class ControlHost(HostParts parts, Action<ClusterMap> saveMap, A
             default:
                 Volatile.Write(ref _tickWaits, 0);
                 control.Tick(now, outbox);
+                parts.Events.CatchUps.Tick(parts.Node, _hadMap, now.MonotonicMicros);
                 break;
         }
     }

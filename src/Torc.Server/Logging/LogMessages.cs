@@ -45,11 +45,21 @@ internal static partial class LogMessages
     [LoggerMessage(11, LogLevel.Information, "node {Node} is up")]
     internal static partial void PeerUp(this ILogger log, int node);
 
-    [LoggerMessage(12, LogLevel.Warning, "node {Node} is down")]
-    internal static partial void PeerDown(this ILogger log, int node);
+    [LoggerMessage(12, LogLevel.Warning, "node {Node} is down: {Reason} (peer address {Address})")]
+    internal static partial void PeerDown(this ILogger log, int node, string reason, string address);
 
-    [LoggerMessage(13, LogLevel.Warning, "peer refused: {Detail}")]
-    internal static partial void PeerRefused(this ILogger log, string detail);
+    [LoggerMessage(23, LogLevel.Warning, "this node was paused for {Seconds:0.0} s, so other nodes may have considered "
+        + "it down. Look for a stopped process, a suspended machine, swapping or a lack of CPU time")]
+    internal static partial void Paused(this ILogger log, double seconds);
+
+    [LoggerMessage(24, LogLevel.Information, "lost contact with node {Node} while this node was paused")]
+    internal static partial void PeerLostInPause(this ILogger log, int node);
+
+    [LoggerMessage(13, LogLevel.Warning, "peer refused: {Detail} (peer address {Address})")]
+    internal static partial void PeerRefused(this ILogger log, string detail, string address);
+
+    [LoggerMessage(27, LogLevel.Warning, "a message of node {Node} was refused: {Detail}")]
+    internal static partial void PeerMessageRefused(this ILogger log, int node, string detail);
 
     [LoggerMessage(14, LogLevel.Debug, "peer link to node {Node} at {Address} failed: {Reason}")]
     internal static partial void PeerLinkFailed(this ILogger log, int node, string address, string reason);
@@ -72,8 +82,16 @@ internal static partial class LogMessages
     [LoggerMessage(18, LogLevel.Information, "copies here that may lack acknowledged writes and are being repaired, of partitions {Partitions}")]
     internal static partial void PartitionsIncomplete(this ILogger log, string partitions);
 
-    [LoggerMessage(19, LogLevel.Information, "all partitions are complete")]
-    internal static partial void AllComplete(this ILogger log);
+    [LoggerMessage(25, LogLevel.Warning, "this node has lost its data and is catching up on {Behind} of its {Stored} "
+        + "partitions from the other replicas. Do not stop another node until it has finished")]
+    internal static partial void CatchingUpAfterWipe(this ILogger log, int behind, int stored);
+
+    [LoggerMessage(26, LogLevel.Information, "catching up on {Behind} of this node's {Stored} partitions, "
+        + "which may lack acknowledged writes. Do not stop another node until it has finished")]
+    internal static partial void CatchingUp(this ILogger log, int behind, int stored);
+
+    [LoggerMessage(19, LogLevel.Information, "finished catching up after {Seconds:0.0} s: all partitions are in sync")]
+    internal static partial void CaughtUp(this ILogger log, double seconds);
 
     [LoggerMessage(20, LogLevel.Warning, "{Where}; partition {Partition} is read from other replicas until it has caught up (torc inspect FILE shows more)")]
     internal static partial void DamagedRead(this ILogger log, string where, int partition);

@@ -14,6 +14,8 @@
 // While the secret of a cluster is changed a node knows two. The dialler proves one, and tries the other on its next connection when that was not it; the acceptor
 // takes either, and proves the one that it was given. So a node with two opens links with nodes that know one, and nothing is proved to who proved nothing.
 
+using Torc.Core.Maps;
+
 namespace Torc.Node.Peers.Links;
 
 public enum LinkHandshakeOutcome
@@ -71,10 +73,16 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
     /// <summary>Another process runs with a copy of this node's data directory, and the peer goes by that one from now on (<see cref="KnownRuns"/>).</summary>
     public bool IsReplaced { get; private set; }
 
+    /// <summary>
+    /// A member dialled a joining node that has not learned its id yet. The member drops that connection and dials
+    /// again, which is a normal part of a join.
+    /// </summary>
+    public bool IsJoinInProgress { get; private set; }
+
     /// <summary>What it means when the peer closes the connection now.</summary>
     public string ProblemWhenClosed => Peer is null
         ? "it closed the connection before it greeted"
-        : $"node {Peer.Node} closed the connection instead of proving the cluster secret; do both nodes have the same one?";
+        : $"{Peer.Name} closed the connection instead of proving the cluster secret; do both nodes have the same one?";
 
     private bool Dialled => expected is not null || dialsAnyone;
 
@@ -105,6 +113,7 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
             if (FindProblem(greeting) is { } refusal)
                 return Refuse(refusal);
             Peer = greeting;
+            IsJoinInProgress = !Dialled && _own.Node == NodeInfo.NoId;
             _peerBytes = _pending[.._pendingBytes];
             _pendingBytes = 0;
             if (secret is null)
@@ -115,8 +124,9 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
         }
         if (!Fill(ref input, ClusterSecret.ProofBytes))
             return LinkHandshakeOutcome.NeedMore;
+        IsJoinInProgress = false;
         if (!HasProved())
-            return Refuse($"node {Peer.Node} has another cluster secret");
+            return Refuse($"{Peer.Name} has another cluster secret");
         IsSecretInDoubt = false;
         if (!Dialled)
             WriteProof(output);
@@ -183,12 +193,15 @@ public sealed class LinkHandshake(PeerGreeting own, ClusterSecret? secret, ushor
             return problem;
         // A removed node that runs where another should is told that it was removed.
         if (expected is { } wanted && greeting.Node != wanted && !policy.IsFenced(greeting.Node, greeting.Birth))
-            return $"node {greeting.Node} answers where node {wanted} should";
+        {
+            IsJoinInProgress = greeting.Node == NodeInfo.NoId;
+            return $"{greeting.Name} answers at the address of node {wanted}";
+        }
         if (greeting.HasSecret == _own.HasSecret)
             return null;
         return greeting.HasSecret
-            ? $"node {greeting.Node} asks for a cluster secret, and this node was given none"
-            : $"node {greeting.Node} has no cluster secret, and this node has one";
+            ? $"{greeting.Name} asks for a cluster secret, and this node was given none"
+            : $"{greeting.Name} has no cluster secret, and this node has one";
     }
 
     private LinkHandshakeOutcome Refuse(string problem)

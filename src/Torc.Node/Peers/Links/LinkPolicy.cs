@@ -47,7 +47,7 @@ public sealed record LinkPolicy(NodeInfo Self, Standing Standing, ClusterMap? Ma
         bool areMembers = own.ClusterId != 0 && peer.ClusterId != 0;
         if (!areMembers && own.SettingsDigest != 0 && peer.SettingsDigest != 0 && own.SettingsDigest != peer.SettingsDigest)
         {
-            return $"node {peer.Node} was started with other first nodes, partitions, replication factor, consistency levels or cluster name"
+            return $"{peer.Name} was started with other first nodes, partitions, replication factor, consistency levels or cluster name"
                 + (peer.ClusterId == 0 ? "" : ", and is a member of a cluster. A node that lost its data there comes back with the settings that it had, or with --seeds in place of --first-nodes");
         }
         if (Standing == Standing.Joining)
@@ -61,7 +61,7 @@ public sealed record LinkPolicy(NodeInfo Self, Standing Standing, ClusterMap? Ma
     /// <summary>Nodes of neighbouring versions know a level in common; what the cluster has decided to use, all of its nodes have to know.</summary>
     private static string? FindLevelProblem(PeerGreeting own, PeerGreeting peer)
     {
-        string other = peer.Node == NodeInfo.NoId ? "the other node" : $"node {peer.Node}";
+        string other = peer.Name;
         if (own.OldestLevel > peer.NewestLevel || peer.OldestLevel > own.NewestLevel)
             return $"{other} knows levels {peer.OldestLevel} to {peer.NewestLevel} and this one {own.OldestLevel} to {own.NewestLevel}: their versions are too far apart, go by way of one in between";
         if (own.LevelOfCluster > peer.NewestLevel)

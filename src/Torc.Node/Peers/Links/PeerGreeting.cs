@@ -37,6 +37,9 @@ public sealed record PeerGreeting(
     private const int SecretFlag = 1;
     private const int DoubtsFlag = 2;
 
+    /// <summary>How messages refer to the node.</summary>
+    public string Name => Node == NodeInfo.NoId ? "a node that has not joined yet" : $"node {Node}";
+
     /// <summary>The cluster that it is a member of; 0 while it is of none.</summary>
     public ulong ClusterId { get; init; }
 

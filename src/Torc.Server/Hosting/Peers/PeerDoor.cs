@@ -65,8 +65,8 @@ internal sealed class PeerDoor(
         {
             if (handshake is { IsSecretInDoubt: true } && secrets.TryNext(address))
                 return refused.Message;
-            if (_refusals.IsNews(refused.Message, HostClock.MonotonicMicros))
-                log.PeerRefused(refused.Message);
+            if (handshake is not { IsJoinInProgress: true })
+                LogRefusal(connection, dialled, refused.Message);
             if (handshake is { OwnLogWentBack: true })
                 control.OnLogWentBack(refused.Message);
             if (handshake is { IsReplaced: true })
@@ -101,6 +101,14 @@ internal sealed class PeerDoor(
                 opening = peer.Node;
             return true;
         }
+    }
+
+    /// <summary>Accepted connections share one rate limit per reason, so that strangers cannot flood the log.</summary>
+    private void LogRefusal(ConnectionContext connection, bool dialled, string reason)
+    {
+        string address = connection.RemoteEndPoint?.ToString() ?? "unknown";
+        if (_refusals.IsNews(dialled ? $"{address} {reason}" : reason, HostClock.MonotonicMicros))
+            log.PeerRefused(reason, address);
     }
 
     private void OnFrame(PeerLink link, ByteWriter messages)

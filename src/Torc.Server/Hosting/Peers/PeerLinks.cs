@@ -11,6 +11,7 @@ namespace Torc.Server.Hosting.Peers;
 internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 {
     private readonly Lock _gate = new();
+    private readonly Dictionary<ushort, string> _endReasons = [];
     private (long Input, long Output) _past; // of links that ended
     private PeerLink?[] _links = new PeerLink?[GuestLinks.Max]; // replaced when it grows; GuestLinks.PlaceOf says what is where
 
@@ -32,6 +33,13 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             lock (_gate)
                 return All().Aggregate(_past, static (sum, link) => (sum.Input + link.Traffic.Input, sum.Output + link.Traffic.Output));
         }
+    }
+
+    /// <summary>Why the previous link to a node ended; empty if none has.</summary>
+    internal string LastEndReasonOf(ushort node)
+    {
+        lock (_gate)
+            return _endReasons.GetValueOrDefault(node, "");
     }
 
     internal IEnumerable<PeerLink> All() => Volatile.Read(ref _links).OfType<PeerLink>();
@@ -72,7 +80,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             if (_links[place] is { } older)
             {
                 older.End("the peer opened another connection");
-                onDown(link.Node);
+                OnEnded(link.Node, older.EndReason);
             }
             Volatile.Write(ref _links[place], link);
             onUp(link.Node);
@@ -85,7 +93,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             if (_links[place] == link)
             {
                 Volatile.Write(ref _links[place], null);
-                onDown(link.Node);
+                OnEnded(link.Node, reason);
             }
         }
         return reason;
@@ -107,6 +115,12 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
     {
         foreach (PeerLink link in All())
             link.End(reason);
+    }
+
+    private void OnEnded(ushort node, string reason)
+    {
+        _endReasons[node] = reason;
+        onDown(node);
     }
 
     private bool TryFindGuestNumber(PeerLink link)

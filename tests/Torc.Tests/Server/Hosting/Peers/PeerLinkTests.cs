@@ -36,7 +36,7 @@ public sealed class PeerLinkTests
     }
 
     [Theory]
-    [InlineData(2, 1, 1ul, "node 2 answers where node 1 should")]
+    [InlineData(2, 1, 1ul, "node 2 answers at the address of node 1")]
     [InlineData(1, 1, 9ul, "node 1 was started with other first nodes")]
     [InlineData(0, null, 1ul, "it says it is node 0, which it cannot be")]
     [InlineData(7, null, 1ul, "it says it is node 7, which it cannot be")]
@@ -45,6 +45,19 @@ public sealed class PeerLinkTests
         Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, new LinkHandshake(Greeting(0), null, (ushort?)expected, Policy(3)), null, CancellationToken.None);
         _ = PeerHandshake.Greet(_pipes.Right, new LinkHandshake(new PeerGreeting((ushort)node, 1, digest, 5), null, expected is null ? 0 : null, Policy(9), dialsAnyone: false), null, CancellationToken.None);
         (await left.ShouldThrowAsync<PeerRefusedException>()).Message.ShouldStartWith(why);
+    }
+
+    [Fact]
+    public async Task A_joining_node_that_does_not_know_its_id_yet_is_not_called_by_a_number()
+    {
+        LinkPolicy member = Policy(3) with { Standing = Standing.Member, Map = Health.VerdictTests.Map(3) };
+        var dialler = new LinkHandshake(Greeting(0), null, 1, member);
+        var joiner = new LinkHandshake(Greeting(NodeInfo.NoId), null, null, Policy(3));
+        Task<PeerGreeting> left = PeerHandshake.Greet(_pipes.Left, dialler, null, CancellationToken.None);
+        _ = PeerHandshake.Greet(_pipes.Right, joiner, null, CancellationToken.None);
+        (await left.ShouldThrowAsync<PeerRefusedException>()).Message
+            .ShouldBe("a node that has not joined yet answers at the address of node 1");
+        dialler.IsJoinInProgress.ShouldBeTrue();
     }
 
     [Fact]
@@ -130,6 +143,7 @@ public sealed class PeerLinkTests
         links.EndSilent(newer.HeardMicros + 5_001_000, 5_000);
         (await second.WaitAsync(Patience)).ShouldBe("nothing was heard for too long");
         told.ShouldBe(["up 1", "down 1", "up 1", "down 1"]);
+        links.LastEndReasonOf(1).ShouldBe("nothing was heard for too long");
         links.Open.ShouldBe(0);
     }
 
