@@ -105,7 +105,7 @@ public sealed class Session
     public int Gathered => Transaction?.Commands.Count ?? -1;
 
     /// <summary>By WATCH, until the next EXEC.</summary>
-    internal List<WatchedKey> Watched { get; set; } = [];
+    internal WatchList Watched { get; } = new();
 
     /// <summary>What TORC.CONSISTENCY set; null: the keyspace's level.</summary>
     public ConsistencyLevel? ReadLevel { get; set; }
@@ -387,7 +387,7 @@ public sealed class Session
 
     private void Refuse(Request request)
     {
-        Transaction?.OnRefused(request, _scratch);
+        TransactionCommands.OnRefused(this, request, _scratch);
         _meter.Rejected(request, _scratch.Written);
         Place(request, _scratch.Written);
     }

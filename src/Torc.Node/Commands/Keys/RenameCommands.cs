@@ -13,7 +13,7 @@ internal static class RenameCommands
     public const int AttemptsMax = 8;
 
     private const string Promise =
-        " Both keys change at once. At a level of one data centre the destination is written, with the time to live, before the source is deleted, so that the value is never missing from both; "
+        " Both keys change in one transaction. At a level of one data centre the destination is written, with the time to live, before the source is deleted, so that the value is never missing from both; "
         + "for a moment both exist. A source written meanwhile is moved again. TIMEOUT: the destination may be written and the source still there.";
 
     public static IEnumerable<CommandSpec> Specs =>

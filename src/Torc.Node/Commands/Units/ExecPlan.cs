@@ -31,10 +31,17 @@ internal sealed class ExecPlan : CommandPlan, IUnitBody
         }
         _transaction = transaction;
         session.Transaction = null;
-        (_watched, session.Watched) = (session.Watched, _watched);
+        bool hasWatchFailed = session.Watched.HasFailed;
+        (_watched, session.Watched.Keys) = (session.Watched.Keys, _watched);
+        session.Watched.Clear();
         if (transaction.IsFailed)
         {
             Fail("EXECABORT Transaction discarded because of previous errors."u8);
+            return;
+        }
+        if (hasWatchFailed)
+        {
+            Fail("EXECABORT Transaction discarded because an earlier WATCH failed; start again with WATCH"u8);
             return;
         }
         context.Reply.ArrayHeader(transaction.Commands.Count);

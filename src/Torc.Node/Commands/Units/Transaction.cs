@@ -1,4 +1,3 @@
-using Torc.Node.Commands.Keys;
 using Torc.Node.Sessions;
 using Torc.Protocols.Resp;
 
@@ -64,6 +63,3 @@ internal sealed class Transaction(Session session)
         _commands.Clear();
     }
 }
-
-/// <summary>A key as WATCH found it.</summary>
-internal sealed record WatchedKey(byte Keyspace, byte[] Key, MovedRow? Row);

@@ -1,5 +1,6 @@
 using Torc.Core.Replication;
 using Torc.Node.Commands.Keys;
+using Torc.Node.Sessions;
 using Torc.Protocols.Resp;
 using Torc.Search.Words;
 
@@ -24,7 +25,7 @@ internal static class TransactionCommands
             Name = "exec", Arity = 1, Kind = CommandKind.Plan, Flags = Flags | CommandFlags.SkipSlowLog, Categories = Slow, Group = "transactions", Since = "1.2.0", Level = Core.Maps.ClusterLevel.Collections,
             MakePlan = static () => new ExecPlan(), Complexity = "Depends on commands in the transaction",
             Summary = "Executes all commands in a transaction, whose keys may lie anywhere. Others see none of its changes, or all. "
-                + "TIMEOUT: a node died between the changes of two keys, and some may be made.",
+                + "TIMEOUT: a node or link failed, and keys without a common hash tag may be changed in part.",
         },
         new()
         {
@@ -35,7 +36,8 @@ internal static class TransactionCommands
         {
             Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = Quick, Keys = KeyPositions.All, KeyUses = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
             Level = Core.Maps.ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]", Complexity = "O(1) for every key.",
-            Summary = "Has the next EXEC do nothing when another client changes one of the keys before. One that is missing, and is made and deleted meanwhile, counts as it was.",
+            Summary = "Has the next EXEC do nothing when another client changes one of the keys before. One that is missing, and is made and deleted meanwhile, counts as it was."
+                + " A connection can watch 50,000 keys. After a WATCH that failed, EXEC is aborted.",
         },
         new()
         {
@@ -43,6 +45,15 @@ internal static class TransactionCommands
             OnSession = OnUnwatch, Summary = "Forgets about watched keys of a transaction.",
         },
     ];
+
+    /// <summary>A command was not admitted, and <paramref name="reply"/> has the error.</summary>
+    public static void OnRefused(Session session, Request request, ByteWriter reply)
+    {
+        if (session.Transaction is { } transaction)
+            transaction.OnRefused(request, reply);
+        else if (request is { Spec.Name: "watch", Arguments.Count: > 1 })
+            session.Watched.HasFailed = true;
+    }
 
     private static void OnMulti(in SessionContext context)
     {
@@ -76,29 +87,57 @@ internal static class TransactionCommands
     private sealed class WatchPlan : PartsPlan
     {
         private readonly List<WatchedKey> _found = [];
+        private readonly List<byte[]> _newKeys = [];
+        private bool _hadFailed;
 
         public override void Start(PlanContext context)
         {
-            if (context.Session.Transaction is null)
+            if (context.Session.Transaction is not null)
             {
-                Begin(context, context.Arguments.Count - 1);
+                context.Reply.Error("ERR WATCH inside MULTI is not allowed"u8);
+                context.Finish();
                 return;
             }
-            context.Reply.Error("ERR WATCH inside MULTI is not allowed"u8);
+            WatchList watched = context.Session.Watched;
+            _hadFailed = watched.HasFailed;
+            watched.HasFailed = true; // until all keys are read
+            FindNewKeys(context);
+            int count = watched.Keys.Count + _newKeys.Count;
+            if (count <= WatchList.KeysMax)
+            {
+                Begin(context, _newKeys.Count);
+                return;
+            }
+            context.Reply.Error(
+                $"ERR WATCH would make this connection watch {count} keys, and the limit is {WatchList.KeysMax}; "
+                + "send UNWATCH and split the transaction");
             context.Finish();
         }
 
-        protected override void Issue(PlanContext context, int part) => MovedRow.Ask(context, context.Arguments[part + 1], Levels.AtLeastQuorum(context.Call.ReadLevel), InternalCommands.Head);
+        /// <summary>A key that is watched already stays as it was then.</summary>
+        private void FindNewKeys(PlanContext context)
+        {
+            IEnumerable<WatchedKey> watched = context.Session.Watched.Keys
+                .Where(other => other.Keyspace == context.Call.Keyspace);
+            HashSet<byte[]> keys = new(watched.Select(static other => other.Key), BytesComparer.Instance);
+            for (int argument = 1; argument < context.Arguments.Count; argument++)
+            {
+                byte[] key = context.Arguments[argument].ToArray();
+                if (keys.Add(key))
+                    _newKeys.Add(key);
+            }
+        }
+
+        protected override void Issue(PlanContext context, int part) =>
+            MovedRow.Ask(context, _newKeys[part], Levels.AtLeastQuorum(context.Call.ReadLevel), InternalCommands.Head);
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
-            _found.Add(new WatchedKey(context.Call.Keyspace, context.Arguments[part + 1].ToArray(), MovedRow.From(reply)));
+            _found.Add(new WatchedKey(context.Call.Keyspace, _newKeys[part], MovedRow.From(reply)));
 
-        /// <summary>A key that is watched already stays as it was then.</summary>
         protected override void OnAllDone(PlanContext context)
         {
-            List<WatchedKey> watched = context.Session.Watched;
-            HashSet<byte[]> keys = new(watched.Where(other => other.Keyspace == context.Call.Keyspace).Select(static other => other.Key), BytesComparer.Instance);
-            watched.AddRange(_found.Where(found => keys.Add(found.Key)));
+            context.Session.Watched.Keys.AddRange(_found);
+            context.Session.Watched.HasFailed = _hadFailed;
             context.Reply.Ok();
             context.Finish();
         }

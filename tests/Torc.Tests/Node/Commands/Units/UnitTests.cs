@@ -155,9 +155,9 @@ public sealed class UnitTests
         (early + cluster[0].TakeOutput()).ShouldBeOneOf("*2 $1 1 $1 1", "*2 $1 2 $1 2");
     }
 
-    /// <summary>The second key cannot be asked for: then no change of the first one is looked for either.</summary>
+    /// <summary>The keys could not be read, so EXEC cannot tell whether they have changed.</summary>
     [Fact]
-    public void Of_a_WATCH_that_failed_nothing_stays()
+    public void A_WATCH_that_timed_out_aborts_only_the_next_EXEC()
     {
         var cluster = new LoopCluster(3);
         string[] keys = [.. Enumerable.Range(0, 2).Select(node => Enumerable.Range(0, 100).Select(static key => $"key{key}").First(key => cluster[2].ReplicasOf(key)[0] == node))];
@@ -172,6 +172,7 @@ public sealed class UnitTests
         cluster.Heal(0, 2);
         cluster.Elapse(3_000);
         cluster[1].Call("MSET", keys[0], "1", keys[1], "1").ShouldBe("+OK");
+        cluster[0].CallTogether("MULTI", "PING", "EXEC").ShouldStartWith("+OK +QUEUED -EXECABORT");
         cluster[0].CallTogether("MULTI", "PING", "EXEC").ShouldBe("+OK +QUEUED *1 +PONG");
     }
 

@@ -1,0 +1,24 @@
+using Torc.Node.Commands.Keys;
+
+namespace Torc.Node.Commands.Units;
+
+/// <summary>A key as WATCH found it.</summary>
+internal sealed record WatchedKey(byte Keyspace, byte[] Key, MovedRow? Row);
+
+/// <summary>The keys that a connection watches until its next EXEC, DISCARD, UNWATCH or RESET.</summary>
+internal sealed class WatchList
+{
+    /// <summary>EXEC locks every watched key, so half of its limit is left for the keys of its commands.</summary>
+    public const int KeysMax = Unit.KeysMax / 2;
+
+    public List<WatchedKey> Keys { get; set; } = [];
+
+    /// <summary>A WATCH failed. EXEC must not run, because a pipelining client has not seen that error yet.</summary>
+    public bool HasFailed { get; set; }
+
+    public void Clear()
+    {
+        Keys.Clear();
+        HasFailed = false;
+    }
+}
