@@ -385,7 +385,8 @@ internal class ExactOperation : ReadThenWriteOperation
     {
         Shard.Rows.Author = author;
         // All of the row is written again, also for what takes no more room than a deadline: that finds some when new values do not.
-        ApplyResult applied = Request.Spec.Has(CommandFlags.DenyOutOfMemory) && IsLonger(made, row)
+        bool needsMemory = Request.Spec.Has(CommandFlags.DenyOutOfMemory) || _joined.NeedMemory;
+        ApplyResult applied = needsMemory && IsLonger(made, row)
             ? Shard.Apply(RecordKey, made, Finished)
             : Shard.ApplyOfOthers(RecordKey, made, Finished);
         Shard.Rows.Author = 0;

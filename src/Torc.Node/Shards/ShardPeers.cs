@@ -6,6 +6,9 @@ namespace Torc.Node.Shards;
 /// <summary>A shard and one other node.</summary>
 internal static class ShardPeers
 {
+    /// <summary>This shard or another node has no memory or disk space left, so writes may be refused.</summary>
+    public static bool IsStorageFull(this Shard shard) => shard.View.HasFullPeer || shard.Parted.Shortage is not null;
+
     /// <summary>Whether a node is in another data centre than this one.</summary>
     public static bool IsRemote(this Shard shard, ClusterMap map, ushort node) =>
         map.DataCentreCount > 1 && map.PlaceOf(shard.View.Self) >= 0 && map.DataCentreOf(node) != map.DataCentreOf(shard.View.Self);

@@ -60,6 +60,8 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
             _isMerged = mayMerge && !IsListenedTo(Shard);
         else if (isRead ? !(_isMerged && mayMerge) : request.Kind != _last!.Kind || request.WriteLevel != _last.WriteLevel || (_isMerged && !mayMerge))
             return false;
+        else if (_isMerged && request.Kind == CommandKind.Write && MayHideRefusal(request))
+            return false;
         _members.Add(waiter);
         _shownBytes += isRead ? _last!.Arguments.ArgumentBytes : 0;
         _last = isRead ? _last : request;
@@ -106,6 +108,10 @@ internal sealed class Wave(TamedKey key, KeyLane lane)
         _members.Clear();
         _reply.Clear();
     }
+
+    /// <summary>In full storage a shorter write may fit although the write that it replaces does not.</summary>
+    private bool MayHideRefusal(Request write) =>
+        write.Arguments.ArgumentBytes < _last!.Arguments.ArgumentBytes && Shard.IsStorageFull();
 
     private static bool IsListenedTo(Shard shard) => (shard.WantedEvents & (KeyEventKinds.String | KeyEventKinds.Generic)) != 0;
 

@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Node.Commands;
 using Torc.Node.Copies;
+using Torc.Node.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Requests.Exact;
@@ -19,12 +20,19 @@ internal sealed class JoinedChanges(ExactOperation first)
     private const int CountMax = 200;
 
     /// <summary>Beyond it each change copies too much.</summary>
-    private const int RowBytesMax = 128 * 1024;
+    private const int CopiedBytesMax = 128 * 1024;
 
     private readonly List<(ExactOperation Operation, ulong Id, bool IsChange)> _joined = [];
     private readonly ByteWriter _unnamed = new(); // those at the end of them that found nothing to do
 
     public int Count => _joined.Count;
+
+    /// <summary>A joined command may add data, so the write must not use the memory that is kept for deletes.</summary>
+    public bool NeedMemory => _joined.Exists(static joined =>
+        joined.IsChange && joined.Operation.Request.Spec.Has(CommandFlags.DenyOutOfMemory));
+
+    /// <summary>Joined commands must not make the row too large for the first one to be written.</summary>
+    private int RowBytesMax => Math.Min(CopiedBytesMax, first.Shard.RecordBytesMax / 2);
 
     /// <summary>Makes what waits on top of a row, and puts the result in its place. Nothing has joined yet.</summary>
     /// <param name="made">By the first change.</param>
@@ -96,7 +104,7 @@ internal sealed class JoinedChanges(ExactOperation first)
     {
         Request request = next.Request, other = first.Request;
         bool isAlike = next.IsRegistered && !next.IsJoined && next.TakesOthers && request.WriteLevel == other.WriteLevel && request.Keyspace == other.Keyspace && request.Key.SequenceEqual(other.Key);
-        return isAlike && (request.Change.IsNone || next.IsFresh) && !first.Shard.View.HasFullPeer;
+        return isAlike && (request.Change.IsNone || next.IsFresh) && !first.Shard.IsStorageFull();
     }
 
     /// <summary>Its client's node may have lost sight of this one, and had it made elsewhere. Then it runs by itself, which tells.</summary>
