@@ -79,8 +79,8 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>Without files: what needs more memory is refused. Read from anywhere.</summary>
     public bool IsMemoryFull => _budget is { IsFull: true };
 
-    /// <summary>Without files: what would become now of records that take so many bytes more.</summary>
-    public PutOutcome OutcomeOf(int bytesMore) => _budget is null || _budget.Admits(bytesMore, AppendUse.Put) ? PutOutcome.Done : _budget.Refusal;
+    /// <summary>Space that is held back for writes that must not be refused.</summary>
+    public ReservedSpace Space => _log.Space;
 
     /// <summary>Others hold what damage has taken here: what can be read of damaged segments is copied, and the segments go as soon as nothing in them lives.</summary>
     public bool MaySalvage
@@ -224,7 +224,7 @@ public sealed unsafe class ShardStore : IDisposable
 
     private PutOutcome PutAt(in RecordKey key, in RecordPlace old, long size, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, AppendUse use)
     {
-        if (old.Segment == null && !(_partitions.HasRoom && Cache.HasRoomForKey))
+        if (old.Segment == null && !(_partitions.HasRoom && (Cache.HasRoomForKey || Space.IsSpending)))
             return PutOutcome.MemoryFull;
         var header = new RecordHeader(RecordKind.Put, flags, key.Keyspace, key.Partition, version, key.Key.Length, row.Length);
         LargeRecord? large = old.Segment?.Large;

@@ -10,7 +10,7 @@ namespace Torc.Node.ChangeSets;
 /// </summary>
 internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Parts)
 {
-    private const int PartBytesMin = 25;
+    private const int PartBytesMin = 25, PatchBaseBytes = 20;
 
     /// <summary>In the place of a change's name: who asks for promises in order to finish the set, and need not wait for that.</summary>
     public static ChangeName FinisherOf(ChangeName name) => name with { Number = name.Number | 1UL << 63 };
@@ -22,6 +22,9 @@ internal sealed record ChangeSet(ChangeName Name, ushort Partition, SetPart[] Pa
 
     /// <summary>The same with whole rows for its patches, as far as a shard has what they are for or what they made.</summary>
     public ChangeSet WholeIn(Shard shard) => this with { Parts = [.. Parts.Select(part => part.WholeIn(shard, Partition))] };
+
+    /// <summary>The most that <see cref="WritePart"/> writes.</summary>
+    public static int BytesOfPart(int keyBytes, int rowBytes) => PartBytesMin + PatchBaseBytes + keyBytes + rowBytes;
 
     public void Write(ByteWriter to)
     {

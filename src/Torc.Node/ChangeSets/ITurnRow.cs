@@ -14,6 +14,12 @@ internal interface ITurnRow
     /// <summary>Of the row that it is to have.</summary>
     Version Stamp { get; }
 
+    /// <summary>The size of the new row, or of its patch.</summary>
+    int Bytes { get; }
+
+    /// <summary>The change is a patch for a large row.</summary>
+    bool IsPatch { get; }
+
     /// <summary>What the row takes more than the one before, about.</summary>
     int BytesMore { get; }
 

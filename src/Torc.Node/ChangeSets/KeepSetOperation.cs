@@ -7,7 +7,6 @@
 // Whenever it cannot go on, the set stays with the copies that took it, and whoever finds it there finishes it (SetFinisher).
 
 using Torc.Core.Maps;
-using Torc.Core.Replication;
 using Torc.Node.Commands;
 using Torc.Node.Commands.Units;
 using Torc.Node.Copies;
@@ -18,41 +17,41 @@ using Torc.Storage;
 
 namespace Torc.Node.ChangeSets;
 
-internal sealed class KeepSetOperation : Operation, IResumable
+internal sealed class KeepSetOperation : BatchOperation, IResumable
 {
     private readonly Request _request;
     private readonly HoldOperation[] _keys;
-    private readonly ChangeSet _set;
-    private readonly QuorumWrite _quorum = new();
-    private readonly ConsistencyLevel _level;
     private readonly long _author;
-    private ClusterMap _map;
     private long _takenOffset;
     private bool _counts; // a quorum took it
-    private bool _isSent, _hasEnded;
+    private bool _hasEnded;
 
     private KeepSetOperation(Shard shard, Request request, HoldOperation[] keys)
-        : base(shard)
+        : base(shard, Join(request, keys), request.WriteLevel)
     {
-        (_request, _keys, _map) = (request, keys, shard.View.Map!);
-        (_level, _author) = (request.WriteLevel, request.Session?.Id ?? 0); // the request is gone when it is answered
-        var parts = new SetPart[keys.Length];
-        for (int part = 0; part < parts.Length; part++)
-            parts[part] = keys[part].Join(request, KeepSetCommand.ValueOf(request, part));
-        _set = new ChangeSet(request.Change, request.Partition, parts);
+        _request = request;
+        _keys = keys;
+        _author = request.Session?.Id ?? 0; // the request is gone when it is answered
     }
 
-    private ushort Self => Shard.View.Self;
+    protected override SetStep Step => _counts ? SetStep.Make : SetStep.Take;
 
-    public static void Run(Shard shard, Request request)
+    /// <summary>The lock on each key of a batch; null where it is lost.</summary>
+    public static HoldOperation?[] HoldsOf(Shard shard, Request request)
     {
-        shard.Unsettled.Name(request);
         var keys = new HoldOperation?[KeepSetCommand.PartsOf(request)];
         for (int part = 0; part < keys.Length; part++)
         {
             ulong keyHash = StableHash.Hash64(KeepSetCommand.KeyOf(request, part, out byte keyspace)), gateKey = Request.GateKeyOf(keyspace, keyHash);
             keys[part] = HoldOperation.Find(shard, gateKey, KeepSetCommand.HoldOf(request, part));
         }
+        return keys;
+    }
+
+    public static void Run(Shard shard, Request request)
+    {
+        shard.Unsettled.Name(request);
+        HoldOperation?[] keys = HoldsOf(shard, request);
         if (Array.IndexOf(keys, null) < 0)
         {
             Begin(shard, request, keys!);
@@ -64,6 +63,14 @@ internal sealed class KeepSetOperation : Operation, IResumable
             new SetFinisher(shard, SetFinisher.SetOf(request), request).Begin();
         else
             shard.Replies.Send(request, "$-1\r\n"u8, refused: false); // others may have changed what the unit saw
+    }
+
+    private static ChangeSet Join(Request request, HoldOperation[] keys)
+    {
+        var parts = new SetPart[keys.Length];
+        for (int part = 0; part < parts.Length; part++)
+            parts[part] = keys[part].Join(request, KeepSetCommand.ValueOf(request, part));
+        return new ChangeSet(request.Change, request.Partition, parts);
     }
 
     private static void Begin(Shard shard, Request request, HoldOperation[] keys)
@@ -92,7 +99,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
 
     private void Take(ColdRead? finished)
     {
-        ApplyResult taken = Shard.Sets.Take(_set, Self, isHere: true, finished);
+        ApplyResult taken = Shard.Sets.Take(Set, Self, isHere: true, finished);
         switch (taken.Outcome)
         {
             case ApplyOutcome.Applied:
@@ -117,59 +124,14 @@ internal sealed class KeepSetOperation : Operation, IResumable
         }
     }
 
-    /// <summary>To all copies that there are now; it counts nobody twice.</summary>
-    private void Send()
-    {
-        _isSent = true;
-        ushort partition = _set.Partition;
-        ReadOnlySpan<ushort> copies = _map.MembersOf(partition);
-        _quorum.Begin(copies.Length, JointRules.Of(_map, _level, partition, Self));
-        for (int copy = 0; copy < copies.Length; copy++)
-        {
-            if (copies[copy] == Self)
-                _quorum.Acknowledge(copy, reflected: true, Version.None, JointRules.Counts(_map, partition, Self, Shard.IsComplete(partition)));
-            else if (!Shard.View.IsUp(copies[copy]))
-                _quorum.Fail(copy);
-            else
-                ChangeSetMessage.Write(Shard.Outbox.Immediate(copies[copy]), Id, _counts ? SetStep.Make : SetStep.Take, _set);
-        }
-        Decide();
-    }
-
-    public override void OnWriteReply(ushort from, in WriteReply reply)
-    {
-        int copy = _map.MembersOf(_set.Partition).IndexOf(from);
-        if (copy < 0)
-            return;
-        if (reply.Status == WriteStatus.NeedsWhole && _set.WholeIn(Shard) is { HasPatches: false } whole && whole.Parts.Sum(static part => (long)part.Row.Length) <= PeerFrame.LengthMax / 2)
-        {
-            ChangeSetMessage.Write(Shard.Outbox.Immediate(from), Id, _counts ? SetStep.MakeWhole : SetStep.Take, whole);
-            return;
-        }
-        if (reply.Status == WriteStatus.Applied)
-            _quorum.Acknowledge(copy, reflected: true, Version.None, JointRules.Counts(_map, _set.Partition, from, reply.Complete));
-        else
-            _quorum.Fail(copy);
-        Decide();
-    }
-
-    public override void OnPeerDown(ushort node)
-    {
-        int copy = _map.MembersOf(_set.Partition).IndexOf(node);
-        if (!_isSent || copy < 0)
-            return;
-        _quorum.Fail(copy);
-        Decide();
-    }
-
     public override void OnMapChanged(ClusterMap previous, ClusterMap map)
     {
-        bool hasMoved = map.EpochOf(_set.Partition) != _map.EpochOf(_set.Partition);
-        _map = map;
-        if (!hasMoved || !_isSent)
+        bool hasMoved = map.EpochOf(Set.Partition) != Map.EpochOf(Set.Partition);
+        Map = map;
+        if (!hasMoved || !IsSent)
             return;
         Shard.Operations.Renew(this);
-        if (map.IsReplica(_set.Partition, Self))
+        if (map.IsReplica(Set.Partition, Self))
             Send();
         else
             GiveUp();
@@ -177,11 +139,9 @@ internal sealed class KeepSetOperation : Operation, IResumable
 
     public override void OnTimeout() => GiveUp();
 
-    private void Decide()
+    protected override void OnDecided(bool isAcknowledged)
     {
-        if (_hasEnded || _quorum.Decision == WriteDecision.Waiting)
-            return;
-        if (_quorum.Decision != WriteDecision.Acknowledged)
+        if (!isAcknowledged)
             GiveUp();
         else if (_counts)
             EndSet();
@@ -192,7 +152,6 @@ internal sealed class KeepSetOperation : Operation, IResumable
     private void Count()
     {
         _counts = true;
-        _isSent = false;
         Shard.Operations.Renew(this); // what comes late speaks of the step before
         Shard.Outbox.Observe(_takenOffset);
         Shard.Replies.Send(_request, "+OK\r\n"u8, refused: false);
@@ -202,7 +161,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
     private void Make(ColdRead? finished)
     {
         Shard.Rows.Author = _author;
-        ApplyResult made = Shard.Sets.Make(_set, finished);
+        ApplyResult made = Shard.Sets.Make(Set, finished);
         Shard.Rows.Author = 0;
         if (made.Outcome == ApplyOutcome.Applied)
             Send();
@@ -213,15 +172,15 @@ internal sealed class KeepSetOperation : Operation, IResumable
     /// <summary>A quorum has all rows in place.</summary>
     private void EndSet()
     {
-        SetFinisher.Send(Shard, SetStep.End, _set);
-        Shard.Sets.Forget(_set.Name);
+        SetFinisher.Send(Shard, SetStep.End, Set);
+        Shard.Sets.Forget(Set.Name);
         End();
     }
 
     /// <summary>Whether it counts is for a quorum to say, here or at another coordinator.</summary>
     private void GiveUp()
     {
-        Shard.Sets.Leave(_set.Name);
+        Shard.Sets.Leave(Set.Name);
         End();
         if (_counts)
             return;
@@ -235,6 +194,7 @@ internal sealed class KeepSetOperation : Operation, IResumable
     private void End()
     {
         _hasEnded = true;
+        IsSent = false;
         Leave();
         foreach (HoldOperation held in _keys)
             held.EndSet();

@@ -46,6 +46,8 @@ internal sealed class PendingSets(Shard shard)
     /// <summary>What is changed here alone.</summary>
     public TurnLog Turns => field ??= new TurnLog(shard, this);
 
+    private SpaceReservations Reservations => shard.Rows.Reservations;
+
     /// <summary>What an earlier run left. The disk is read while nothing else runs yet.</summary>
     public void Load(IDisk disk)
     {
@@ -100,7 +102,19 @@ internal sealed class PendingSets(Shard shard)
     public ApplyResult Take(ChangeSet set, ushort from, bool isHere, ColdRead? finished)
     {
         ForgetOlder(set);
-        int bytesMore = 0;
+        ApplyResult reserved = Reserve(set, isHere, coordinator: null, finished);
+        return reserved.Outcome == ApplyOutcome.Applied ? Store(set, from, isHere, finished) : reserved;
+    }
+
+    /// <summary>Makes every check that could refuse a batch, and reserves its space. Nothing is written.</summary>
+    /// <param name="set">The batch.</param>
+    /// <param name="isHere">This node coordinates it, and so has promised its versions already.</param>
+    /// <param name="coordinator">See <see cref="SpaceReservations.Reserve"/>.</param>
+    /// <param name="finished">The disk read that the caller waited for.</param>
+    public ApplyResult Reserve(ChangeSet set, bool isHere, ushort? coordinator, ColdRead? finished)
+    {
+        var needs = new List<SpaceNeed>(set.Parts.Length);
+        long recordBytes = 2 * RecordBytes;
         foreach (SetPart part in set.Parts)
         {
             RecordKey key = part.KeyIn(set.Partition);
@@ -112,21 +126,29 @@ internal sealed class PendingSets(Shard shard)
                 if (shard.Rows.Read(key, finished, shard.Outbox, out RowView row, out ColdRead? cold) == FindOutcome.Cold)
                     return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
                 promised = row.NamesChanges ? row.MaxVersion : Version.None; // a plain write counts as one that came later
-                bytesMore += BytesMore(part.Key.Length, part.Row.Length, part.IsPatch ? 0 : row.Length);
-                if (part.Prepare(shard, set.Partition, row) is var outcome and not ApplyOutcome.Applied)
-                    return new ApplyResult(outcome, false, Version.None, false, null);
+                ApplyOutcome outcome = part.Prepare(shard, set.Partition, row, out SpaceNeed need);
+                if (outcome != ApplyOutcome.Applied)
+                    return ResultOf(outcome);
+                bool isLogged = shard.KeepsFiles && set.Parts.Length > 1;
+                int loggedBytes = isLogged ? ChangeSet.BytesOfPart(part.Key.Length, part.Row.Length) : 0;
+                recordBytes += loggedBytes;
+                if (row.MaxVersion < part.Stamp)
+                    needs.Add(need with { Bytes = need.Bytes + loggedBytes });
             }
             if (promised > part.Stamp)
                 return new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
         }
-        if (bytesMore > 0 && shard.Store.OutcomeOf(bytesMore) is var room and not PutOutcome.Done)
-            return new ApplyResult(room == PutOutcome.Stalled ? ApplyOutcome.Stalled : ApplyOutcome.MemoryFull, false, Version.None, false, null);
+        if (recordBytes > shard.RecordBytesMax)
+            return ResultOf(ApplyOutcome.TooLarge);
+        ApplyOutcome room = Reservations.Reserve(needs, coordinator);
+        if (room != ApplyOutcome.Applied)
+            return ResultOf(room);
         foreach (SetPart part in set.Parts)
         {
             if (!isHere && shard.Promises.Give(part.KeyIn(set.Partition), part.Stamp, finished, shard.Outbox, out ColdRead? cold) == PromiseOutcome.Waits)
                 return Waits(cold);
         }
-        return Store(set, from, isHere, finished);
+        return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
 
     /// <summary>A row that is no longer than the one before takes its place.</summary>
@@ -155,6 +177,7 @@ internal sealed class PendingSets(Shard shard)
     public void KeepUntilMade(ChangeSet set)
     {
         var kept = new KeptSet(set, slot: -1) { IsBeingFinished = true };
+        Reserve(set, isHere: true, coordinator: null, finished: null); // its turn has checked that it fits
         Keep(kept);
         shard.Park(new SetMaker(shard, set), null);
     }
@@ -174,6 +197,7 @@ internal sealed class PendingSets(Shard shard)
         if (!_sets.Remove(name, out KeptSet? kept))
             return;
         Unlink(kept);
+        Reservations.Release(kept.Set);
         if (!TryForget(kept.Slot))
             _toForget.Add(kept.Slot);
         foreach (IResumable waiter in kept.TakeWaiting())
@@ -193,6 +217,7 @@ internal sealed class PendingSets(Shard shard)
     /// <summary>Finishes what its coordinator left, and gives up those who have waited for too long.</summary>
     public void OnTick()
     {
+        Reservations.OnTick();
         _toForget.RemoveAll(TryForget);
         if (IsEmpty)
             return;
@@ -225,7 +250,7 @@ internal sealed class PendingSets(Shard shard)
     {
         _sets.TryGetValue(set.Name, out KeptSet? kept);
         if (kept is null && _free.Count == 0)
-            return new ApplyResult(ApplyOutcome.DiskFull, false, Version.None, false, null);
+            return Waits(null);
         int slot = kept?.Slot ?? _free.Peek();
         if (shard.KeepsFiles)
         {
@@ -236,9 +261,11 @@ internal sealed class PendingSets(Shard shard)
             // The store wants a key found before it is put.
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
+            shard.Store.Space.IsSpending = Array.Exists(set.Parts, part => Reservations.Has(part.GateKey));
             PutOutcome put = shard.Store.Put(KeyOf(slot), RecordFlags.None, UInt128.One, _record.Written);
+            shard.Store.Space.IsSpending = false;
             if (put != PutOutcome.Done)
-                return new ApplyResult(LocalRows.OutcomeOf(put), false, Version.None, false, null);
+                return ResultOf(ApplyOutcomes.Of(put));
             shard.Outbox.Observe(shard.Store.AppendedOffset);
         }
         if (kept is null)
@@ -315,6 +342,8 @@ internal sealed class PendingSets(Shard shard)
     }
 
     private static Version StampOf(KeptSet kept, ulong gateKey) => kept.Set.Parts.First(part => part.GateKey == gateKey).Stamp;
+
+    private static ApplyResult ResultOf(ApplyOutcome outcome) => new(outcome, false, Version.None, false, null);
 
     private static ApplyResult Waits(ColdRead? cold) => new(cold is null ? ApplyOutcome.Stalled : ApplyOutcome.Cold, false, Version.None, false, cold);
 

@@ -13,6 +13,9 @@ namespace Torc.Node.ChangeSets;
 /// <param name="Base">Not none: in the place of its value the row has a <see cref="ValuePatch"/> for the row of this version.</param>
 internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] Row, Version Base = default)
 {
+    /// <summary>The log takes the whole row instead of an edit that is above this fraction of it.</summary>
+    private const int EditOneIn = 4;
+
     public ulong GateKey { get; } = Request.GateKeyOf(Keyspace, StableHash.Hash64(Key));
 
     public bool IsPatch => !Base.IsNone;
@@ -67,18 +70,38 @@ internal sealed record SetPart(byte Keyspace, byte[] Key, Version Stamp, byte[] 
         return made;
     }
 
-    /// <summary>Whether a copy with this row will be able to <see cref="Make"/> it.</summary>
-    public ApplyOutcome Prepare(Shard shard, ushort partition, in RowView row)
+    /// <summary>Whether a replica with this row can <see cref="Make"/> it, provided it has the space.</summary>
+    public ApplyOutcome Prepare(Shard shard, ushort partition, in RowView row, out SpaceNeed need)
     {
+        need = default;
         if (LacksBaseIn(row))
             return ApplyOutcome.LacksBase;
         RowView made = IsFor(row) ? MadeOf(row) : View();
+        bool addsKey = made.HasValue && !row.HasValue;
+        bool grows = addsKey || (made.HasValue && (shard.KeepsFiles || made.ValueLength > row.ValueLength));
+        int valueBytes = Math.Max(made.ValueLength, row.ValueLength);
+        need = new SpaceNeed(GateKey, Stamp, valueBytes, BytesOf(shard, row, made), grows, addsKey);
         return made.Large switch
         {
-            LargeEdit edit => shard.Parted.MayGrow(Key, edit) ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
+            LargeEdit edit => shard.Parted.Admit(KeyIn(partition), edit),
             LargeRow stub => shard.Parted.Gather(KeyIn(partition), stub.Parts!),
             _ => PendingSets.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
         };
+    }
+
+    /// <summary>The memory or log space that storing the new row takes.</summary>
+    private int BytesOf(Shard shard, in RowView row, in RowView made)
+    {
+        if (made.Large is LargeEdit edit)
+        {
+            int editBytes = edit.Difference.Length;
+            bool isLoggedWhole = shard.KeepsFiles && edit.Parts is null && editBytes >= edit.Length / EditOneIn;
+            return PendingSets.BytesMore(Key.Length, isLoggedWhole ? edit.Length : editBytes, 0);
+        }
+        if (made.IsDeleted && shard.Rows.ForgetsDeletes)
+            return 0;
+        int overwrittenBytes = shard.KeepsFiles || row.Large is not null ? 0 : row.Length;
+        return PendingSets.BytesMore(Key.Length, made.Large is null ? made.Length : Row.Length, overwrittenBytes);
     }
 
     /// <summary>Puts the row into place. A patch whose row was replaced, flushed or has expired changes nothing.</summary>

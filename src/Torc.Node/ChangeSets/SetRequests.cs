@@ -21,6 +21,14 @@ internal sealed class SetRequests(Shard shard)
                     shard.Clock.Observe(part.Stamp);
                 Answer(from, message, step, sets.Take(step.Set, from, isHere: false, finished));
                 break;
+            case SetStep.Reserve:
+                foreach (SetPart part in step.Set!.Parts)
+                    shard.Clock.Observe(part.Stamp);
+                Answer(from, message, step, sets.Reserve(step.Set, isHere: false, from, finished));
+                break;
+            case SetStep.Release:
+                shard.Rows.Reservations.Release(step.Set!);
+                break;
             case SetStep.Make or SetStep.MakeWhole:
                 if ((step.Set ?? sets.Find(step.Name)) is { } set)
                     Answer(from, message, step, sets.Make(set, finished));

@@ -26,21 +26,26 @@ internal sealed class TurnLog(Shard shard, PendingSets pending)
     /// <summary>False: the log takes nothing now, and nothing was changed.</summary>
     public bool TryWrite(IReadOnlyList<ITurnRow> rows)
     {
-        if (rows.Count > 1 && !shard.KeepsFiles && shard.Store.OutcomeOf(rows.Sum(static row => row.BytesMore)) != PutOutcome.Done)
+        if (rows.Count == 1)
+            return TryWrite(rows[0]);
+        if (!Admits(rows))
             return false;
-        bool isLogged = rows.Count > 1 && shard.KeepsFiles;
-        if (isLogged && !TryLog(rows))
-            return false;
-        for (int next = 0; next < rows.Count; next++)
+        ReservedSpace space = shard.Store.Space;
+        space.IsSpending = true;
+        bool isBegun = !shard.KeepsFiles || TryLog(rows);
+        int written = 0;
+        for (; isBegun && written < rows.Count; written++)
         {
-            if (TryWrite(rows[next], isFirst: next == 0))
-                continue;
-            if (next == 0 && !isLogged)
-                return false;
-            // What is begun is to be done, as soon as there is room. Until then nobody sees a key of it.
-            for (; next < rows.Count; next++)
-                pending.KeepUntilMade(SetOf(rows[next]));
+            space.IsSpending = true; // the write of a key that had a reservation resets it
+            if (!TryWrite(rows[written]))
+                break;
         }
+        space.IsSpending = false;
+        if (!isBegun || (written == 0 && !shard.KeepsFiles))
+            return false;
+        // The log has stalled. The remaining keys are hidden until they are written.
+        for (; written < rows.Count; written++)
+            pending.KeepUntilMade(SetOf(rows[written]));
         return true;
     }
 
@@ -65,14 +70,39 @@ internal sealed class TurnLog(Shard shard, PendingSets pending)
     private static bool IsLacking(ShardStore store, IDisk disk, in RecordKey key, Version stamp) =>
         ShardRecovery.Find(store, disk, key, out RecordView record, out _) != FindOutcome.Found || Version.FromUInt128(record.Version) < stamp;
 
-    private bool TryWrite(ITurnRow row, bool isFirst)
+    /// <summary>Whether all rows fit. A check is enough, because nothing else writes during the turn.</summary>
+    private bool Admits(IReadOnlyList<ITurnRow> rows)
+    {
+        long bytes = 0;
+        for (int index = 0; index < rows.Count; index++)
+        {
+            ITurnRow row = rows[index];
+            long rowBytes = shard.KeepsFiles ? PendingSets.BytesMore(row.Key.Length, row.Bytes, 0) : row.BytesMore;
+            if (row.IsPatch && !TryPreparePatch(row, out rowBytes))
+                return false;
+            bytes += rowBytes + (shard.KeepsFiles ? ChangeSet.BytesOfPart(row.Key.Length, row.Bytes) : 0);
+        }
+        return shard.Store.Space.Admit(bytes, grows: true, addsKeys: true) == PutOutcome.Done;
+    }
+
+    private bool TryPreparePatch(ITurnRow row, out long bytes)
+    {
+        var partition = (ushort)row.Partition;
+        SetPart part = PartOf(row);
+        shard.Rows.Read(part.KeyIn(partition), null, shard.Outbox, out RowView stored, out _);
+        ApplyOutcome outcome = part.Prepare(shard, partition, stored, out SpaceNeed need);
+        bytes = need.Bytes;
+        return outcome == ApplyOutcome.Applied;
+    }
+
+    private bool TryWrite(ITurnRow row)
     {
         UnitValue value = row.ValueAt(shard.Now.WallMs);
         if (value.IsPatch)
-            return PartOf(row).Make(shard, (ushort)row.Partition, null, counts: !isFirst).Outcome == ApplyOutcome.Applied;
+            return PartOf(row).Make(shard, (ushort)row.Partition, null, counts: false).Outcome == ApplyOutcome.Applied;
         RowView made = Encode(value, row.Stamp);
         var key = new RecordKey(row.Keyspace, (ushort)row.Partition, row.Key);
-        return (isFirst ? shard.Apply(key, made, null) : shard.ApplyOfOthers(key, made, null)).Outcome == ApplyOutcome.Applied;
+        return shard.Apply(key, made, null).Outcome == ApplyOutcome.Applied;
     }
 
     private bool TryLog(IReadOnlyList<ITurnRow> rows)

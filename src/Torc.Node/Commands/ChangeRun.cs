@@ -38,6 +38,9 @@ internal sealed class ChangeRun
     /// <summary>A whole unit of commands that the shard is to run at once.</summary>
     public UnitTurn? Turn { get; set; }
 
+    /// <summary>The node that reserved space for this write. It is asked first, even if it is full now.</summary>
+    public int PinnedCoordinator { get; set; } = Router.None;
+
     public void Reset()
     {
         Name = ChangeName.None;
@@ -45,6 +48,7 @@ internal sealed class ChangeRun
         OutrankedAnswer = [];
         MayBeMade = IsPassedOn = IsOutrankedByOwn = WasGivenAway = false;
         Turn = null;
+        PinnedCoordinator = Router.None;
         FirstUnsettled = UnderWay = 0;
         Repeated.Clear();
     }

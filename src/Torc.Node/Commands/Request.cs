@@ -120,6 +120,13 @@ public sealed class Request
         set => Run.MayBeMade = value;
     }
 
+    /// <summary>See <see cref="ChangeRun.PinnedCoordinator"/>.</summary>
+    internal int PinnedCoordinator
+    {
+        get => _hasRun ? _run!.PinnedCoordinator : Router.None;
+        set => Run.PinnedCoordinator = value;
+    }
+
     /// <summary>What only an exact change has with it.</summary>
     internal ChangeRun Run
     {

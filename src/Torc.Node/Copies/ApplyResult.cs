@@ -25,6 +25,18 @@ internal enum ApplyOutcome
     LacksBase,
 }
 
+internal static class ApplyOutcomes
+{
+    public static ApplyOutcome Of(PutOutcome put) => put switch
+    {
+        PutOutcome.Done => ApplyOutcome.Applied,
+        PutOutcome.Stalled => ApplyOutcome.Stalled,
+        PutOutcome.DiskFull => ApplyOutcome.DiskFull,
+        PutOutcome.MemoryFull => ApplyOutcome.MemoryFull,
+        _ => ApplyOutcome.TooLarge,
+    };
+}
+
 /// <summary>What became of a delta.</summary>
 /// <param name="Reflected">The merged row shows the delta; false: something later covers it.</param>
 /// <param name="Winner">The merged row's greatest version; of a floor the greatest in its keyspace, which may hold rows that the floor does not cover.</param>

@@ -13,6 +13,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Node.ChangeSets;
 using Torc.Node.Parts;
 using Torc.Node.Repair;
 using Torc.Storage;
@@ -20,7 +21,8 @@ using Torc.Storage;
 namespace Torc.Node.Copies;
 
 internal sealed class LocalRows(
-    ShardStore store, Floors floors, RowTrees trees, GarbageFloors garbage, Completeness completeness, Promises promises, ReplacedChanges replaced, AwaitedKeys awaited, PartedRows parted)
+    ShardStore store, Floors floors, RowTrees trees, GarbageFloors garbage, Completeness completeness, Promises promises, ReplacedChanges replaced, AwaitedKeys awaited, PartedRows parted,
+    SpaceReservations reservations)
 {
     private bool _isElsewhere; // what is applied just now is on other nodes already
     private bool _isOnlyCopy; // of what is evicted just now
@@ -38,6 +40,8 @@ internal sealed class LocalRows(
     public required YoungTombstones Young { private get; init; }
 
     public required RowFollowers Followers { get; init; }
+
+    public SpaceReservations Reservations => reservations;
 
     /// <summary>The client of this node whose change is being stored; 0: another one's.</summary>
     public long Author { get; set; }
@@ -436,7 +440,10 @@ internal sealed class LocalRows(
             replaced.Add(key, current.Changes);
         if (forgets)
             replaced.Add(key, row.Changes);
-        ApplyOutcome outcome = forgets ? OutcomeOf(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, row);
+        bool isReserved = reservations.TryBeginWrite(key, row);
+        ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, row);
+        if (isReserved)
+            reservations.EndWrite(key, outcome);
         outbox.Observe(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
         {
@@ -457,7 +464,7 @@ internal sealed class LocalRows(
         return outcome;
     }
 
-    private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row) => OutcomeOf(store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isElsewhere));
+    private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row) => ApplyOutcomes.Of(store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isElsewhere));
 
     private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView row)
     {
@@ -467,17 +474,8 @@ internal sealed class LocalRows(
             return ApplyOutcome.TooLarge;
         PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToUInt128(), edit.Difference, _isElsewhere);
         parted.Tend(key, edit.Row);
-        return put == PutOutcome.TooLarge ? parted.MakeRoom(key, edit.Row) : OutcomeOf(put);
+        return put == PutOutcome.TooLarge ? parted.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
     }
-
-    public static ApplyOutcome OutcomeOf(PutOutcome put) => put switch
-    {
-        PutOutcome.Done => ApplyOutcome.Applied,
-        PutOutcome.Stalled => ApplyOutcome.Stalled,
-        PutOutcome.DiskFull => ApplyOutcome.DiskFull,
-        PutOutcome.MemoryFull => ApplyOutcome.MemoryFull,
-        _ => ApplyOutcome.TooLarge,
-    };
 
     /// <summary>The edit is of the row that lies there, which stays large.</summary>
     private bool IsEditOf(in RecordKey key, in RecordPlace place, LargeEdit edit) =>

@@ -256,6 +256,8 @@ internal sealed class ReplicaRequests(Shard shard)
             return true;
         if (TryWaitForParts(from, message, key))
             return true;
+        if (shard.Rows.Reservations.Excludes(Promises.GateOf(key), from) && TryPark(from, message, null))
+            return true;
         switch (shard.Promises.Give(key, promise.Stamp, finished, shard.Outbox, out ColdRead? cold))
         {
             case PromiseOutcome.Given:

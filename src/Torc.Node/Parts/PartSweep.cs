@@ -73,6 +73,8 @@ internal sealed class PartSweep(Shard shard, bool surveys) : Errand(shard), ISca
         FindOutcome found = Shard.Store.Find(owner.Key, Finished, out RecordView record, out cold);
         if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsGathering || Shard.Sets.HasNoVote(Promises.GateOf(owner.Key), ChangeName.None))
             return false;
+        if (Shard.Rows.Reservations.Has(Promises.GateOf(owner.Key)))
+            return false; // a transaction is about to write a row with these parts
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;
         HashSet<PartId> used = [.. row?.Journal?.All ?? []];

@@ -69,6 +69,18 @@ internal sealed class PartedRows(Shard shard)
         (edit.Parts is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
         || (edit.Difference.Length + key.Length <= shard.RecordBytesMax / 2 && edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key));
 
+    /// <summary>Whether the log takes an edit now. Stalled: a checkpoint has to shorten its record first.</summary>
+    public ApplyOutcome Admit(in RecordKey key, LargeEdit edit)
+    {
+        if (!MayGrow(key.Key, edit))
+            return ApplyOutcome.TooLarge;
+        int rowBytes = edit.Parts is { } parts
+            ? parts.StubBytes + edit.Row.Summary.Length + edit.Difference.Length
+            : edit.Length;
+        bool fits = rowBytes + key.Key.Length + HeaderBytes <= shard.RecordBytesMax;
+        return fits ? ApplyOutcome.Applied : MakeRoom(key, edit.Row);
+    }
+
     /// <summary>The request has to look into a row that is not loaded.</summary>
     public bool Lacks(Request request, in RowView row) =>
         !row.IsLoaded && request is { Owner: null, Kind: not CommandKind.Write } && !HeadCommands.Contains(request.Spec.Name) && !LongGet.Takes(shard, request, row);

@@ -59,6 +59,8 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         if (context.Changed)
         {
             DecodeDelta(context, out RowView delta);
+            // Before the write, which may overwrite the old row in place.
+            KeyEventList events = shard.WantedEvents == KeyEventKinds.None ? default : KeyEvents.Of(context, delta);
             shard.Rows.Author = request.Author;
             // What Redis allows in a full memory finds room as long as there is any.
             ApplyResult applied = request.Spec.Has(CommandFlags.DenyOutOfMemory)
@@ -70,8 +72,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
                 reply.Truncate(replyStart);
                 return false;
             }
-            if (shard.WantedEvents != KeyEventKinds.None)
-                shard.Tell(request, KeyEvents.Of(context, delta));
+            shard.Tell(request, events);
             shard.TraceStamped(request, stamp, context.DeltaVersion);
             shard.TraceLevelMet(request, shard.View.Map!, context.DeltaVersion, ReplicaSet.FirstOf(1), required: 1);
         }
@@ -369,6 +370,8 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
     protected bool HasRoom(in RowView delta, in RowView row)
     {
         if (_wasSent || !Shard.View.HasFullPeer || !NeedsRoom(delta, row) || CanBeStored())
+            return true;
+        if (Shard.Rows.Reservations.Covers(RecordKey, delta))
             return true;
         Refuse(Shard.KeepsFiles ? DiskFullError : MemoryFullError);
         return false;

@@ -263,9 +263,10 @@ internal class ExactOperation : ReadThenWriteOperation
     private void Run(ColdRead? finished)
     {
         // Nobody counts on a promise that is older than any operation: see Copies/Promises.
-        if (IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros)
+        bool isLate = IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros;
+        if (isLate || Shard.Rows.Reservations.Excludes(GateKey, Shard.View.Self))
         {
-            Park(null); // until the next tick ends it
+            Park(null); // until the next tick ends it, or finds the other coordinator done
             return;
         }
         if (!IsRead && !Request.MayBeMade && !MayStamp())

@@ -114,6 +114,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         HoldOperation? held = Find(shard, request) ?? shard.Waits.Find(request.GateKey, HoldCommands.HoldOf(request));
         if (held is not null)
         {
+            ReserveOperation.Cancel(shard, held.RecordKey, held._stamp);
             held.GiveUp();
             shard.Pool.PutBack(held);
         }
@@ -128,16 +129,25 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     public static HoldOperation? Find(Shard shard, ulong gateKey, ulong hold) =>
         shard.Gate.HolderOf(gateKey) is HoldOperation { _state: State.Holding } held && held.Hold == hold ? held : null;
 
-    /// <summary>Why the copies cannot take a set of changes now; null when they can.</summary>
-    public string? RefusalOf(Request set)
+    /// <summary>The error for a batch whose consistency level cannot be met now; null when it can.</summary>
+    public string? QuorumErrorOf(Request set)
     {
         Request.WriteLevel = set.WriteLevel;
         QuorumRule rule = RuleOf(set.WriteLevel);
-        if (!rule.IsMetBy(WholeReplicas))
-            return $"UNAVAILABLE the write needs {Shortage(rule)}; {Remedy("write")}";
-        bool isFull = Shard.View.HasFullPeer && !CanBeStored();
+        return rule.IsMetBy(WholeReplicas) ? null : $"UNAVAILABLE the write needs {Shortage(rule)}; {Remedy("write")}";
+    }
+
+    /// <summary>Why the copies cannot take a set of changes now; null when they can.</summary>
+    public string? RefusalOf(Request set)
+    {
+        if (QuorumErrorOf(set) is { } error)
+            return error;
+        bool isFull = Shard.View.HasFullPeer && !Shard.Rows.Reservations.Has(GateKey) && !CanBeStored();
         return isFull ? ErrorOf(Shard.KeepsFiles ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
     }
+
+    /// <summary>Restarts the timeout of the lock.</summary>
+    public void Prolong() => DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
 
     /// <summary>What the copies are to have of the key when a unit has made something of it. From now on a set of changes has the hold.</summary>
     /// <param name="set">Changes the key together with others.</param>
@@ -146,7 +156,13 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     {
         _state = State.InSet;
         DeadlineMicros = long.MaxValue;
-        (Request.Change, Request.Session, Request.OriginNode) = (set.Change, set.Session, set.OriginNode);
+        return PartOf(set, set.Change, value);
+    }
+
+    /// <summary>The key's part of a batch with this name. The lock is not affected.</summary>
+    public SetPart PartOf(Request set, ChangeName name, in UnitValue value)
+    {
+        (Request.Change, Request.Session, Request.OriginNode) = (name, set.Session, set.OriginNode);
         Request.Run.FirstUnsettled = set.Run.FirstUnsettled;
         Delta.Clear();
         value.WriteRow(Delta, _stamp);
@@ -235,7 +251,8 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         Request.RouteByKey(1, Map);
         Request.TakePolicy(Map);
         bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayLend(this, row);
-        HoldCommands.Answer(Shard.Replies.Begin(asked), row, Value, stamp, isAgreed);
+        UnitValue value = row.HasEnded(Shard.Now.WallMs) ? UnitValue.Expired : Value;
+        HoldCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed);
         Shard.Replies.End(asked);
         RememberObserved();
     }

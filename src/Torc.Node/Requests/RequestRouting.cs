@@ -52,7 +52,7 @@ internal sealed class RequestRouting(Shard shard)
     /// <param name="chosen">A replica that may coordinate it, in the place of the usual one.</param>
     public void Route(Request request, bool maySendOn, int chosen = Router.None)
     {
-        if ((shard.View.Refusal ?? (shard.Operations.IsFull ? BusyError : null)) is { } refusal)
+        if ((shard.View.Refusal ?? (shard.Operations.IsFull && !IsCommit(request) ? BusyError : null)) is { } refusal)
         {
             shard.Replies.Error(request, refusal, refused: true);
             return;
@@ -64,6 +64,11 @@ internal sealed class RequestRouting(Shard shard)
         }
         request.TakePolicy(shard.View.Map!);
         bool forwarded = request.Session is null && request.Owner is null;
+        if (request.PinnedCoordinator != Router.None)
+        {
+            chosen = shard.View.IsUp((ushort)request.PinnedCoordinator) ? request.PinnedCoordinator : chosen;
+            request.PinnedCoordinator = Router.None;
+        }
         int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Part || CanRunForwarded(request)));
         if (here)
@@ -107,6 +112,10 @@ internal sealed class RequestRouting(Shard shard)
         else
             Route(request, maySendOn: shard.Placement.IsStale(from, message));
     }
+
+    /// <summary>A transaction's write is never refused as busy, because its other keys may have changed.</summary>
+    private static bool IsCommit(Request request) =>
+        HoldCommands.IsKeep(request.Spec) || KeepSetCommand.Is(request.Spec);
 
     /// <summary>This node has just started and has no map yet. Who sent the request may give it to another one.</summary>
     private void RefuseForward(ushort from, in PeerMessage message)

@@ -87,6 +87,8 @@ internal sealed class RequestRuns(Shard shard)
             HoldOperation.Extend(shard, request);
         else if (TryCommand.Is(request.Spec))
             HoldOperation.Try(shard, request);
+        else if (KeepSetCommand.IsReserve(request.Spec))
+            ReserveOperation.Run(shard, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
         else if (HoldCommands.IsAtOnce(request) && shard.Gate.IsWantedByUnits(request.GateKey))

@@ -62,7 +62,8 @@ public sealed class Shard
         Promises = new Promises(store, disk, node.Options);
         Clock.Observe(Promises.Floor);
         Replaced = new ReplacedChanges(node.Options.ChangeLifeMs * Instant.MicrosPerMs, UnsettledChanges.ClientsLifeMs * Instant.MicrosPerMs);
-        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this)) { Young = Tombstones.Young, Followers = new(new ShardIndexes(this), new ShardRosters(this)) };
+        Rows = new LocalRows(store, Floors, Trees, Garbage, _completeness, Promises, Replaced, Awaited, new PartedRows(this), new SpaceReservations(this))
+        { Young = Tombstones.Young, Followers = new(new ShardIndexes(this), new ShardRosters(this)) };
         Eviction = new ShardEviction(this);
         _told = new ToldKeys(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);

@@ -54,7 +54,10 @@ internal sealed class LogTail : IDisposable
         Run = run;
         _lastSync = now;
         AppendedOffset = WrittenOffset = DurableOffset = offset;
+        Space = new ReservedSpace(this, supply, limit, budget, options.SegmentBytes);
     }
+
+    public ReservedSpace Space { get; }
 
     public ulong LogId { get; }
 
@@ -96,6 +99,15 @@ internal sealed class LogTail : IDisposable
 
     private bool IsMemoryOnly => _options.Mode == StorageMode.Memory;
 
+    /// <summary>Bytes of records that a use can append before the disk has to give more.</summary>
+    public long RoomFor(AppendUse use)
+    {
+        bool mayUseActive = Active != null && (use >= _supply.LeastUse || use >= Active.LeastUse);
+        long activeBytes = mayUseActive ? Active!.SegmentBytes - MarkBytes - Active.End : 0;
+        long segmentBytes = _options.SegmentBytes - SegmentHeader.Bytes - MarkBytes;
+        return activeBytes + (_supply.SegmentsFor(use) * segmentBytes);
+    }
+
     /// <summary>Takes the first segment of the run, if there is one.</summary>
     public void Start()
     {
@@ -107,16 +119,23 @@ internal sealed class LogTail : IDisposable
     public PutOutcome Reserve(int bytes, AppendUse use)
     {
         Check.That(!_isStopped);
+        if (Space.IsSpending)
+            use = AppendUse.Compaction;
         if (UnwrittenBytes > _options.UnflushedBytesMax || (_budget == null && use == AppendUse.Put && _limit.IsHandBehind))
             return PutOutcome.Stalled;
         if (_budget != null && !_budget.Admits(bytes, use))
             return _budget.Refusal;
+        if (_budget == null && Space.IsNeededFor(bytes, use))
+            return _supply.IsDiskFull ? PutOutcome.DiskFull : PutOutcome.Stalled;
         bool mayTakeNext = use >= _supply.LeastUse;
         bool fits = Active != null && Fits(Active, bytes);
         if (fits && (mayTakeNext || use >= Active!.LeastUse))
             return PutOutcome.Done;
         if (!mayTakeNext || _supply.Next == null)
-            return _supply.IsDiskFull && (!mayTakeNext || _supply.SpareCount == 0) ? PutOutcome.DiskFull : PutOutcome.Stalled;
+        {
+            bool isFull = _supply.IsDiskFull && (!mayTakeNext || _supply.SpareCount == 0);
+            return isFull && !Space.IsSpending ? PutOutcome.DiskFull : PutOutcome.Stalled;
+        }
         TakeNext();
         return PutOutcome.Done;
     }
@@ -208,6 +227,7 @@ internal sealed class LogTail : IDisposable
     {
         if (IsMemoryOnly || _isStopped)
             return PutOutcome.Done;
+        Space.Release(Space.Bytes);
         PutOutcome reserved = Active == null && _supply.Next == null ? PutOutcome.DiskFull : Reserve(MarkBytes, AppendUse.Compaction);
         if (reserved != PutOutcome.Done)
             return reserved;

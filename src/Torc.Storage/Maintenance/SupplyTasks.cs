@@ -128,6 +128,6 @@ internal sealed class SpareTask(StorageOptions options, SegmentSupply supply) : 
         if (_outcome == DiskOutcome.Done)
             supply.AddSpare(_number);
         else
-            supply.IsDiskFull = true;
+            supply.OnSpareRefused();
     }
 }

@@ -43,13 +43,19 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// <summary>Memory that is in no segment and no directory.</summary>
     public long OtherBytes { get; set; }
 
-    public long UsedBytes => segments.HeldBytes + DirectoryBytes + OtherBytes;
+    /// <summary>Without files: memory that is held back for writes to come (<see cref="ReservedSpace"/>).</summary>
+    public long ReservedBytes { get; set; }
+
+    public long UsedBytes => segments.HeldBytes + DirectoryBytes + OtherBytes + ReservedBytes;
 
     /// <summary>Memory for large rows: with files those that nobody uses go back into the log when it is full.</summary>
     public long LargeBytesMax => BytesMax / 2;
 
     /// <summary>With files, keys take memory wherever their records are.</summary>
     public bool HasRoomForKey => !IsGiven || options.Mode == StorageMode.Memory || DirectoryBytes < BytesMax;
+
+    /// <summary>The same, and the directories have not reached their own limit either.</summary>
+    public bool HasRoomForReservedKey => HasRoomForKey && directories.HasRoom;
 
     public long LeewayBytes => Math.Min(BytesMax / LeewayOneIn, LeewayBytesMax);
 

@@ -117,7 +117,9 @@ internal static class KeyEvents
         .SelectMany(static (entry, number) => entry.Commands.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(command => (command, number)))
         .ToDictionary(static pair => pair.command, static pair => (byte)pair.number);
 
-    private static readonly byte Deleted = Find("del"), Expiry = Find("expire"), Persisted = Find("persist"), Expired = Find("expired"), Evicted = Find("evicted"), Created = Find("new"), Incremented = Find("zincr"), Added = Find("zadd");
+    private static readonly byte Deleted = Find("del"), Expiry = Find("expire"), Persisted = Find("persist"), Evicted = Find("evicted"), Created = Find("new"), Incremented = Find("zincr"), Added = Find("zadd");
+
+    public static byte Expired { get; } = Find("expired");
 
     /// <summary>A group has a consumer more.</summary>
     public static byte ConsumerCreated { get; } = Find("xgroup-createconsumer");

@@ -75,6 +75,7 @@ internal static class HoldCommands
             Keys = KeyPositions.One, Summary = "Changes a held key, and lets it go.", OnWrite = OnKeep,
         },
         TryCommand.Spec,
+        KeepSetCommand.ReserveSpec,
     ];
 
     public static bool IsRelease(CommandSpec spec) => ReferenceEquals(spec.Name, Release);
@@ -82,7 +83,8 @@ internal static class HoldCommands
     public static bool IsExtend(CommandSpec spec) => ReferenceEquals(spec.Name, Extend);
 
     /// <summary>It is about a key that is held already, and never waits for it.</summary>
-    public static bool IsOfHeld(CommandSpec spec) => IsRelease(spec) || IsExtend(spec) || TryCommand.Is(spec);
+    public static bool IsOfHeld(CommandSpec spec) =>
+        IsRelease(spec) || IsExtend(spec) || TryCommand.Is(spec) || KeepSetCommand.IsReserve(spec);
 
     public static bool IsKeep(CommandSpec spec) => ReferenceEquals(spec.Name, Keep);
 
@@ -142,7 +144,7 @@ internal static class HoldCommands
             context.SetItem(value.Attributes, value.DeadlineMs, isRelative: false).Write(value.Value);
         else if (value.Kind != RowKind.None)
             context.SetValue(value.Kind, value.DeadlineMs).Write(value.Value);
-        else if (context.IsLive)
+        else if (context.IsLive || context.Row.HasEnded(context.Now.WallMs)) // the transaction publishes "expired"
             context.Delete();
         context.Reply.Ok();
     }

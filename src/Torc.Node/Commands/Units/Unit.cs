@@ -131,6 +131,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         context.IsShared = false;
         if (reply.SequenceEqual("+OK\r\n"u8))
         {
+            _rows.AddExpiredEvents(this);
             // What others are told must be in the log, as what the client is told.
             if (context.LogPart < 0 || (_messages.Count == 0 && _events is null or { Length: 0 }))
                 End();
@@ -168,6 +169,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
     public void Close()
     {
         _afterFlush?.Close();
+        _changes?.Close();
         if (_changes is not null || context.IsShared)
             return;
         foreach (UnitRow row in _asked)
@@ -349,7 +351,7 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
             return;
         LetGo(exceptChanged: true);
         _changes = new UnitChanges(context, Now);
-        _changes.Begin(_rows.ToBeWritten);
+        _changes.Begin(_rows.ToBeWritten, isRetry: _attempts > 0);
         EndKeeping(_changes);
     }
 
@@ -468,7 +470,10 @@ internal sealed class Unit(PlanContext context, IUnitBody body)
         _rows.Drop();
         Expect();
         if (changes.IsMade)
+        {
+            _rows.AddExpiredEvents(this);
             End();
+        }
         else if (changes.MayRunAgain && ++_attempts < AttemptsMax)
             HoldNext();
         else

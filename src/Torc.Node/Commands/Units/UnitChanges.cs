@@ -1,111 +1,223 @@
 using System.Text;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 
 namespace Torc.Node.Commands.Units;
 
-/// <summary>Sends what a unit has changed to the coordinators of its keys, partition by partition, and tells what came of it.</summary>
+/// <summary>Commits a transaction: sends its changed keys to their coordinators, one batch per partition.</summary>
 /// <remarks>
-/// A hold is gone when its coordinator died before the change was sent. If no key was changed, the unit can run again. Otherwise it cannot, so such a change is sent once more:
-/// the next coordinator makes it without a hold, if its keys are as they were read.
-/// A stub is written before all else: it is refused when its parts are gone, and RENAME must not have deleted its source then.
+/// A write cannot be undone. So a transaction with several batches first reserves space for all of them
+/// (<see cref="KeepSetCommand.Reserve"/>): if one is refused nothing has changed, and afterwards none can be refused.
+/// A lock is lost when its coordinator dies before the write. If no key was changed, the transaction can run again.
+/// Otherwise the batch is sent once more, and the next coordinator writes it if its keys are still as they were read.
 /// </remarks>
 internal sealed class UnitChanges(PlanContext context, Instant now)
 {
-    /// <summary>What one message to the copies may have, or half a record where that is less. Larger changes of one partition go key by key.</summary>
+    /// <summary>The size of a batch, or half a record if that is less. Larger changes go key by key.</summary>
     private const int SetBytesMax = 4 << 20;
 
-    private readonly int _firstPart = context.Issued;
-    private readonly List<UnitRow[]> _sent = [], _unheld = [];
-    private UnitRow[] _behindStubs = [];
-    private int _answered, _keys, _keysMade;
-    private bool _wasRepeated;
+    private readonly List<Batch> _batches = [], _unheld = [];
+    private readonly Dictionary<int, Batch> _underWay = []; // by the number of the request
+    private Batch[] _behindStubs = [];
+    private Phase _phase;
+    private long _reservingSinceMicros;
+    private int _keys, _keysMade;
     private byte[]? _error;
 
-    public bool IsOver => _answered == _sent.Count;
+    private enum Phase
+    {
+        Reserving,
+
+        /// <summary>The first round took so long that some locks may be about to time out.</summary>
+        ReservingAgain,
+        Writing,
+
+        /// <summary>Some batches were written, and those that had lost their locks are sent once more.</summary>
+        WritingAgain,
+    }
+
+    public bool IsOver => _underWay.Count == 0;
 
     public bool IsMade => _keysMade == _keys;
 
-    /// <summary>No key was held any more, and none was changed.</summary>
+    /// <summary>Some lock was lost, and no key was changed.</summary>
     public bool MayRunAgain => _keysMade == 0 && _error is null;
 
-    /// <summary>What the client is told when not all is made.</summary>
-    public byte[] Error => _keysMade == 0 && _error is not null && _unheld.Count == 0 ? _error : Encoding.ASCII.GetBytes(
-        $"TIMEOUT the outcome is not known: {_keysMade} of {_keys} keys were changed, the others perhaps not{(_error is null ? "" : $": {((ReadOnlySpan<byte>)_error).Text()}")}");
+    /// <summary>The reply to the client when not all keys were written.</summary>
+    public byte[] Error
+    {
+        get
+        {
+            if (_keysMade == 0)
+                return _error ?? "BUSY the transaction kept losing its locks and changed nothing; try again"u8.ToArray();
+            string cause = _error is null ? "" : $": {((ReadOnlySpan<byte>)_error).Text()}";
+            string changed = $"{_keysMade} of {_keys} keys were changed, the others perhaps not";
+            return Encoding.ASCII.GetBytes($"TIMEOUT the outcome is not known: {changed}{cause}");
+        }
+    }
 
-    public void Begin(IEnumerable<UnitRow> changed)
+    private bool IsReserving => _phase is Phase.Reserving or Phase.ReservingAgain;
+
+    /// <summary>
+    /// A single batch is written or refused as a whole, so it needs no reservation. It still gets one when a replica
+    /// may be full, because only a reservation shows for certain whether the batch fits.
+    /// </summary>
+    public void Begin(IEnumerable<UnitRow> changed, bool isRetry)
     {
         UnitRow[] rows = [.. changed];
         _keys = rows.Length;
-        foreach (UnitRow stub in rows.Where(static row => row.Parts is not null))
-            Send([stub]);
-        if (IsOver)
-            SendByPartition(rows);
+        Group(rows);
+        bool isAtRisk = _batches.Count > 1 || isRetry || context.Session.View.HasFullPeer;
+        if (isAtRisk && context.Session.View.Map!.Level >= ClusterLevel.Reservations)
+            Reserve(Phase.Reserving);
         else
-            _behindStubs = [.. rows.Except(_sent.Select(static stub => stub[0]))];
+            WriteStubsFirst();
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
-        if (part < _firstPart)
-            return; // of a key that was let go
-        _answered++;
-        if (ReplyReader.IsNull(reply))
-            _unheld.Add(_sent[part - _firstPart]);
-        else if (!ReplyReader.IsError(reply))
-            _keysMade += _sent[part - _firstPart].Length;
-        else if (_error is null || reply.StartsWith("-TIMEOUT"u8)) // a write whose outcome is not known was not refused, whatever the others say
-            _error = ReplyReader.ErrorText(reply).ToArray();
-        if (IsOver && _behindStubs.Length > 0)
-            FollowStubs();
-        if (!IsOver || _keysMade == 0 || _wasRepeated)
-            return;
-        _wasRepeated = true;
-        _unheld.ForEach(Send);
-    }
-
-    private void FollowStubs()
-    {
-        if (_keysMade > 0)
-            SendByPartition(_behindStubs);
+        if (!_underWay.Remove(part, out Batch? batch))
+            return; // of a key that was released
+        if (IsReserving)
+            OnReserved(batch, reply);
         else
-            Array.ForEach(_behindStubs, row => context.Issue(HoldCommands.NewRequest(context, HoldCommands.Release, row.Keyspace, row.Key, row.Hold)));
-        _behindStubs = [];
+            OnWritten(batch, reply);
     }
 
-    private void SendByPartition(UnitRow[] changed)
+    /// <summary>The client is gone. Writes that were sent complete without it.</summary>
+    public void Close()
     {
-        foreach (UnitRow[] rows in changed.GroupBy(static row => row.Partition).Select(static rows => rows.ToArray()))
+        if (IsReserving)
+            Release(_batches);
+    }
+
+    private void Group(UnitRow[] changed)
+    {
+        int bytesMax = Math.Min(SetBytesMax, context.Session.Node.Shards[0].RecordBytesMax / 2);
+        ILookup<int, UnitRow> byPartition = changed.ToLookup(static row => row.Parts is null ? row.Partition : -1);
+        foreach (IGrouping<int, UnitRow> rows in byPartition)
         {
-            if (rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= Math.Min(SetBytesMax, context.Session.Node.Shards[0].RecordBytesMax / 2))
-                Send(rows);
+            bool areStubs = rows.Key < 0;
+            if (!areStubs && rows.Sum(static row => (long)row.Bytes + row.Key.Length) <= bytesMax)
+                _batches.Add(new Batch([.. rows], IsStub: false));
             else
-                Array.ForEach(rows, row => Send([row]));
+                _batches.AddRange(rows.Select(row => new Batch([row], areStubs)));
         }
     }
 
-    private void Send(UnitRow[] rows)
+    private void Reserve(Phase phase)
     {
-        _sent.Add(rows);
-        Request request = rows.Length == 1 ? RequestOf(rows[0]) : RequestOf(rows);
-        request.MayBeMade = _wasRepeated;
-        context.Issue(request);
+        _phase = phase;
+        _reservingSinceMicros = context.Session.Now.MonotonicMicros;
+        foreach (Batch batch in _batches)
+            Issue(batch, BatchRequest(KeepSetCommand.Reserve, batch.Rows));
     }
 
-    private Request RequestOf(UnitRow row)
+    private void OnReserved(Batch batch, ReadOnlySpan<byte> reply)
     {
-        Request request = HoldCommands.NewRequest(context, HoldCommands.Keep, row.Keyspace, row.Key, row.Hold);
+        if (reply.StartsWith(":"u8))
+            batch.Coordinator = (int)ReplyReader.IntegerOf(reply);
+        else if (ReplyReader.IsNull(reply) || reply.StartsWith("-TIMEOUT"u8))
+            _unheld.Add(batch);
+        else
+            _error ??= ReplyReader.ErrorText(reply).ToArray();
+        if (!IsOver)
+            return;
+        long tookMs = (context.Session.Now.MonotonicMicros - _reservingSinceMicros) / Instant.MicrosPerMs;
+        if (_error is not null || _unheld.Count > 0)
+            Release(_batches);
+        else if (_phase == Phase.Reserving && tookMs > context.Session.Node.Options.OperationTimeoutMs / 2)
+            Reserve(Phase.ReservingAgain);
+        else
+            Write(Phase.Writing, _batches);
+    }
+
+    /// <summary>Without a reservation a stub is refused if its parts are gone, so it precedes any delete.</summary>
+    private void WriteStubsFirst()
+    {
+        List<Batch> stubs = _batches.FindAll(static batch => batch.IsStub);
+        if (stubs.Count > 0)
+            _behindStubs = [.. _batches.Where(static batch => !batch.IsStub)];
+        Write(Phase.Writing, stubs.Count > 0 ? stubs : _batches);
+    }
+
+    private void OnWritten(Batch batch, ReadOnlySpan<byte> reply)
+    {
+        if (ReplyReader.IsNull(reply))
+            _unheld.Add(batch);
+        else if (!ReplyReader.IsError(reply))
+            _keysMade += batch.Rows.Length;
+        else if (_error is null || reply.StartsWith("-TIMEOUT"u8)) // an unknown outcome outweighs any refusal
+            _error = ReplyReader.ErrorText(reply).ToArray();
+        if (IsOver && _behindStubs.Length > 0)
+        {
+            if (_keysMade > 0)
+                Write(Phase.Writing, _behindStubs);
+            else
+                Release(_behindStubs);
+            _behindStubs = [];
+        }
+        if (IsOver && _keysMade > 0 && _phase == Phase.Writing)
+            Write(Phase.WritingAgain, _unheld);
+    }
+
+    private void Write(Phase phase, IEnumerable<Batch> batches)
+    {
+        _phase = phase;
+        foreach (Batch batch in batches)
+        {
+            Request request = batch.Rows is [var row] ? KeyRequest(row) : BatchRequest(KeepSetCommand.Name, batch.Rows);
+            request.MayBeMade = phase == Phase.WritingAgain;
+            Issue(batch, request);
+        }
+    }
+
+    private void Issue(Batch batch, Request request)
+    {
+        if (_phase != Phase.WritingAgain)
+            request.PinnedCoordinator = batch.Coordinator;
+        _underWay.Add(context.Issue(request), batch);
+    }
+
+    /// <summary>Ends locks and reservations. Nobody waits for the replies.</summary>
+    private void Release(IEnumerable<Batch> batches)
+    {
+        foreach (Batch batch in batches)
+        {
+            foreach (UnitRow row in batch.Rows)
+            {
+                Request request = LockRequest(HoldCommands.Release, row);
+                request.PinnedCoordinator = batch.Coordinator;
+                context.Issue(request);
+            }
+        }
+    }
+
+    private Request LockRequest(string command, UnitRow row) =>
+        HoldCommands.NewRequest(context, command, row.Keyspace, row.Key, row.Hold);
+
+    private Request KeyRequest(UnitRow row)
+    {
+        Request request = LockRequest(HoldCommands.Keep, row);
         row.AddTo(request.Arguments, now);
         return request;
     }
 
-    /// <summary>Keys of one partition: all are changed, or none.</summary>
-    private Request RequestOf(UnitRow[] rows)
+    private Request BatchRequest(string command, UnitRow[] rows)
     {
-        Request request = context.NewRequest(KeepSetCommand.Name);
+        Request request = context.NewRequest(command);
         request.Keyspace = rows[0].Keyspace;
+        request.ReadLevel = ConsistencyLevel.Quorum;
         request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
         foreach (UnitRow row in rows)
             row.AddToSet(request.Arguments, now);
         return request;
+    }
+
+    /// <summary>Keys of one partition, of which all are written or none.</summary>
+    private sealed record Batch(UnitRow[] Rows, bool IsStub)
+    {
+        /// <summary>The node that has reserved space for the batch.</summary>
+        public int Coordinator { get; set; } = Router.None;
     }
 }

@@ -27,6 +27,7 @@ internal sealed class UnitRow : ITurnRow
     private long _deadlineMs;
     private ItemAttributes _attributes;
     private bool _isAgreed, _isChanged;
+    private bool _wasExpired; // when it was read
     private int _readBytes;
     private LargeDraft? _draft;
     private LargeRow? _fetched; // a large row that came after all, for this unit alone
@@ -48,6 +49,8 @@ internal sealed class UnitRow : ITurnRow
     byte ITurnRow.Keyspace => Place;
 
     Version ITurnRow.Stamp => _change;
+
+    bool ITurnRow.IsPatch => _isPatch;
 
     int ITurnRow.BytesMore => PendingSets.BytesMore(Key.Length, _bytes.Length, _readBytes);
 
@@ -100,7 +103,7 @@ internal sealed class UnitRow : ITurnRow
         (_version, _change, Version) = (Version.None, Version.None, Version.None);
         (_kind, _deadlineMs, Hold, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Tried, _draft, _fetched) = (null, null, null);
-        IsHeld = IsFlushed = _isAgreed = _isChanged = _isPatch = false;
+        IsHeld = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
         FreeList<UnitRow>.Return(this);
     }
 
@@ -146,6 +149,7 @@ internal sealed class UnitRow : ITurnRow
         _draft = isLive && row.Large is LargeRow large ? new LargeDraft(large) : null;
         _version = isLive && _draft is null ? RowWriter.Copy(_bytes, row) : Version;
         _readBytes = _draft is null ? row.Length : 0;
+        _wasExpired = !isLive && row.HasValue;
         _isChanged = _isPatch = false;
         IsHeld = _isAgreed = true;
     }
@@ -219,6 +223,10 @@ internal sealed class UnitRow : ITurnRow
     }
 
     public UnitValue ValueAt(long wallMs) => _isPatch ? UnitValue.OfPatch(Head, Version, wallMs) : UnitValue.Of(Head, wallMs);
+
+    /// <summary>Its write removes an expired value that no command has seen expire.</summary>
+    public bool RemovesExpiredAt(long wallMs) =>
+        IsToBeWritten && (_wasExpired || (!_isChanged && !Version.IsNone && ValueAt(wallMs).Kind == RowKind.None));
 
     /// <summary>The same without a patch, of a row that was fetched.</summary>
     public UnitValue WholeAt(long wallMs)
@@ -322,6 +330,7 @@ internal sealed class UnitRow : ITurnRow
     private void Take(in UnitValue value)
     {
         (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
+        _wasExpired = value.IsExpired;
         _fetched = null;
         Tried = value.IsPatch ? new TriedCommands(_readBytes) : null;
     }

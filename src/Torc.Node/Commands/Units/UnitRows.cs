@@ -1,6 +1,8 @@
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Commands.PubSub;
 using Torc.Node.Shards;
+using Torc.Node.Subscriptions;
 using Torc.Storage;
 
 namespace Torc.Node.Commands.Units;
@@ -158,6 +160,27 @@ internal sealed class UnitRows(PlanContext context)
             row.Read(found, found.IsLive(shard.Now.WallMs), shard.Clock.Stamp(shard.Now, found.MaxVersion));
         }
         return true;
+    }
+
+    /// <summary>After the commit: puts "expired" before the other events for each replaced expired key.</summary>
+    public void AddExpiredEvents(Unit unit)
+    {
+        if ((context.Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) == 0)
+            return;
+        byte[]? later = null;
+        foreach ((_, UnitRow row) in _all)
+        {
+            if (!row.RemovesExpiredAt(unit.Now.WallMs))
+                continue;
+            if (later is null)
+            {
+                later = unit.Events.Written.ToArray();
+                unit.Events.Clear();
+            }
+            KeyEventRecord.Write(unit.Events, KeyEvents.Expired, row.Keyspace, row.Key);
+        }
+        if (later is not null)
+            unit.Events.Write(later);
     }
 
     /// <summary>See <see cref="UnitRow.EndDraft"/>.</summary>

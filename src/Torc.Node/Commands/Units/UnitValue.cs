@@ -31,6 +31,11 @@ internal readonly ref struct UnitValue(RowKind kind, ReadOnlySpan<byte> value, l
 
     public bool IsPatch => !Base.IsNone;
 
+    /// <summary>No value, because the key has expired. Only its expiry time tells it from a missing key.</summary>
+    public static UnitValue Expired => new(RowKind.None, default, deadlineMs: 1);
+
+    public bool IsExpired => Kind == RowKind.None && DeadlineMs != 0;
+
     /// <summary>What a row is worth by now.</summary>
     public static UnitValue Of(scoped in RowView row, long wallMs) =>
         row.IsLive(wallMs) ? new UnitValue(row.Kind, row.IsInParts ? row.Encoded : Endings.ValueLeft(row, wallMs), row.DeadlineMs) { IsStub = row.IsInParts, Attributes = row.Attributes } : default;

@@ -20,11 +20,17 @@ internal enum SetStep : byte
 
     /// <summary>It never counted, or was over long ago: forget it.</summary>
     Drop = 5,
+
+    /// <summary>From cluster level 6: check the batch as for <see cref="Take"/>, but only reserve its space.</summary>
+    Reserve = 6,
+
+    /// <summary>From cluster level 6: end the reservations of these keys and versions. There is no reply.</summary>
+    Release = 7,
 }
 
 /// <summary>
-/// A step with a <see cref="ChangeSet"/>: <c>operation u64 | step u8 | set</c>, or without its parts <c>operation u64 | step u8 | node u16 | number u64</c>. The answer to the first three is a
-/// <see cref="WriteReply"/>.
+/// A step with a <see cref="ChangeSet"/>: <c>operation u64 | step u8 | set</c>, or without its parts <c>operation u64 | step u8 | node u16 | number u64</c>. The answer to the first three and to
+/// <see cref="SetStep.Reserve"/> is a <see cref="WriteReply"/>.
 /// </summary>
 internal readonly record struct ChangeSetMessage(ulong Operation, SetStep Step, ChangeName Name, ChangeSet? Set)
 {
@@ -53,8 +59,9 @@ internal readonly record struct ChangeSetMessage(ulong Operation, SetStep Step, 
         ChangeSet? set = HasParts(step) ? ChangeSet.Read(ref reader, message.Partition) : null;
         ChangeName name = set?.Name ?? new ChangeName(reader.ReadUInt16(), reader.ReadUInt64());
         read = new ChangeSetMessage(operation, step, name, set);
-        return reader.Complete && step is >= SetStep.Take and <= SetStep.Drop && !name.IsNone && HasParts(step) == set is not null;
+        return reader.Complete && step is >= SetStep.Take and <= SetStep.Release && !name.IsNone && HasParts(step) == set is not null;
     }
 
-    private static bool HasParts(SetStep step) => step is SetStep.Take or SetStep.MakeWhole;
+    private static bool HasParts(SetStep step) =>
+        step is SetStep.Take or SetStep.MakeWhole or SetStep.Reserve or SetStep.Release;
 }

@@ -1,0 +1,71 @@
+using Torc.Base;
+using Torc.Storage.Log;
+using Torc.Storage.Segments;
+
+namespace Torc.Storage;
+
+/// <summary>
+/// Space that a store holds back for writes that must not be refused later. Other writes cannot take it. Without files
+/// it counts as used memory. With files it is room in segment files that already exist, because free space on the disk
+/// can vanish at any time.
+/// </summary>
+public sealed class ReservedSpace
+{
+    private readonly LogTail _log;
+    private readonly SegmentSupply _supply;
+    private readonly MemoryLimit _limit;
+    private readonly MemoryBudget? _budget;
+    private readonly int _segmentBytes;
+
+    internal ReservedSpace(LogTail log, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, int segmentBytes)
+    {
+        _log = log;
+        _supply = supply;
+        _limit = limit;
+        _budget = budget;
+        _segmentBytes = segmentBytes;
+    }
+
+    /// <summary>Bytes of the records that space is reserved for.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Set this around a write that was admitted before. It may stall, but is not refused for space.</summary>
+    public bool IsSpending { get; set; }
+
+    /// <summary>Whether more records fit beside those that space is reserved for. Stalled: ask again later.</summary>
+    /// <param name="bytes">Total size of the records.</param>
+    /// <param name="grows">False if they only delete or shrink values, and so may use the reserve for deletes.</param>
+    /// <param name="addsKeys">Whether some of them have new keys.</param>
+    public PutOutcome Admit(long bytes, bool grows, bool addsKeys)
+    {
+        if (addsKeys && !_limit.HasRoomForReservedKey)
+            return PutOutcome.MemoryFull;
+        if (bytes == 0)
+            return PutOutcome.Done;
+        AppendUse use = grows ? AppendUse.Put : AppendUse.Delete;
+        if (_budget is not null)
+            return _budget.Admits((int)Math.Min(bytes, int.MaxValue), use) ? PutOutcome.Done : _budget.Refusal;
+        long missingBytes = MissingDiskBytes(bytes, use);
+        if (missingBytes <= 0)
+            return PutOutcome.Done;
+        bool mayGrow = _supply.TryRequestSpares((int)(missingBytes / _segmentBytes) + 1);
+        return mayGrow ? PutOutcome.Stalled : PutOutcome.DiskFull;
+    }
+
+    /// <summary>Reserves bytes that <see cref="Admit"/> has admitted in this turn.</summary>
+    public void Reserve(long bytes)
+    {
+        Bytes += bytes;
+        Check.That(Bytes >= 0);
+        if (_budget is not null)
+            _limit.ReservedBytes = Bytes;
+    }
+
+    public void Release(long bytes) => Reserve(-bytes);
+
+    /// <summary>With files: whether an ordinary append would take reserved space.</summary>
+    internal bool IsNeededFor(int bytes, AppendUse use) => Bytes > 0 && !IsSpending && MissingDiskBytes(bytes, use) > 0;
+
+    /// <summary>Bytes count twice, because a record that does not fit wastes the rest of its segment.</summary>
+    private long MissingDiskBytes(long bytes, AppendUse use) => (2 * (Bytes + bytes)) - _log.RoomFor(use);
+}
