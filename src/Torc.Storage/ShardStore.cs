@@ -196,8 +196,8 @@ public sealed unsafe class ShardStore : IDisposable
     public PutOutcome Put(in RecordKey key, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row) =>
         Put(key, default, flags, version, row);
 
-    /// <summary>Inserts or replaces a small record of the node's own. It may take the space that is kept for deletes: without such records no space would be freed.</summary>
-    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(key, default, RecordFlags.None, UInt128.One, row, AppendUse.Delete);
+    /// <summary>Inserts or replaces a small record of the node's own. It may take the disk space that is kept for deletes, and always fits into memory: without such records no space would be freed.</summary>
+    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(key, default, RecordFlags.None, UInt128.One, row, _budget is null ? AppendUse.Delete : AppendUse.Compaction);
 
     /// <summary>
     /// Inserts or replaces the record at the place that a Find of the same key gave. A record that other copies have already may take half of the memory that is kept

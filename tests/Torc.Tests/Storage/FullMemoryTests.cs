@@ -76,6 +76,17 @@ public sealed class FullMemoryTests
         harness.Store.Put(key, default, RecordFlags.None, 1, new byte[100], isElsewhere: true).ShouldBe(PutOutcome.Done);
     }
 
+    /// <summary>Tombstones are collected only after the node has stored a garbage floor.</summary>
+    [Fact]
+    public void A_record_of_the_node_itself_fits_when_tombstones_have_used_up_the_reserve()
+    {
+        using StoreHarness harness = Open(SegmentBytes);
+        var tombstone = new Row(RecordFlags.Tombstone, 1, "");
+        for (int count = 0; Put(harness, new Name(0, 0, $"key{count}"), tombstone) == PutOutcome.Done; count++)
+            count.ShouldBeLessThan(PutsMax);
+        harness.Store.PutOwn(new RecordKey(0, 0, "garbage-floor"u8), new byte[25]).ShouldBe(PutOutcome.Done);
+    }
+
     [Fact]
     public void Dropped_partitions_give_their_memory_back()
     {
