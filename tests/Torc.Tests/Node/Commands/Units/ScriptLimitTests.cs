@@ -9,9 +9,9 @@ public sealed class ScriptLimitTests
 {
     private const string Allocates = "return #string.rep(string.rep('x', 2^10), 2^11)";
 
-    /// <summary>Pauses about 150 times between reading and writing its key.</summary>
-    private const string Slow =
-        "local n = redis.call('GET', KEYS[1]) for i = 1, 15e6 do end redis.call('SET', KEYS[1], n + 1) return n + 1";
+    /// <summary>With short slices, it pauses 1,000 times between reading and writing its keys.</summary>
+    private const string Slow = "local n = redis.call('GET', KEYS[1]) + 1 for i = 1, 1e6 do end "
+        + "redis.call('MSET', KEYS[1], n, KEYS[2], n) return n";
 
     private static readonly NodeOptions Tight = new()
     {
@@ -60,25 +60,27 @@ public sealed class ScriptLimitTests
         cluster.Ask(0, "FCALL", "allocates", "0").ShouldBe(":2097152");
     }
 
-    [Fact]
-    public void A_script_that_outlasts_the_lock_timeout_keeps_its_locks()
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_script_that_outlasts_locks_and_promises_renews_them(int replicas)
     {
-        (LoopCluster cluster, LoopNode node) = StartSlow();
+        (LoopCluster cluster, LoopNode node) = StartSlow(replicas);
         long startedMs = cluster.WallMs;
         string reply = "";
-        for (int round = 0; round < 100 && reply.Length == 0; round++)
+        for (int round = 0; round < 1_000 && reply.Length == 0; round++)
         {
-            Starve(cluster, node, 200);
+            Starve(cluster, node, 100);
             reply = node.TakeOutput();
         }
         reply.ShouldBe(":2");
-        (cluster.WallMs - startedMs).ShouldBeGreaterThan(2L * cluster.Options.OperationTimeoutMs);
+        (cluster.WallMs - startedMs).ShouldBeGreaterThan(20_000, "a promise lapses within 19 s");
     }
 
     [Fact]
     public void A_script_whose_node_stalls_until_its_locks_expire_runs_again()
     {
-        (LoopCluster cluster, LoopNode node) = StartSlow();
+        (LoopCluster cluster, LoopNode node) = StartSlow(replicas: 3);
         Starve(cluster, node, 20);
         cluster.Paused = node.Index;
         cluster.Elapse(cluster.Options.OperationTimeoutMs + 200);
@@ -98,12 +100,13 @@ public sealed class ScriptLimitTests
     }
 
     /// <summary>The node does not coordinate the empty key, so each pause of the script is a round trip.</summary>
-    private static (LoopCluster Cluster, LoopNode Node) StartSlow()
+    private static (LoopCluster Cluster, LoopNode Node) StartSlow(int replicas)
     {
-        var cluster = new LoopCluster(3);
-        LoopNode node = cluster[cluster[0].ReplicasOf("")[1]];
+        var shortSlices = new NodeOptions { Scripts = new ScriptLimits { StepsInSlice = 1_000 } };
+        var cluster = new LoopCluster(3, copies: replicas, options: shortSlices);
+        LoopNode node = cluster[(cluster[0].ReplicasOf("")[0] + 1) % 3];
         cluster.Ask(0, "SET", KeyOf(node), "1").ShouldBe("+OK");
-        node.Send("EVAL", Slow, "1", KeyOf(node)).ShouldBeEmpty();
+        node.Send("EVAL", Slow, "2", KeyOf(node), $"{{{KeyOf(node)}}}copy").ShouldBeEmpty();
         return (cluster, node);
     }
 
