@@ -163,7 +163,7 @@ public sealed class TorcNode
     /// <summary>Whether this node's copy of a partition counts; read by routing on any thread, checked again by the shard.</summary>
     public bool IsCompleteHere(int partition) => _shards[ShardOf(partition)] is { } shard && shard.IsComplete(partition);
 
-    /// <summary>When a shard last dropped a delivered hint; 0: not in this run. Call it under the shard's lock.</summary>
+    /// <summary>When a shard last dropped a delivered hint; 0: not in this run. Needs the shard's lock.</summary>
     public long LastHintDeliveredMs(int shard) => Shards[shard].Hints.LastDeliveredMs;
 
     /// <summary>Where a request would go now.</summary>

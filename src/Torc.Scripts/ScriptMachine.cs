@@ -19,7 +19,7 @@ namespace Torc.Scripts;
 /// </summary>
 public sealed class ScriptMachine : IDisposable
 {
-    /// <summary>Loading a library has fixed limits, because it must have the same outcome on every node, always.</summary>
+    /// <summary>Loading a library has fixed limits, because it must have the same outcome on every node.</summary>
     private const int LoadStepsMax = 5_000_000, LoadMemoryBytesMax = 64 << 20;
 
     private readonly LuaState _state = new();

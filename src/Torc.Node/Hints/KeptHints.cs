@@ -38,7 +38,7 @@ internal sealed class KeptHints(Shard shard) : IScanVisitor
     /// <summary>Bytes of hints by target; a target without any is not in it.</summary>
     public IReadOnlyDictionary<ushort, long> WaitingBytes => _waitingBytes;
 
-    /// <summary>When a delivered hint was last dropped from the log, in Unix milliseconds; 0: not in this run.</summary>
+    /// <summary>When a delivered hint was last dropped, in Unix milliseconds; 0: not in this run.</summary>
     public long LastDeliveredMs { get; private set; }
 
     /// <summary>Of one target in this shard: an even part of the node's. In a cache they take the place of keys, so there they get little.</summary>

@@ -342,7 +342,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
             return;
         }
 
-        // The read renews the promise on the other replicas. This replica's promise must not lapse during a long script.
+        // The read renews the promise on the other replicas. The local one must not lapse during a long script.
         bool isPromised = Shard.Promises.Give(RecordKey, _stamp, Finished, Shard.Outbox, out _) == PromiseOutcome.Given;
         bool isHere = Shard.Rows.Read(RecordKey, Finished, Shard.Outbox, out RowView row, out _) is FindOutcome.Found or FindOutcome.NotFound
             && row.MaxVersion <= _version && isPromised && !Shard.Sets.HasNoVote(GateKey, ChangeName.None);

@@ -39,7 +39,7 @@ internal sealed class Heap
         _nextCensus = Math.Min(CensusBytesMin, limit);
     }
 
-    /// <summary>Takes steps for work that is long. Steps beyond the slice still count towards the run's limit.</summary>
+    /// <summary>Takes steps for work that is long. Steps beyond the slice count towards the run's limit.</summary>
     public void Work(long steps) => Steps = (int)Math.Max(Steps - steps, int.MinValue / 2);
 
     /// <summary>Call before allocating.</summary>

@@ -38,7 +38,7 @@ internal static class Coverage
         })];
     }
 
-    /// <summary>Each hint that the node took is still in its log, or reached its target before any log was cut.</summary>
+    /// <summary>Each hint of the node is still in its log, or reached its target before any log was cut.</summary>
     private static bool HasAllHints(NodeCopy node, int partition, long firstCutMs) => node.Shards.Any(shard =>
         shard.Index == partition % node.Shards.Count && (shard.HintsSettledMs ?? 0) < firstCutMs);
 
@@ -58,7 +58,7 @@ internal static class Coverage
             .Any(level => coordinators.Any(node => LevelRules.Of(map, level, partition, node).IsMetBy(lacking)));
     }
 
-    /// <summary>A fallback keeps at most one hint of a write, which counts only in the fallback's data centre.</summary>
+    /// <summary>A fallback keeps at most one hint of a write, which counts only in its own data centre.</summary>
     private static ReplicaSet WithHinted(ReplicaSet lacking, ClusterMap map, ushort[] replicas, NodeInfo[] hintsInDoubt)
     {
         foreach (NodeInfo fallback in hintsInDoubt.Where(node => !replicas.Contains(node.Id)))

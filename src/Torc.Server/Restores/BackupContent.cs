@@ -36,10 +36,10 @@ internal sealed class BackupContent : IDisposable
     internal IReadOnlyList<int> Uncovered =>
         _point.UncoveredIf((node, shard) => IsDamaged(node, shard) ? shard.AsDamaged() : shard);
 
-    /// <summary>It is complete only if nodes that did not record their hint deliveries made none at that time.</summary>
+    /// <summary>It is complete only if nodes that did not record their hint deliveries made none then.</summary>
     internal bool DependsOnUnrecordedHints => Uncovered.Count == 0 && _point.UncoveredIf((node, shard) =>
-        IsDamaged(node, shard) ? shard.AsDamaged() : shard with { HintsSettledMs = shard.HintsSettledMs ?? long.MaxValue })
-        .Count > 0;
+        IsDamaged(node, shard) ? shard.AsDamaged()
+        : shard with { HintsSettledMs = shard.HintsSettledMs ?? long.MaxValue }).Count > 0;
 
     /// <summary>Every acknowledged write is in it, as far as it was read.</summary>
     internal bool Suffices => Uncovered.Count == 0 && Cluster.LostValues == 0;

@@ -9,6 +9,8 @@ namespace Torc.Server.Restores;
 /// <summary>What is wanted of a backup that is open: all of a restore that does not depend on the target.</summary>
 internal sealed class RestorePlan(RestoreWish wish, ChosenBackup chosen, BackupContent content)
 {
+    private const string MadeUpFor = "The other replicas make up for that.";
+
     private const string UnrecordedHints =
         "The other replicas make up for that, except for sloppy writes whose hints were being delivered at that time: "
         + "the version that took this backup did not record hint deliveries.";
@@ -65,7 +67,7 @@ internal sealed class RestorePlan(RestoreWish wish, ChosenBackup chosen, BackupC
         if (content.Uncovered is { Count: > 0 } uncovered && $"{Screen.Count(uncovered.Count)} of {Wording.Of(Map.PartitionCount, "partition")} may lack acknowledged writes, or have keys that were deleted." is var loss && _told.Add(loss))
             Console.Out.WriteLine(loss);
         else if (news.Length > 0 && content.Suffices)
-            Console.Out.WriteLine(content.DependsOnUnrecordedHints ? UnrecordedHints : "The other replicas make up for that.");
+            Console.Out.WriteLine(content.DependsOnUnrecordedHints ? UnrecordedHints : MadeUpFor);
         return content.Suffices;
     }
 

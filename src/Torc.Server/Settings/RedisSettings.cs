@@ -41,8 +41,8 @@ internal static class RedisSettings
     /// <summary>By name, with their values.</summary>
     internal static IEnumerable<KeyValuePair<string, string>> Shown(SettingValues settings) =>
         Table.Select(static row => KeyValuePair.Create(row.Name, row.Value))
-            .Concat(BusyThresholds.Select(name =>
-                KeyValuePair.Create(name, SettingTable.ScriptTimeMaxMs.Show(settings.Get(SettingTable.ScriptTimeMaxMs)))))
+            .Concat(BusyThresholds.Select(name => KeyValuePair.Create(
+                name, SettingTable.ScriptTimeMaxMs.Show(settings.Get(SettingTable.ScriptTimeMaxMs)))))
             .Append(KeyValuePair.Create(LogLevel, Array.FindLast(LogLevels, level => level.Own == SettingTable.LogLevel.Show(settings.Get(SettingTable.LogLevel))).OfRedis));
 
     /// <summary>A threshold of 0 asks that a script never makes other clients get BUSY, which is always so.</summary>

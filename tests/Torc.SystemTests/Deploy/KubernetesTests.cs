@@ -46,7 +46,8 @@ public sealed class KubernetesTests : IDisposable
     public void The_rendered_Role_lets_the_pods_scale_their_own_StatefulSet_and_no_more()
     {
         Manifests manifests = Manifests.Render("deploy/kubernetes-autoscale");
-        JsonElement set = manifests.One("StatefulSet"), role = manifests.One("Role"), binding = manifests.One("RoleBinding");
+        JsonElement set = manifests.One("StatefulSet"), role = manifests.One("Role");
+        JsonElement binding = manifests.One("RoleBinding");
         JsonElement pod = set.GetProperty("spec").GetProperty("template").GetProperty("spec");
         JsonElement[] rules = [.. role.GetProperty("rules").EnumerateArray()];
 

@@ -6,7 +6,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Settings;
 
-/// <summary>A new name survives a power loss only once its directory is synced. Only the system calls show that.</summary>
+/// <summary>A new name survives a power loss only once its directory is synced. System calls show that.</summary>
 public sealed class DirectorySyncTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -24,7 +24,8 @@ public sealed class DirectorySyncTests : IDisposable
         string users = Path.Combine(Directory.CreateDirectory(_directory.Sub("acl")).FullName, "users.acl");
         File.WriteAllText(config, "");
         File.WriteAllText(users, "");
-        using TorcCluster cluster = TorcCluster.Start(1, $"--config={config}", $"--aclfile={users}", "--storage=memory");
+        using TorcCluster cluster =
+            TorcCluster.Start(1, $"--config={config}", $"--aclfile={users}", "--storage=memory");
         using RespClient client = cluster[0].Connect();
         var start = new ProcessStartInfo(Tool.Find("strace"), [.. TraceOptions, "-p", $"{cluster[0].Process.Id}"])
         {
@@ -56,5 +57,6 @@ public sealed class DirectorySyncTests : IDisposable
     }
 
     private void ShouldBeDurable(string path) => File.ReadAllText(TraceFile).ShouldMatch(
-        $@"(?s)[/""]{Regex.Escape(Path.GetFileName(path))}"".*fsync\(\d+<{Regex.Escape(Path.GetDirectoryName(path)!)}>");
+        $@"(?s)[/""]{Regex.Escape(Path.GetFileName(path))}"".*"
+        + $@"fsync\(\d+<{Regex.Escape(Path.GetDirectoryName(path)!)}>");
 }

@@ -9,8 +9,8 @@ internal static class NestedScript
     private const int SlicesMax = 100;
 
     private const string TooLong =
-        "Script runs for too long within a transaction, where the limit is fixed and script-time-max-ms cannot raise it. "
-        + "Run it outside of MULTI.";
+        "Script runs for too long within a transaction, where the limit is fixed and script-time-max-ms "
+        + "cannot raise it. Run it outside of MULTI.";
 
     public static void Run(UnitCommands commands, Request call, ByteWriter reply)
     {

@@ -30,10 +30,10 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>A script that stops in a turn of a shard begins anew with held keys, which costs far more than to go on for a while.</summary>
     private const int CallsInTurn = 10 * CallsInSlice;
 
-    /// <summary>Each command starts a new slice of the machine, so the steps between commands are added up here.</summary>
+    /// <summary>Each command starts a new slice of the machine, so steps are added up across commands.</summary>
     private const int StepsBetweenPausesMax = 20 * ScriptLimits.StepsPerMs;
 
-    /// <summary>What commands cost in steps: each call, each request to a partition, and the bytes that they handle.</summary>
+    /// <summary>The cost of commands in steps: per call, per request to a partition, and by bytes handled.</summary>
     private const int StepsPerCall = ScriptLimits.StepsPerMs / CallsInSlice, StepsPerRequest = 500, BytesPerStep = 16;
 
     private readonly Session _session;

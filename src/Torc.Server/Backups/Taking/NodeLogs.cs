@@ -102,5 +102,6 @@ internal sealed class NodeLogs(NodeHost host, HeldSegments held, int segmentByte
 
     /// <summary>Two trusted clocks can each be off by the permitted skew, in opposite directions.</summary>
     private long HintsSettledMs(int shard) =>
-        Math.Max(_startedMs, host.Parts.Node.LastHintDeliveredMs(shard)) + (2L * host.Parts.Node.Options.ClockSkewMsMax);
+        Math.Max(_startedMs, host.Parts.Node.LastHintDeliveredMs(shard))
+        + (2L * host.Parts.Node.Options.ClockSkewMsMax);
 }

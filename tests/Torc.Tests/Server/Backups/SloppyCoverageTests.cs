@@ -74,8 +74,8 @@ public sealed class SloppyCoverageTests
     private static bool IsComplete(long askedMs, Cut[] cuts) =>
         new RestorePoint(askedMs, [.. cuts.Select(static cut => cut.Copy)], []).Uncovered.Count == 0;
 
-    private static NodeCopy CopyOf(ClusterMap map, ushort node) =>
-        new($"{node}", node, 1, 4096, NodeLogs.Encode(map), [new ShardCopy(0, 0, map.IsReplica(0, node) ? [0] : [], [])]);
+    private static NodeCopy CopyOf(ClusterMap map, ushort node) => new(
+        $"{node}", node, 1, 4096, NodeLogs.Encode(map), [new ShardCopy(0, 0, map.IsReplica(0, node) ? [0] : [], [])]);
 
     private static Cut[] CutAll(LoopCluster cluster) => [.. Enumerable.Range(0, Nodes).Select(node =>
     {

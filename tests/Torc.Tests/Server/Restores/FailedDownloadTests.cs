@@ -52,7 +52,8 @@ public sealed class FailedDownloadTests : IDisposable
     [Fact]
     public async Task A_node_whose_snapshot_cannot_be_downloaded_is_not_absent()
     {
-        var backup = new Manifest("id", 1, 2, false, [.. Map.Nodes.Select(static node => NodeOutcome.Of(node, ""))], []);
+        NodeOutcome[] outcomes = [.. Map.Nodes.Select(static node => NodeOutcome.Of(node, ""))];
+        var backup = new Manifest("id", 1, 2, false, outcomes, []);
         foreach (NodeCopy part in (NodeCopy[])[Samples.Copy(Map, 0), Samples.Copy(Map, 1)])
             await _folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(part.Folder), backup.Id), part);
 
@@ -85,7 +86,8 @@ public sealed class FailedDownloadTests : IDisposable
     private async Task ShouldFailToDownload(Func<Task> read)
     {
         _server.RepliesToBreak = Attempts;
-        (await Should.ThrowAsync<BackupException>(read)).Message.ShouldStartWith($"{_folder.Place.Address} is not reached");
+        BackupException error = await Should.ThrowAsync<BackupException>(read);
+        error.Message.ShouldStartWith($"{_folder.Place.Address} is not reached");
     }
 
     /// <summary>Returns the damage that was found, or the empty string.</summary>

@@ -19,7 +19,7 @@ public sealed class ScriptLimitTests
     };
 
     [Theory]
-    [InlineData(1, "while true do pcall(function() while true do end end) end", "10 ms of CPU time (script-time-max-ms)")]
+    [InlineData(1, "while true do pcall(function() while true do end end) end", "than 10 ms of CPU time")]
     [InlineData(3, "for i = 1, 2e6 do end", "script-time-max-ms")]
     [InlineData(3, "for i = 1, 1e4 do redis.call('GET', KEYS[1]) end", "script-time-max-ms")]
     [InlineData(3, "for i = 1, 1000 do redis.call('DBSIZE') end", "script-time-max-ms")]
@@ -111,8 +111,8 @@ public sealed class ScriptLimitTests
     }
 
     /// <summary>A key that another node coordinates.</summary>
-    private static string KeyOf(LoopNode node) =>
-        Enumerable.Range(0, 100).Select(static number => $"key{number}").First(key => node.ReplicasOf(key)[0] != node.Index);
+    private static string KeyOf(LoopNode node) => Enumerable.Range(0, 100)
+        .Select(static number => $"key{number}").First(key => node.ReplicasOf(key)[0] != node.Index);
 
     /// <summary>The node runs for a few messages, and then is not scheduled for a while.</summary>
     private static void Starve(LoopCluster cluster, LoopNode node, int ms)
