@@ -2,7 +2,7 @@
 //
 // Such a change reads a quorum and then writes. Between the two a plain write, or another coordinator's change, could reach the same copies with an older stamp: it would be
 // acknowledged, and covered by a change that had not seen it. So the read carries the stamp of the change, and whoever answers takes nothing older from then on, on whatever way
-// it comes: as a write, a hint, a repair or a copy.
+// it comes: as a write, a hint, a repair or a copy. Copies/PromisedRows explains the one exception.
 //
 // A promise is over when something as new as it is there. One whose change wrote nothing, or died, lapses after a while: by then its coordinator has given up, because
 // no operation goes on after its time. Its row may lie on some copy, though, and come out later. So no change is taken below a promise that lapsed (LapsedPromises).
@@ -43,6 +43,7 @@ internal sealed class Promises : IResumable
     private readonly long _lifeMicros;
     private Dictionary<ulong, Version> _recent = [], _older = []; // by key; keys that collide share one
     private readonly Dictionary<ulong, Version> _pinned = [];
+    private readonly Dictionary<ulong, Bypass> _bypassed = [];
     private readonly LapsedPromises _lapsed = new();
     private ColdRead? _finished; // of the record
     private long _turnedMicros;
@@ -133,6 +134,28 @@ internal sealed class Promises : IResumable
         return PromiseOutcome.Given;
     }
 
+    /// <summary>
+    /// Sets the key's promise aside so that an older row can be stored. Call <see cref="Reinstate"/> right after that.
+    /// Returns false for a pinned promise, which protects the row that a patch applies to.
+    /// </summary>
+    public bool TrySuspend(in RecordKey key, out Version promised)
+    {
+        ulong gate = GateOf(key);
+        promised = Version.None;
+        return !_pinned.ContainsKey(gate) && (_recent.Remove(gate, out promised) || _older.Remove(gate, out promised));
+    }
+
+    public void Reinstate(in RecordKey key, Version promised, bool wasBypassed)
+    {
+        ulong gate = GateOf(key);
+        _recent[gate] = promised;
+        if (wasBypassed)
+            _bypassed[gate] = new Bypass(key.Partition);
+    }
+
+    /// <summary>Whether a row of the partition was stored below a promise whose operation may still write.</summary>
+    public bool IsAnyBypassed(ushort partition) => _bypassed.Values.Any(bypass => bypass.Partition == partition);
+
     /// <summary>Something of this version is in the row now.</summary>
     public void OnWritten(in RecordKey key, Version version)
     {
@@ -142,6 +165,12 @@ internal sealed class Promises : IResumable
 
     public void OnTick(Instant now)
     {
+        foreach ((ulong gate, Bypass bypass) in _bypassed)
+        {
+            bypass.UntilMicros ??= now.MonotonicMicros + _lifeMicros;
+            if (now.MonotonicMicros > bypass.UntilMicros)
+                _bypassed.Remove(gate);
+        }
         if (!_floor.IsNone)
         {
             if (_floorUntilMicros == long.MaxValue)
@@ -162,6 +191,7 @@ internal sealed class Promises : IResumable
     {
         _recent.Remove(gate);
         _older.Remove(gate);
+        _bypassed.Remove(gate);
     }
 
     private bool TryReserve(ulong stamp, ColdRead? finished, out ColdRead? cold)
@@ -183,4 +213,12 @@ internal sealed class Promises : IResumable
     private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
     internal static ulong GateOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
+
+    private sealed class Bypass(ushort partition)
+    {
+        public ushort Partition => partition;
+
+        /// <summary>When the bypassed promise has expired for certain; null until the next tick.</summary>
+        public long? UntilMicros { get; set; }
+    }
 }

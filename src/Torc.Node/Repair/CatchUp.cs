@@ -151,7 +151,7 @@ internal sealed class CatchUp(Shard shard)
         _inLog.Clear();
         foreach ((ushort partition, (long offset, _)) in _awaitingLog)
         {
-            if (shard.IsLogSafe(offset))
+            if (shard.IsLogSafe(offset) && !shard.Promises.IsAnyBypassed(partition)) // see PromisedRows
                 _inLog.Add(partition);
         }
         foreach (ushort partition in _inLog)

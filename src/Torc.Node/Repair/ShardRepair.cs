@@ -19,9 +19,12 @@ internal sealed class ShardRepair
     {
         _shard = shard;
         CatchUp = new CatchUp(shard);
+        Promised = new PromisedRows(shard);
         _antiEntropy = new AntiEntropy(shard, CatchUp);
         _builder = new TreeBuilder(shard);
     }
+
+    public PromisedRows Promised { get; }
 
     public CatchUp CatchUp { get; }
 

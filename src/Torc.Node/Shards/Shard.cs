@@ -409,9 +409,9 @@ public sealed class Shard
     internal ApplyResult ApplyOfOthers(in RecordKey key, in RowView delta, ColdRead? finished) =>
         NoteDamage(key.Partition, Rows.ApplyOfOthers(key, delta, finished, Outbox));
 
-    /// <summary>The same for a row that an exchange fetched: see <see cref="LocalRows.Restore"/>.</summary>
+    /// <summary>The same for a row that an exchange fetched: see <see cref="PromisedRows"/>.</summary>
     internal ApplyResult Restore(in RecordKey key, in RowView fetched, ulong doubtedBelow, ColdRead? finished) =>
-        NoteDamage(key.Partition, Rows.Restore(key, fetched, doubtedBelow, finished, Outbox));
+        NoteDamage(key.Partition, _repair.Promised.Restore(key, fetched, doubtedBelow, finished));
 
     private ApplyResult NoteDamage(ushort partition, in ApplyResult applied)
     {
