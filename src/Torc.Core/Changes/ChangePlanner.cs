@@ -112,7 +112,8 @@ public static class ChangePlanner
             int index = Array.FindIndex(draft.Keyspaces, known => known.Id == keyspace.Id);
             if (index < 0)
                 return $"There is no keyspace {keyspace.Id}.";
-            draft.Keyspaces[index] = keyspace with { Policy = draft.Keyspaces[index].Policy }; // who asks may not have heard of that yet
+            KeyspaceSettings present = draft.Keyspaces[index]; // the request may come from a node with an older map
+            draft.Keyspaces[index] = keyspace with { Policy = present.Policy, FenceEpoch = present.FenceEpoch };
         }
         return settings.Count == 0 ? "No keyspace was named." : null;
     }

@@ -136,11 +136,17 @@ public static class ChangeSteps
         return draft.ToMap();
     }
 
+    /// <summary>Fences a database for a change of its policy. Replaces the fence of an earlier attempt.</summary>
+    public static ClusterMap Fence(ClusterMap map, byte keyspace) => WithFence(map, keyspace, map.Epoch + 1);
+
+    /// <summary>Ends a policy change and keeps the old policy.</summary>
+    public static ClusterMap LiftFence(ClusterMap map, byte keyspace) => WithFence(map, keyspace, 0);
+
     /// <summary>A keyspace has another policy. Every partition counts as changed, so that no copy acts for a node that has not heard of it.</summary>
     public static ClusterMap SetPolicy(ClusterMap map, byte keyspace, KeyspacePolicy policy)
     {
         ClusterMapDraft draft = ClusterMapDraft.After(map);
-        draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace] with { Policy = policy };
+        draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace] with { Policy = policy, FenceEpoch = 0 };
         Array.Fill(draft.PartitionEpochs, draft.Epoch);
         return draft.ToMap();
     }
@@ -175,6 +181,13 @@ public static class ChangeSteps
         Check.That(level > map.Level);
         ClusterMapDraft draft = ClusterMapDraft.After(map);
         draft.Level = level;
+        return draft.ToMap();
+    }
+
+    private static ClusterMap WithFence(ClusterMap map, byte keyspace, ulong epoch)
+    {
+        ClusterMapDraft draft = ClusterMapDraft.After(map);
+        draft.Keyspaces[keyspace] = draft.Keyspaces[keyspace] with { FenceEpoch = epoch };
         return draft.ToMap();
     }
 

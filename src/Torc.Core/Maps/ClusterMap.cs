@@ -28,6 +28,7 @@ public sealed class ClusterMap
     private readonly ushort[] _places; // by node id: 1 + its place in Nodes, or 0
     private readonly ushort[] _dataCentres;
     private readonly uint _placesWithSiblings;
+    private readonly uint _fencedPlaces;
 
     /// <summary>Takes the parts of a draft that was checked.</summary>
     internal ClusterMap(ClusterMapDraft draft)
@@ -41,8 +42,9 @@ public sealed class ClusterMap
         Voters = draft.Voters;
         Keyspaces = draft.Keyspaces;
         Places = draft.Places;
-        LinearizablePlaces = PlacesWith(KeyspacePolicy.Linearizable);
-        _placesWithSiblings = PlacesWith(KeyspacePolicy.Siblings);
+        LinearizablePlaces = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.Linearizable);
+        _placesWithSiblings = PlacesWith(static keyspace => keyspace.Policy == KeyspacePolicy.Siblings);
+        _fencedPlaces = PlacesWith(static keyspace => keyspace.FenceEpoch != 0);
         Users = draft.Users;
         Indexes = draft.Indexes;
         Scaling = draft.Scaling;
@@ -171,6 +173,11 @@ public sealed class ClusterMap
         : (_placesWithSiblings >> place & 1) != 0 ? KeyspacePolicy.Siblings
         : KeyspacePolicy.Lww;
 
+    public bool HasFences => _fencedPlaces != 0;
+
+    /// <summary>Whether the policy of the database that is stored at a place is being changed.</summary>
+    public bool IsFenced(byte place) => place < KeyspaceSettings.UserKeyspacesMax && (_fencedPlaces >> place & 1) != 0;
+
     public bool IsReplica(int partition, ushort node) => ReplicasOf(partition).Contains(node);
 
     /// <summary>Partitions of which the node is a replica.</summary>
@@ -217,8 +224,9 @@ public sealed class ClusterMap
 
     public void Encode(ByteWriter to) => ClusterMapCodec.Write(to, this);
 
-    private uint PlacesWith(KeyspacePolicy policy) => Keyspaces
-        .Where(keyspace => keyspace.Policy == policy && keyspace.Id < KeyspaceSettings.UserKeyspacesMax).Aggregate(0u, (places, keyspace) => places | 1u << Places.PlaceOf(keyspace.Id));
+    private uint PlacesWith(Func<KeyspaceSettings, bool> matches) => Keyspaces
+        .Where(keyspace => matches(keyspace) && keyspace.Id < KeyspaceSettings.UserKeyspacesMax)
+        .Aggregate(0u, (places, keyspace) => places | 1u << Places.PlaceOf(keyspace.Id));
 
     private static ushort[]?[]? MembersOfPending(ClusterMapDraft draft)
     {

@@ -17,6 +17,7 @@ namespace Torc.Core.Maps;
 /// +-----------------+                 +----------+        +-------------+
 /// | removed nodes 2 |  id 2, birth 8  | voters 1 |  id 2  | keyspaces 1 |  id 1, read level 1, write level 1, sloppy (0 or 1) + 2 x policy 1
 /// +-----------------+                 +----------+        +-------------+
+///  a fenced keyspace adds 128 to its last byte, and the epoch of its fence 8 follows     from level 6 on
 ///  partition:  epoch of its last change 8, a set of replicas, stage of its move 1, unless that is 0 the set it moves to
 ///  set:        count 1, node ids of 2
 ///  then, if keyspaces have changed places or more follows: the place of each keyspace 1     from level 5 on
@@ -25,6 +26,8 @@ namespace Torc.Core.Maps;
 /// </summary>
 internal static class ClusterMapCodec
 {
+    private const int FencedBit = 0x80;
+
     public static void Write(ByteWriter to, ClusterMap map)
     {
         to.WriteByte(map.Level);
@@ -87,7 +90,10 @@ internal static class ClusterMapCodec
         to.WriteByte(keyspace.Id);
         to.WriteByte((byte)keyspace.Read);
         to.WriteByte((byte)keyspace.Write);
-        to.WriteByte((byte)((keyspace.Sloppy ? 1 : 0) | (int)keyspace.Policy << 1));
+        int fenced = keyspace.FenceEpoch == 0 ? 0 : FencedBit;
+        to.WriteByte((byte)((keyspace.Sloppy ? 1 : 0) | (int)keyspace.Policy << 1 | fenced));
+        if (fenced != 0)
+            to.WriteUInt64(keyspace.FenceEpoch);
     }
 
     public static ulong Digest(ClusterMap map)
@@ -228,8 +234,14 @@ internal static class ClusterMapCodec
     private static bool TryReadKeyspace(ref ByteReader from, [NotNullWhen(true)] out KeyspaceSettings? keyspace)
     {
         byte id = from.ReadByte(), read = from.ReadByte(), write = from.ReadByte(), ways = from.ReadByte();
-        keyspace = from.Failed ? null : new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (ways & 1) != 0, (KeyspacePolicy)(ways >> 1));
-        return keyspace is not null;
+        bool isFenced = (ways & FencedBit) != 0;
+        ulong fenceEpoch = isFenced ? from.ReadUInt64() : 0;
+        var policy = (KeyspacePolicy)((ways & ~FencedBit) >> 1);
+        keyspace = new KeyspaceSettings(id, (ConsistencyLevel)read, (ConsistencyLevel)write, (ways & 1) != 0, policy)
+        {
+            FenceEpoch = fenceEpoch,
+        };
+        return !from.Failed && isFenced == (fenceEpoch != 0);
     }
 
     private static void WriteSet(ByteWriter to, ReadOnlySpan<ushort> nodes)

@@ -22,6 +22,9 @@ internal static class ClusterMapRules
             return "more indexes than the level has room for";
         if (map.Scaling.Length > (map.Level < ClusterLevel.Scaling ? 0 : ClusterMap.ScalingBytesMax))
             return "more about scaling than the level has room for";
+        ulong fenceEpochMax = map.Level < ClusterLevel.KeyspaceFences ? 0 : map.Epoch;
+        if (Array.Exists(map.Keyspaces, keyspace => keyspace.FenceEpoch > fenceEpochMax))
+            return "a fence from a later epoch, or at a level without fences";
         if (map.Epoch == 0)
             return "epoch 0";
         if (map.Replicas.Length is < 1 or > ClusterMap.PartitionsMax || !int.IsPow2(map.Replicas.Length))

@@ -24,4 +24,7 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
 
     /// <summary>Rows of this node only, never replicated: which partitions are incomplete.</summary>
     public const byte LocalId = 255;
+
+    /// <summary>The epoch of the map that fenced the database for a change of its policy; 0 if none has.</summary>
+    public ulong FenceEpoch { get; init; }
 }

@@ -83,6 +83,10 @@ internal sealed class PendingSets(Shard shard)
     public bool HasUpTo(ushort partition, ulong stamp) =>
         !IsEmpty && _sets.Values.Any(kept => kept.Set.Partition == partition && Array.Exists(kept.Set.Parts, part => part.Stamp.Stamp <= stamp));
 
+    /// <summary>Whether an unfinished write batch has a key in the database.</summary>
+    public bool HasAnyIn(byte keyspace) =>
+        _sets.Values.Any(kept => Array.Exists(kept.Set.Parts, part => part.Keyspace == keyspace));
+
     /// <summary>Whether a plain read has to wait: where the rows are in place, they may be seen.</summary>
     public bool Hides(ulong gateKey) => _byKey.TryGetValue(gateKey, out KeptSet? kept) && !kept.IsMade;
 

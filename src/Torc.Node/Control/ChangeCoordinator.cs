@@ -30,6 +30,7 @@ public sealed class ChangeCoordinator
     private readonly Func<ClusterMap, ClusterMap?> _correct;
     private readonly Func<ClusterMap, Instant, ClusterMap?> _scale;
     private readonly Queue<ClusterRequest> _waiting = new();
+    private readonly AbandonedFences _fences = new();
     private ClusterRequest? _proposed;
     private int _lost;
     private long? _stuckSinceMicros;
@@ -95,17 +96,19 @@ public sealed class ChangeCoordinator
         bool mayPutOff = now.MonotonicMicros - _stuckSinceMicros >= PutOffAfterMs * Instant.MicrosPerMs;
         if (_proposed is not null)
             Settle(_proposed, map);
-        ClusterMap? scaled = _scale(map, now);
+        ClusterMap? scaled = _scale(map, now), unfenced = _fences.Next(map, now);
         if (!_register.CanPropose)
             return;
         while (_register.CanPropose && _waiting.TryDequeue(out ClusterRequest? request))
             Propose(request, map, now);
-        if (_register.CanPropose && (_correct(map) ?? Drive(map, mayPutOff) ?? scaled) is { } next)
+        if (_register.CanPropose && (_correct(map) ?? Drive(map, unfenced, mayPutOff) ?? scaled) is { } next)
             _register.Propose(next, now);
     }
 
-    private ClusterMap? Drive(ClusterMap map, bool mayPutOff) =>
-        ChangeDriver.IsDriver(map, _self, _reports) ? ChangeDriver.Next(map, _reports, _copiesPerNodeMax, mayPutOff) : null;
+    private ClusterMap? Drive(ClusterMap map, ClusterMap? unfenced, bool mayPutOff) =>
+        ChangeDriver.IsDriver(map, _self, _reports)
+            ? unfenced ?? ChangeDriver.Next(map, _reports, _copiesPerNodeMax, mayPutOff)
+            : null;
 
     /// <summary>This node is no member any more. Nothing is decided through it from now on, and who asked it for something is not left waiting.</summary>
     /// <param name="why">In words for the operator.</param>
@@ -155,8 +158,23 @@ public sealed class ChangeCoordinator
                 else
                     Report(request, ClusterRequestState.Refused, plan.Refusal);
                 break;
-            case ClusterWish.SetPolicy when map.IsChanging:
+            case ClusterWish.SetPolicy or ClusterWish.FenceKeyspace when map.IsChanging:
                 Report(request, ClusterRequestState.Refused, "A change is under way: wait for its end (torc progress).");
+                break;
+            case ClusterWish.FenceKeyspace fence:
+                Submit(request, ChangeSteps.Fence(map, fence.Keyspace), now);
+                break;
+            case ClusterWish.LiftFence lift when map.Keyspaces[lift.Keyspace].FenceEpoch == lift.FenceEpoch:
+                Submit(request, ChangeSteps.LiftFence(map, lift.Keyspace), now);
+                break;
+            case ClusterWish.LiftFence:
+                Report(request, ClusterRequestState.Decided, "decided");
+                break;
+            case ClusterWish.SetPolicy set when !IsStillChecked(set, map):
+                Report(request, ClusterRequestState.Refused, "The database may not be empty any more. Try again.");
+                break;
+            case ClusterWish.SwapKeyspaces swap when IsFenced(map, swap.One) || IsFenced(map, swap.Other):
+                Report(request, ClusterRequestState.Refused, "The policy of one of them is being changed. Try again.");
                 break;
             case ClusterWish.SetPolicy set:
                 Submit(request, ChangeSteps.SetPolicy(map, set.Keyspace, set.Policy), now);
@@ -190,6 +208,13 @@ public sealed class ChangeCoordinator
                 break;
         }
     }
+
+    private static bool IsFenced(ClusterMap map, byte keyspace) => map.Keyspaces[keyspace].FenceEpoch != 0;
+
+    /// <summary>Whether no key can have entered the database since it was found empty.</summary>
+    private static bool IsStillChecked(ClusterWish.SetPolicy set, ClusterMap map) =>
+        map.Places.PlaceOf(set.Keyspace) == set.Place && map.Keyspaces[set.Keyspace].FenceEpoch == set.FenceEpoch
+        && (set.FenceEpoch != 0 || map.Level < ClusterLevel.KeyspaceFences);
 
     /// <summary>
     /// The map with which the cluster goes on after it lost the majority of its voters; null when that is refused. The operator vouches that the

@@ -27,7 +27,15 @@ public abstract record ClusterWish
     public sealed record SwapKeyspaces(byte One, byte Other) : ClusterWish;
 
     /// <summary>Another policy for a keyspace that was found empty.</summary>
-    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy) : ClusterWish;
+    /// <param name="Place">Where the database was stored when it was checked.</param>
+    /// <param name="FenceEpoch">The fence under which it was checked; 0 at cluster levels without fences.</param>
+    public sealed record SetPolicy(byte Keyspace, KeyspacePolicy Policy, byte Place, ulong FenceEpoch) : ClusterWish;
+
+    /// <summary>Delays requests for a database, so that it stays empty until its policy is set.</summary>
+    public sealed record FenceKeyspace(byte Keyspace) : ClusterWish;
+
+    /// <summary>Gives up the policy change that set this fence.</summary>
+    public sealed record LiftFence(byte Keyspace, ulong FenceEpoch) : ClusterWish;
 
     /// <summary>Other users, also while a change is under way.</summary>
     /// <param name="After">Those that are to follow a map's; null refuses the wish.</param>

@@ -39,8 +39,15 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
 
     public bool Wants(ReadOnlySpan<byte> key) => GlobPattern.Matches(Pattern, key);
 
-    public ScanOutcome Run(byte keyspace, ushort partition, ulong from, int budget, ColdRead? finished, out ColdRead? cold) =>
-        Run(keyspace, partition, from, 0, budget, finished, out cold);
+    /// <summary>Scans for a client. Cold without a read means that the caller must retry on the next tick.</summary>
+    public ScanOutcome Run(
+        byte keyspace, ushort partition, ulong from, int budget, ColdRead? finished, out ColdRead? cold)
+    {
+        cold = null;
+        return KeyspaceFence.IsDraining(shard, keyspace)
+            ? ScanOutcome.Cold
+            : Run(keyspace, partition, from, 0, budget, finished, out cold);
+    }
 
     /// <param name="to">The range ends here at the latest, exclusive; 0: it may go on to the greatest hash.</param>
     public ScanOutcome Run(byte keyspace, ushort partition, ulong from, ulong to, int budget, ColdRead? finished, out ColdRead? cold)

@@ -15,6 +15,8 @@ internal sealed class RequestRuns(Shard shard)
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
+        if (shard.View.Map!.HasFences && KeyspaceFence.TryDelay(shard, request))
+            return;
         request.TakePolicy(shard.View.Map!);
         if (SiblingCommands.Refuses(request))
         {

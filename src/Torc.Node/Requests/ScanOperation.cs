@@ -10,6 +10,7 @@ using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Core.Replication;
 using Torc.Node.Commands;
+using Torc.Node.Commands.Keys;
 using Torc.Node.Copies;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
@@ -29,6 +30,7 @@ internal sealed class ScanOperation : Operation, IResumable
 
     /// <summary>Only keys of this kind are answered, when one was asked for.</summary>
     private readonly int? _kind;
+    private readonly bool _listsAnyReplica;
     private ulong _end;
     private Version _floor;
     private bool _hasRange;
@@ -47,6 +49,7 @@ internal sealed class ScanOperation : Operation, IResumable
             _budget = ScanMessage.BudgetMax;
         if (request.Arguments.Count > 3 && Utf8Parser.TryParse(request.Arguments[3], out int kind, out _))
             _kind = kind;
+        _listsAnyReplica = request.Arguments.Count > 3 && request.Arguments[3].SequenceEqual(ScanRequests.OnAnyReplica);
     }
 
     private ReadOnlySpan<ushort> Replicas => Shard.View.Map!.MembersOf(_request.Partition);
@@ -206,7 +209,8 @@ internal sealed class ScanOperation : Operation, IResumable
     /// <summary>Merges one replica's sorted range into the sorted join, up to the nearer end.</summary>
     private void Join(ReadOnlySpan<byte> entries, ulong end, Version floor)
     {
-        _floor = Version.Max(_floor, floor);
+        if (!_listsAnyReplica)
+            _floor = Version.Max(_floor, floor);
         _end = _hasRange ? HashRange.NearerEnd(_end, end) : end;
         _next.Clear();
         var left = new ByteReader(_joined.Written);
@@ -251,6 +255,8 @@ internal sealed class ScanOperation : Operation, IResumable
         RowView row = outcome == MergeOutcome.KeptLeft ? entry.Row : other;
         if (outcome == MergeOutcome.Combined && !RowView.TryDecode(max, merged.Written, out row))
             throw new InvariantException("a merge of two rows does not decode");
+        if (_listsAnyReplica && !row.IsLive(Shard.Now.WallMs))
+            row = other.IsLive(Shard.Now.WallMs) ? other : entry.Row;
         ScanReply.WriteEntry(_next, entry.Hash, entry.Key, row);
     }
 

@@ -56,6 +56,18 @@ internal sealed class OperationTable(int operationsMax)
         return false;
     }
 
+    /// <summary>Whether this shard coordinates a request in a database. Blocked clients do not count.</summary>
+    public bool HasKeyOperationIn(byte keyspace)
+    {
+        for (int slot = 0; slot < _used; slot++)
+        {
+            if (_operations[slot] is KeyOperation operation and not HoldOperation { HoldsKey: false }
+                && operation.Request.Keyspace == keyspace)
+                return true;
+        }
+        return false;
+    }
+
     /// <summary>The last of the writes under way that came after one, and took its place on the key.</summary>
     public WriteOperation? LastAfter(WriteOperation write)
     {

@@ -155,6 +155,8 @@ internal sealed class RestoreRun(RestorePlan plan, Target target, CancellationTo
     private async Task<bool> Restore(int? written)
     {
         target.RequireQuorums(cancelled);
+        if (OtherPolicies.Length > 0)
+            target.RequireAllNodes();
         foreach (int keyspace in OtherLevels)
             await new ClusterChange(target.Node, cancelled).Set(["KEYSPACE", $"{keyspace}", .. plan.LevelsOf(keyspace).Split(' ')]);
         target.BeginWrites();

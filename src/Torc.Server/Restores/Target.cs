@@ -82,6 +82,18 @@ internal sealed class Target : IDisposable
         }
     }
 
+    /// <summary>A policy change needs every node, which a restore has to know before it deletes anything.</summary>
+    internal void RequireAllNodes()
+    {
+        if (Figure("level") < ClusterLevel.KeyspaceFences)
+            return;
+        if (Node.Call("TORC.RESTORE", "TARGET")["nodes-down"]!.Integer is > 0 and long down)
+        {
+            throw new RestoreException("the restore changes a conflict policy, which needs every node, but the cluster "
+                + $"has {Wording.Of(down, "node")} down. Nothing was changed. Start or remove the missing nodes first");
+        }
+    }
+
     /// <summary>Writes wait for every replica, so that none falls behind, until one of them does not answer.</summary>
     internal void BeginWrites()
     {

@@ -64,7 +64,7 @@ internal abstract class MapPlan(string subject, string how = "") : CommandPlan
             context.Reply.Error(denial);
         else if (report is { State: ClusterRequestState.Refused })
             OnRefused(context, report.Text);
-        else if (_epoch > 0 && !IsAnyBehind(view))
+        else if (_epoch > 0 && !IsAnyBehind(view) && context.Session.Node.MapEpochInShards >= _epoch)
             OnDone(context);
         else if (ReplyReader.IsError(tick)) // this node takes no requests now: to ask it again and again would only add to that
             context.Reply.Error($"TIMEOUT {subject} may still change{how}: {ReplyReader.ErrorText(tick).Text()}");

@@ -8,6 +8,9 @@ internal static class ScanRequests
 {
     public const int BudgetMax = Peers.Messages.ScanMessage.BudgetMax;
 
+    /// <summary>In place of a kind: also lists keys that are live on one replica and deleted on another.</summary>
+    public static ReadOnlySpan<byte> OnAnyReplica => "any"u8;
+
     /// <param name="context">Of the plan.</param>
     /// <param name="partition">Whose keys.</param>
     /// <param name="from">The least hash.</param>

@@ -1,17 +1,40 @@
+// TORC.CLUSTER POLICY: returns the conflict policy of a database, or changes it if the database is empty.
+//
+// A check alone would race with writers, so the change takes two cluster maps. The first fences the database: nodes
+// delay new requests for it (Shards/KeyspaceFence). Once every node has that map, every replica is scanned. The
+// second map sets the policy and lifts the fence, and is only proposed on top of a map with the same fence.
+
 using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Node.Commands.Cluster;
+using Torc.Node.Commands.Keys;
+using Torc.Node.Commands.Units;
 using Torc.Node.Control;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Policies;
 
-/// <summary>TORC.CLUSTER POLICY: tells the policy of a keyspace, or counts its keys and, if there are none, has the voters decide another.</summary>
-internal sealed class PolicyPlan() : MapPlan("the keyspaces", " their policies")
+internal sealed class PolicyPlan : CommandPlan
 {
+    private const int ScanBudgetRecords = 1_000;
+
+    private readonly Dictionary<int, int> _partitionOfPart = [];
+    private Phase _phase;
+    private MapStep? _step;
     private byte _keyspace;
     private KeyspacePolicy _policy;
-    private int _uncounted;
+    private ulong _fenceEpoch;
+    private int _nextPartition;
     private long _keys;
+
+    private enum Phase
+    {
+        /// <summary>Counts keys on one replica of each partition, so that a database in use is never fenced.</summary>
+        Counting,
+        Fencing,
+        Scanning,
+        Setting,
+    }
 
     public static bool Check(Request request, ByteWriter reply)
     {
@@ -29,9 +52,8 @@ internal sealed class PolicyPlan() : MapPlan("the keyspaces", " their policies")
 
     public override void Start(PlanContext context)
     {
-        ClusterMap map = context.Session.View.Map!;
         _keyspace = (byte)ArgumentText.Integer(context.Arguments[2]);
-        KeyspacePolicy present = map.Keyspaces[_keyspace].Policy;
+        KeyspacePolicy present = context.Session.View.Map!.Keyspaces[_keyspace].Policy;
         if (context.Arguments.Count == 3)
         {
             context.Reply.Bulk(KeyspacePolicies.NameOf(present));
@@ -45,48 +67,174 @@ internal sealed class PolicyPlan() : MapPlan("the keyspaces", " their policies")
             context.Finish();
             return;
         }
-        _uncounted = map.PartitionCount;
-        while (context.Issued < Math.Min(map.PartitionCount, PartsPlan.PartsOutstandingMax))
-            CountNext(context);
+        VisitPartitions(context, Phase.Counting);
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_uncounted == 0)
+        if (_phase is Phase.Fencing or Phase.Setting)
         {
-            base.OnReply(context, part, reply);
+            _step!.OnReply(context, part, reply);
             return;
         }
+        _partitionOfPart.Remove(part, out int partition);
         if (ReplyReader.IsError(reply))
         {
             context.Reply.Write(reply);
-            context.Finish();
-            return;
+            End(context);
         }
-        _keys += ReplyReader.IntegerOf(reply);
-        if (context.Issued < context.Session.View.Map!.PartitionCount)
-            CountNext(context);
-        if (--_uncounted == 0)
-            OnCounted(context);
-    }
-
-    protected override void OnRefused(PlanContext context, string why) => context.Reply.Error($"ERR the policy may not have changed: {why}");
-
-    private void CountNext(PlanContext context)
-    {
-        Request request = context.NewRequest(InternalCommands.Count);
-        request.Keyspace = _keyspace;
-        context.IssueToPartition(request, context.Issued);
-    }
-
-    private void OnCounted(PlanContext context)
-    {
-        if (_keys == 0)
+        else if (_phase == Phase.Counting)
         {
-            Ask(context, new ClusterWish.SetPolicy(_keyspace, _policy));
+            OnCounted(context, ReplyReader.IntegerOf(reply));
+        }
+        else
+        {
+            OnScanned(context, partition, new ReplyReader(reply));
+        }
+    }
+
+    public override void OnClosed(PlanContext context)
+    {
+        if (_phase == Phase.Scanning)
+            LiftFence(context);
+    }
+
+    private void VisitPartitions(PlanContext context, Phase phase)
+    {
+        _phase = phase;
+        _nextPartition = 0;
+        while (_nextPartition < Math.Min(context.Session.View.Map!.PartitionCount, PartsPlan.PartsOutstandingMax))
+            Visit(context, _nextPartition++, from: 0);
+    }
+
+    /// <summary>Returns false when all partitions have answered.</summary>
+    private bool TryVisitNext(PlanContext context)
+    {
+        if (_nextPartition < context.Session.View.Map!.PartitionCount)
+            Visit(context, _nextPartition++, from: 0);
+        return _partitionOfPart.Count > 0;
+    }
+
+    private void Visit(PlanContext context, int partition, ulong from)
+    {
+        Request request = context.NewRequest(_phase == Phase.Counting ? InternalCommands.Count : InternalCommands.Scan);
+        request.Keyspace = _keyspace;
+        if (_phase == Phase.Scanning)
+        {
+            request.ReadLevel = ConsistencyLevel.All;
+            Number.Add(request.Arguments, from);
+            Number.Add(request.Arguments, ScanBudgetRecords);
+            request.Arguments.Add(ScanRequests.OnAnyReplica);
+        }
+        _partitionOfPart.Add(context.IssueToPartition(request, partition), partition);
+    }
+
+    private void OnCounted(PlanContext context, long keys)
+    {
+        _keys += keys;
+        if (TryVisitNext(context))
+            return;
+        ClusterView view = context.Session.View;
+        if (_keys > 0)
+            RefuseNonEmpty(context, $"{_keys} {(_keys == 1 ? "key" : "keys")}");
+        else if (view.Map!.Level < ClusterLevel.KeyspaceFences)
+            SetPolicy(context);
+        else if (view.Map.Nodes.FirstOrDefault(node => !view.IsUp(node.Id)) is { } down)
+            Fail(context, $"UNAVAILABLE node {down.Id} is down and may hold keys of database {_keyspace}; "
+                + "start or remove the node, then change the policy");
+        else
+            Propose(context, Phase.Fencing, new ClusterWish.FenceKeyspace(_keyspace));
+    }
+
+    private void OnScanned(PlanContext context, int partition, ReplyReader reply)
+    {
+        bool hasKeys = reply.ArrayHeader() > 1;
+        ulong next = reply.BulkNumber();
+        if (hasKeys)
+            RefuseNonEmpty(context, "keys on at least one replica");
+        else if (next != 0)
+            Visit(context, partition, next);
+        else if (!TryVisitNext(context))
+            SetPolicy(context);
+    }
+
+    private void SetPolicy(PlanContext context) => Propose(
+        context, Phase.Setting,
+        new ClusterWish.SetPolicy(_keyspace, _policy, context.Places.PlaceOf(_keyspace), _fenceEpoch));
+
+    private void Propose(PlanContext context, Phase phase, ClusterWish wish)
+    {
+        _phase = phase;
+        _step = new MapStep(this, wish);
+        _step.Start(context);
+    }
+
+    private void OnStepEnded(PlanContext context, bool isDone)
+    {
+        ClusterView view = context.Session.View;
+        if (_phase == Phase.Setting)
+        {
+            if (isDone)
+                context.Reply.Ok();
+            End(context);
             return;
         }
-        context.Reply.Error($"ERR keyspace {_keyspace} holds {_keys} {(_keys == 1 ? "key" : "keys")}, and only an empty one takes another policy: choose another keyspace, or FLUSHDB this one");
+        _fenceEpoch = view.Map!.Keyspaces[_keyspace].FenceEpoch;
+        bool isFencedEverywhere = _fenceEpoch != 0 && context.Session.Node.MapEpochInShards >= _fenceEpoch
+            && view.Peers.All(peer => peer.MapEpoch >= _fenceEpoch);
+        if (isDone && isFencedEverywhere)
+        {
+            context.LookForPlaces();
+            VisitPartitions(context, Phase.Scanning);
+        }
+        else if (isDone || context.Reply.Written.StartsWith("-TIMEOUT"u8))
+        {
+            context.Reply.Clear();
+            Fail(context, $"UNAVAILABLE not every node has paused writes to database {_keyspace}, so its policy "
+                + "was not changed; check the nodes with torc status and try again");
+        }
+        else
+        {
+            context.Finish(); // refused, so any fence belongs to another command
+        }
+    }
+
+    private void RefuseNonEmpty(PlanContext context, string keys) => Fail(
+        context,
+        $"ERR keyspace {_keyspace} holds {keys}, and only an empty one takes another policy: "
+            + "choose another keyspace, or FLUSHDB this one");
+
+    private void Fail(PlanContext context, string error)
+    {
+        context.Reply.Error(error);
+        End(context);
+    }
+
+    private void End(PlanContext context)
+    {
+        LiftFence(context);
         context.Finish();
+    }
+
+    /// <summary>Does not wait for the outcome, because the driver lifts a fence that is left behind.</summary>
+    private void LiftFence(PlanContext context)
+    {
+        if (_fenceEpoch != 0 && context.Session.View.Map!.Keyspaces[_keyspace].FenceEpoch == _fenceEpoch)
+            context.Session.Surroundings.AskForChange(new ClusterWish.LiftFence(_keyspace, _fenceEpoch));
+    }
+
+    /// <summary>Has one of the two maps decided. Writes a reply only if that fails.</summary>
+    private sealed class MapStep(PolicyPlan owner, ClusterWish wish) : MapPlan("the keyspaces", " their policies")
+    {
+        private bool _isDone;
+
+        public override void Start(PlanContext context) => Ask(context, wish);
+
+        protected override void OnDone(PlanContext context) => _isDone = true;
+
+        protected override void OnRefused(PlanContext context, string why) =>
+            context.Reply.Error($"ERR the policy may not have changed: {why}");
+
+        protected override void Finish(PlanContext context) => owner.OnStepEnded(context, _isDone);
     }
 }

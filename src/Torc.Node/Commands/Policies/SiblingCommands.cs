@@ -101,6 +101,11 @@ internal static class SiblingCommands
 
     private static void OnPut(ref WriteContext context)
     {
+        if (context.Request.Policy != KeyspacePolicy.Siblings)
+        {
+            context.Reply.Error("ERR the policy of this database has changed, and it keeps no siblings; use SET"u8);
+            return;
+        }
         if (context.IsLive && (context.Row.Kind != RowKind.String || context.Row.IsInParts))
         {
             context.Reply.Error(CommandErrors.WrongType);

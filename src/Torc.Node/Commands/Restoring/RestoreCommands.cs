@@ -130,6 +130,7 @@ internal static class RestoreCommands
             ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount), ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
             ("argument-bytes", Math.Min(node.ShortCommandBytes - LongSet.HeadBytes, node.Limits.BulkBytesMax)), ("on-cluster-port", context.Session.IsOfCluster ? 1 : 0),
             ("record-bytes", node.Shards[0].RecordBytesMax), ("parted-bytes", node.Shards[0].Parted.BytesMaxOf(default)), ("command-bytes", node.Limits.CommandBytesMax),
+            ("nodes-down", map.Nodes.Count(member => !node.View.IsUp(member.Id))),
             ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];
         ByteWriter reply = context.Reply;

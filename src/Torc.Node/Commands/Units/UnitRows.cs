@@ -146,7 +146,7 @@ internal sealed class UnitRows(PlanContext context)
         {
             var partition = (ushort)row.Partition;
             bool isHere = shard.Owns(partition) && shard.View.Map!.MembersOf(partition).Length == 1 && shard.IsComplete(partition);
-            if (!isHere)
+            if (!isHere || shard.View.Map!.IsFenced(row.Place))
                 return false;
             var key = new RecordKey(row.Place, partition, row.Key);
             ulong gateKey = Request.GateKeyOf(row.Place, key.Hash);

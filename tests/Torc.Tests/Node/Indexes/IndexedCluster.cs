@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Commands;
 using Torc.Node.Control;
@@ -18,8 +19,12 @@ internal sealed class IndexedCluster
     private readonly TestSurroundings _process = new();
     private int _asked;
 
-    public IndexedCluster(int nodes, int partitions = 8, int shards = 2, StorageOptions? storage = null, NodeOptions? options = null, int dataCentres = 1) =>
-        Loop = new LoopCluster(nodes, partitions, shards, Commands, _process, dataCentres, options: options, storage: storage);
+    public IndexedCluster(
+        int nodes, int partitions = 8, int shards = 2, StorageOptions? storage = null, NodeOptions? options = null,
+        int dataCentres = 1, byte levelMax = ClusterLevel.Newest) =>
+        Loop = new LoopCluster(
+            nodes, partitions, shards, Commands, _process, dataCentres,
+            options: options, levelMax: levelMax, storage: storage);
 
     public LoopCluster Loop { get; }
 
