@@ -1,4 +1,7 @@
 using System.Runtime.CompilerServices;
+using Torc.Base;
+using Torc.Node.Commands;
+using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Runs;
 using Torc.Storage.Memory;
@@ -8,7 +11,8 @@ namespace Torc.Tests.Simulator.Runs;
 /// <summary>One process runs hundreds of seeds, so a finished run must leave no memory behind.</summary>
 public sealed class LeftoverMemoryTests
 {
-    private const long DurationMicros = 4_000_000;
+    private const long DurationMicros = 2_000_000;
+    private const int PooledRequests = 200;
 
     [Fact]
     public void A_run_with_crashes_leaves_no_node_and_no_native_memory_behind()
@@ -26,13 +30,17 @@ public sealed class LeftoverMemoryTests
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static WeakReference RunWithCrashes()
     {
+        // As after earlier runs, requests come from the pool. A killed node never returns those that it has taken.
+        for (int request = 0; request < PooledRequests; request++)
+            FreeList<Request>.Return(new Request());
         var settings = new RunSettings
         {
             Node = new(),
+            Workload = new WorkloadOptions { Clients = 8, PauseMeanMicros = 2_000 },
             Faults = new FaultOptions
             {
                 Kinds = [FaultKind.Kill, FaultKind.PowerLoss, FaultKind.SyncFailure],
-                IntervalMeanMicros = 200_000,
+                IntervalMeanMicros = 100_000,
                 DurationMicrosMax = 300_000,
             },
         };
