@@ -13,9 +13,9 @@ namespace Torc.SystemTests.Faults;
 /// </summary>
 internal sealed class AlternatingClient : IDisposable
 {
-    private const string Counter = "counted";
     private const int PauseMs = 1;
     private readonly TorcNode[] _nodes;
+    private readonly Counting _counting;
     private readonly RespClient?[] _clients;
     private readonly List<(string Key, bool IsAcknowledged)> _written = [];
     private readonly Thread _thread;
@@ -24,9 +24,10 @@ internal sealed class AlternatingClient : IDisposable
     private volatile Exception? _problem;
     private long _count;
 
-    internal AlternatingClient(TorcNode[] nodes)
+    internal AlternatingClient(TorcNode[] nodes, Counting counting)
     {
         _nodes = nodes;
+        _counting = counting;
         _clients = new RespClient?[nodes.Length];
         _thread = new Thread(Run) { IsBackground = true, Name = "alternating client" };
         _thread.Start();
@@ -53,7 +54,7 @@ internal sealed class AlternatingClient : IDisposable
         foreach (TorcNode node in _nodes)
         {
             using RespClient client = node.Connect();
-            Number(client.Text("GET", Counter)).ShouldBeInRange(_count, _acknowledged + Unanswered, $"through node {node.Id}");
+            Number(client.Text(_counting.Read)).ShouldBeInRange(_count, _acknowledged + Unanswered, $"through node {node.Id}");
             foreach ((string key, bool isAcknowledged) in _written)
             {
                 string? value = client.Text("GET", key);
@@ -91,10 +92,10 @@ internal sealed class AlternatingClient : IDisposable
         if (_clients[node] is null && !TryConnect(_nodes[node], out _clients[node]))
             return;
         RespClient client = _clients[node]!;
-        if (TryCall(client, out RespValue? counted, "INCR", Counter))
+        if (TryCall(client, out RespValue? counted, _counting.Add))
         {
-            counted!.Kind.ShouldBe(RespKind.Integer, $"INCR through node {node}: {RespClient.TextOf(counted)}");
-            counted.Integer.ShouldBeInRange(_count + 1, _acknowledged + Unanswered + 1, $"INCR through node {node}");
+            counted!.Kind.ShouldBe(RespKind.Integer, $"{_counting.Add[0]} through node {node}: {RespClient.TextOf(counted)}");
+            counted.Integer.ShouldBeInRange(_count + 1, _acknowledged + Unanswered + 1, $"{_counting.Add[0]} through node {node}");
             _count = counted.Integer;
             _acknowledged++;
             string key = string.Create(CultureInfo.InvariantCulture, $"written:{_written.Count}");
@@ -134,7 +135,7 @@ internal sealed class AlternatingClient : IDisposable
     {
         if (!RespClient.TryConnect(node.Port, out client))
             return false;
-        if (TryCall(client, out RespValue? reply, "EXISTS", Counter) && !RespClient.IsError(reply!))
+        if (TryCall(client, out RespValue? reply, "EXISTS", "any") && !RespClient.IsError(reply!))
             return true;
         client.Dispose();
         client = null;

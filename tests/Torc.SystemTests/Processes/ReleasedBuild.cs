@@ -3,43 +3,52 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>The version that was released, built from this repository's history in a directory that is gone with this object.</summary>
-internal sealed class ReleasedBuild : IDisposable
+/// <summary>
+/// A released version, built from this repository's history. A commit never changes, so each one is built once and
+/// kept in <c>~/.cache/torc-releases</c>, which all checkouts share.
+/// </summary>
+/// <param name="Commit">The released commit.</param>
+/// <param name="Level">The newest cluster level that it knows.</param>
+/// <param name="HasClusterPort">Whether it has the <c>cluster-port</c> setting.</param>
+internal sealed record ReleasedBuild(string Commit, int Level, bool HasClusterPort)
 {
-    private const string Commit = "c23edd0";
+    internal static readonly ReleasedBuild First = new("c23edd0", Level: 3, HasClusterPort: false);
 
-    /// <summary>It is built as it was, whatever a later SDK thinks of it.</summary>
-    private static readonly string[] Options = ["-c", "Release", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false"];
+    internal static readonly ReleasedBuild Second = new("5bbd9a3a", Level: 5, HasClusterPort: true);
 
-    private readonly TemporaryDirectory _tree = new();
+    /// <summary>A later SDK may have new warnings, which must not fail the build of old code.</summary>
+    private static readonly string[] Options =
+        ["-c", "Release", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false"];
 
-    internal ReleasedBuild()
+    private static readonly string Cache = Path.Combine(
+        Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } home
+            ? home
+            : Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache"),
+        "torc-releases");
+
+    /// <summary>Returns the path that <c>dotnet</c> runs, and builds it first if the cache does not have it.</summary>
+    internal string FindProgram()
     {
-        try
-        {
-            Build();
-        }
-        catch
-        {
-            Dispose();
-            throw;
-        }
+        string folder = Path.Combine(Cache, Commit);
+        if (!Directory.Exists(folder))
+            Build(folder);
+        return Path.Combine(folder, "torc.dll");
     }
 
-    /// <summary>What <c>dotnet</c> runs.</summary>
-    internal string Program => Path.Combine(Project, "bin", "Release", "net10.0", "torc.dll");
-
-    private string Project => _tree.Sub(Path.Combine("src", "Torc.Server"));
-
-    public void Dispose() => _tree.Dispose();
-
-    private void Build()
+    /// <summary>The folder gets its name only when it is complete, so an interrupted build is never used.</summary>
+    private void Build(string folder)
     {
         ToolResult found = Tool.Run("git", "-C", Checkout.Root, "cat-file", "-e", $"{Commit}^{{commit}}");
-        found.ExitCode.ShouldBe(0, $"{Checkout.Root} lacks {Commit}, the released version, perhaps because it is a shallow clone (git fetch --unshallow): {found.Errors}");
-        string archive = _tree.Sub("released.tar");
-        Tool.Run("git", "-C", Checkout.Root, "archive", "--output", archive, Commit, "src", "Directory.Build.props", "Directory.Packages.props").ShouldSucceed();
-        TarFile.ExtractToDirectory(archive, _tree.Path, overwriteFiles: false);
-        Tool.Run("dotnet", ["build", Project, .. Options]).ShouldSucceed();
+        found.ExitCode.ShouldBe(0, $"the checkout lacks the released commit {Commit}; run git fetch --unshallow");
+        using var tree = new TemporaryDirectory();
+        string archive = tree.Sub("released.tar");
+        string[] paths = ["src", "Directory.Build.props", "Directory.Packages.props"];
+        Tool.Run("git", ["-C", Checkout.Root, "archive", "--output", archive, Commit, .. paths]).ShouldSucceed();
+        TarFile.ExtractToDirectory(archive, tree.Path, overwriteFiles: false);
+        string project = tree.Sub("src/Torc.Server");
+        Tool.Compile(["build", project, .. Options]).ShouldSucceed();
+        string unfinished = $"{folder}.{Environment.ProcessId}";
+        DirectoryCopy.Make(Path.Combine(project, "bin", "Release", "net10.0"), unfinished);
+        Directory.Move(unfinished, folder);
     }
 }

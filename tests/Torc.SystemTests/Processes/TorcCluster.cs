@@ -37,6 +37,10 @@ internal sealed class TorcCluster : IDisposable
     /// <summary>Nodes with their addresses and directories; none is started.</summary>
     internal static TorcCluster Prepare(int count, params string[] options) => new(count, static _ => [], options);
 
+    /// <summary>The same with some options that differ from node to node.</summary>
+    internal static TorcCluster Prepare(int count, Func<int, string[]> optionsOfNode, params string[] options) =>
+        new(count, optionsOfNode, options);
+
     /// <summary>Starts the nodes with the same options and waits until each takes commands.</summary>
     internal static TorcCluster Start(int count, params string[] options) => Started(Prepare(count, options));
 
@@ -55,7 +59,8 @@ internal sealed class TorcCluster : IDisposable
         [string.Create(CultureInfo.InvariantCulture, $"--replication-factor={3 * dataCentres}"), .. options],
         inNetwork));
 
-    private static TorcCluster Started(TorcCluster cluster)
+    /// <summary>Starts a prepared cluster, and disposes of it if that fails.</summary>
+    internal static TorcCluster Started(TorcCluster cluster)
     {
         try
         {

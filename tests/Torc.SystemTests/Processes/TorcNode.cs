@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Wire;
@@ -58,13 +59,25 @@ internal sealed class TorcNode : IDisposable
     internal Dictionary<string, string> PortVariables =>
         new() { ["TORC_PORT"] = $"{Port}", ["TORC_PEER_PORT"] = $"{PeerPort}", ["TORC_HTTP_PORT"] = $"{HttpPort}", ["TORC_CLUSTER_PORT"] = $"{ClusterPort}" };
 
-    /// <summary>The released version has no such port.</summary>
-    private string[] ClusterPortOption => Released is null ? [$"--cluster-port={ClusterPort}"] : [];
+    /// <summary>The cluster level that it runs at.</summary>
+    internal int Level
+    {
+        get
+        {
+            const string Field = "torc_level:";
+            using RespClient client = Connect();
+            string line = client.Text("INFO", "cluster")!.Split("\r\n")
+                .Single(static line => line.StartsWith(Field, StringComparison.Ordinal));
+            return int.Parse(line.AsSpan(Field.Length), CultureInfo.InvariantCulture);
+        }
+    }
+
+    private string[] ClusterPortOption => Released is { HasClusterPort: false } ? [] : [$"--cluster-port={ClusterPort}"];
 
     internal void Start()
     {
         _process?.Dispose();
-        _process = TorcProcess.Serve(Arguments, NetworkNamespace, OpenFilesMax, Released?.Program);
+        _process = TorcProcess.Serve(Arguments, NetworkNamespace, OpenFilesMax, Released?.FindProgram());
     }
 
     internal void Restart()

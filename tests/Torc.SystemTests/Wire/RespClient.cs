@@ -60,6 +60,16 @@ internal sealed class RespClient : IDisposable
         return ReadReply();
     }
 
+    /// <summary>A command whose only argument is a key of any bytes.</summary>
+    internal RespValue CallWithKey(string command, ReadOnlySpan<byte> key)
+    {
+        _output.ArrayHeader(2);
+        _output.Bulk(command);
+        _output.Bulk(key);
+        Flush();
+        return ReadReply();
+    }
+
     /// <summary>The reply as text; nil is null.</summary>
     internal string? Text(params ReadOnlySpan<string> arguments) => TextOf(Call(arguments));
 

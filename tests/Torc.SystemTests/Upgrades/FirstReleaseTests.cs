@@ -5,7 +5,7 @@ using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
 
-namespace Torc.SystemTests.Faults;
+namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
 /// What c23edd0 stored opens whole in every later version. The archive has the data directory of a node that was alone and those of three; the last of these was killed.

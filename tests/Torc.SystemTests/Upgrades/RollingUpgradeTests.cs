@@ -2,9 +2,8 @@ using Torc.Core.Maps;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Kills;
 using Torc.SystemTests.Processes;
-using Torc.SystemTests.Wire;
 
-namespace Torc.SystemTests.Faults;
+namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
 /// Nodes are stopped and started with the newest level, one by one, under load. The nodes of two levels work together; the cluster rises to the newest one when the
@@ -13,7 +12,7 @@ namespace Torc.SystemTests.Faults;
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
     private const string Older = "--level-max=2";
-    private static readonly string Newest = $"{ClusterLevel.Newest}";
+    private const int Newest = ClusterLevel.Newest;
     private const int Stops = 3; // of four: the last one stays with the clients
     private const int WritesBetween = 1_000;
     private const int RestMs = 2;
@@ -24,7 +23,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     {
         int seed = Environment.TickCount;
         using TorcCluster cluster = TorcCluster.Start(4, Older);
-        LevelOf(cluster[0]).ShouldBe("2");
+        cluster[0].Level.ShouldBe(2);
         TorcNode stays = cluster[3];
         var totals = new LoadTotals { MayReadOldValues = true }; // hints of the moments when a node was away
         LoadWorker[] workers = [.. Enumerable.Range(0, 2).Select(number => new LoadWorker(number, stays, totals, seed) { RestMs = RestMs })];
@@ -38,7 +37,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
                 node.StopCleanly();
                 node.RestartWithout(Older);
                 totals.WaitForMore(WritesBetween, Patience);
-                LevelOf(node).ShouldBe("2", "node 3 does not agree yet");
+                node.Level.ShouldBe(2, "node 3 does not agree yet");
             }
         }
         finally
@@ -52,20 +51,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
         stays.StopCleanly();
         stays.RestartWithout(Older);
         foreach (TorcNode node in cluster.Nodes)
-            Wait.Until($"node {node.Id} to be at level {Newest}", () => LevelOf(node) == Newest);
+            Wait.Until($"node {node.Id} to be at level {Newest}", () => node.Level == Newest);
         Wait.UntilHolds(() => ReadBack.Through(cluster[0], workers).Problems.ShouldBeEmpty($"seed {seed}"), Patience);
         Figures.Report(output, $"rolling upgrade of four nodes, seed {seed}: {totals.Acknowledged} writes acknowledged, none refused, none unknown");
 
         // A member keeps to its cluster's level, whatever it is told; who is none has to agree.
         cluster[1].StopCleanly();
         cluster[1].RestartWith(Older);
-        LevelOf(cluster[1]).ShouldBe(Newest);
-    }
-
-    private static string LevelOf(TorcNode node)
-    {
-        using RespClient client = node.Connect();
-        string line = client.Text("INFO", "cluster")!.Split("\r\n").Single(static line => line.StartsWith("torc_level:", StringComparison.Ordinal));
-        return line["torc_level:".Length..];
+        cluster[1].Level.ShouldBe(Newest);
     }
 }

@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
+using Torc.Core.Maps;
+using Torc.SystemTests.Faults;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
 
-namespace Torc.SystemTests.Faults;
+namespace Torc.SystemTests.Upgrades;
 
 /// <summary>
 /// Nodes of the released version, built from the repository's history, are replaced by nodes of this one while clients work. Both work together at the released one's level; what
@@ -11,27 +13,25 @@ namespace Torc.SystemTests.Faults;
 /// </summary>
 public sealed class ReleasedVersionTests(ITestOutputHelper output)
 {
-    private const string ReleasedLevel = "3";
-    private const string Level = "6";
     private const int CountsBetween = 100;
     private const int CountsOfEach = 300;
 
     [SystemFact]
     public void Its_nodes_are_replaced_one_by_one_and_nothing_is_lost_or_refused()
     {
-        using var released = new ReleasedBuild();
+        ReleasedBuild released = ReleasedBuild.First;
         using TorcCluster cluster = TorcCluster.Prepare(3);
         foreach (TorcNode node in cluster.Nodes)
             node.Released = released;
         cluster.StartAll();
         var before = new KnownKeys("before", 1_000, 50);
         before.Write(cluster[0]);
-        using (var client = new AlternatingClient(cluster.Nodes))
+        using (var client = new AlternatingClient(cluster.Nodes, Counting.ByIncrement))
         {
             client.WaitForMore(CountsBetween);
             foreach (TorcNode node in cluster.Nodes)
             {
-                Array.ForEach(cluster.Nodes, static node => LevelOf(node).ShouldBe(ReleasedLevel, $"node {node.Id}"));
+                Array.ForEach(cluster.Nodes, static node => node.Level.ShouldBe(ReleasedBuild.First.Level, $"node {node.Id}"));
                 node.StopCleanly();
                 client.WaitForMore(CountsBetween);
                 node.Released = null;
@@ -42,7 +42,7 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
                 if (node == cluster.Nodes[0])
                     GoBack(node, released);
             }
-            Array.ForEach(cluster.Nodes, static node => Wait.Until($"node {node.Id} to be at level {Level}", () => LevelOf(node) == Level));
+            Array.ForEach(cluster.Nodes, static node => Wait.Until($"node {node.Id} to reach the newest level", () => node.Level == ClusterLevel.Newest));
             client.WaitForMore(CountsBetween);
             Wait.UntilHolds(client.Finish);
             Figures.Report(output, $"three nodes of the released version replaced: {client.Acknowledged} counts acknowledged, {client.Unanswered} unanswered by a node that ended");
@@ -70,7 +70,7 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
     private static void RefusesCollections(TorcNode node)
     {
         using RespClient client = node.Connect();
-        client.Call("HSET", "hash", "field", "value").Text.ShouldStartWith($"ERR 'hset' takes a cluster of level {Level}, and this one is at {ReleasedLevel}");
+        client.Call("HSET", "hash", "field", "value").Text.ShouldStartWith("ERR 'hset' takes a cluster of level 5, and this one is at 3");
     }
 
     /// <summary>While the cluster has its level the released version can still open what this one wrote; large values that were changed in part, too.</summary>
@@ -120,12 +120,5 @@ public sealed class ReleasedVersionTests(ITestOutputHelper output)
             numbers.Add(client.Text("INCR", "exact"));
             Thread.Sleep(2);
         }
-    }
-
-    private static string LevelOf(TorcNode node)
-    {
-        using RespClient client = node.Connect();
-        string line = client.Text("INFO", "cluster")!.Split("\r\n").Single(static line => line.StartsWith("torc_level:", StringComparison.Ordinal));
-        return line["torc_level:".Length..];
     }
 }

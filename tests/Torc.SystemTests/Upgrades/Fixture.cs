@@ -1,0 +1,46 @@
+using System.Text.Json;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Upgrades;
+
+/// <summary>
+/// An archive of <c>../shared/fixtures</c>, unpacked: data directories that a released version wrote, and the replies
+/// that it gave. The archives are too large for the repository, so tests are skipped where that folder is missing.
+/// </summary>
+internal sealed class Fixture : IDisposable
+{
+    private static readonly string Folder = Checkout.Sub("../shared/fixtures");
+    private readonly TemporaryDirectory _root;
+
+    internal Fixture(string name)
+    {
+        Assert.SkipUnless(Directory.Exists(Folder), "SKIPPED, NOT TESTED: there is no folder ../shared/fixtures");
+        _root = new TemporaryDirectory();
+        Tool.Run("tar", "--extract", "--file", Path.Combine(Folder, $"{name}.tar.xz"), "--directory", _root.Path)
+            .ShouldSucceed();
+        Expected = JsonElement.Parse(File.ReadAllText(Sub("expected.json")));
+    }
+
+    internal JsonElement Expected { get; }
+
+    internal string Sub(string path) => _root.Sub(path);
+
+    /// <summary>Starts the current build on the directories <c>node-0</c> to <c>node-2</c> of a folder.</summary>
+    internal TorcCluster StartCluster(string folder)
+    {
+        string[] flags = [.. Expected.GetProperty("flags").EnumerateArray().Select(static flag => flag.GetString()!)];
+        string nameFile = Sub($"{folder}/cluster-name");
+        string[] options =
+        [
+            $"--segment-bytes={flags[Array.IndexOf(flags, "--segment-bytes") + 1]}",
+            .. File.Exists(nameFile) ? [$"--cluster-name={File.ReadAllText(nameFile).Trim()}"] : (string[])[],
+        ];
+        TorcCluster cluster = TorcCluster.Prepare(3, static id => [$"--rack=rack{id + 1}"], options);
+        foreach (TorcNode node in cluster.Nodes)
+            DirectoryCopy.Make(Sub($"{folder}/node-{node.Id}"), node.Directory);
+        return TorcCluster.Started(cluster);
+    }
+
+    public void Dispose() => _root.Dispose();
+}

@@ -1,0 +1,93 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Torc.Protocols.Resp;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Restores;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Upgrades;
+
+/// <summary>The current build opens the data directories and the backup of both released versions.</summary>
+public sealed class FixtureTests
+{
+    private const string Strings = "data-c23edd0";
+    private const string Types = "types-5bbd9a3a";
+
+    [SystemTheory]
+    [InlineData("clean")]
+    [InlineData("killed")]
+    public void Strings_of_the_first_release_keep_their_values_and_expiry_times(string folder)
+    {
+        using var fixture = new Fixture(Strings);
+        using TorcCluster cluster = fixture.StartCluster(folder);
+        JsonElement expected = fixture.Expected.GetProperty(folder);
+        foreach (TorcNode node in cluster.Nodes)
+        {
+            using RespClient client = node.Connect();
+            foreach (JsonProperty database in expected.GetProperty("present").EnumerateObject())
+            {
+                client.Text("SELECT", database.Name).ShouldBe("OK");
+                client.Call("KEYS", "*").Items.Select(static key => Convert.ToHexStringLower(key.Bytes.Span)).Order()
+                    .ShouldBe(database.Value.EnumerateObject().Select(static key => key.Name).Order());
+                foreach (JsonProperty key in database.Value.EnumerateObject())
+                    CheckString(client, Convert.FromHexString(key.Name), key.Value);
+                foreach (JsonElement key in expected.GetProperty("gone").GetProperty(database.Name).EnumerateArray())
+                    client.CallWithKey("GET", Convert.FromHexString(key.GetString()!)).IsNull.ShouldBeTrue($"{key}");
+            }
+        }
+    }
+
+    [SystemTheory]
+    [InlineData("clean")]
+    [InlineData("killed")]
+    public void Every_type_of_the_second_release_gives_the_recorded_replies(string folder)
+    {
+        using var fixture = new Fixture(Types);
+        using TorcCluster cluster = fixture.StartCluster(folder);
+        foreach (TorcNode node in cluster.Nodes)
+            RecordedReplies.Check(node, fixture.Expected.GetProperty(folder).EnumerateArray());
+    }
+
+    [SystemFact]
+    public void An_encrypted_directory_of_the_second_release_opens_with_its_key()
+    {
+        using var fixture = new Fixture(Types);
+        string[] options = [$"--encryption-key-file={fixture.Sub("key.txt")}"];
+        using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), fixture.Sub("encrypted"), options);
+        node.Restart();
+        RecordedReplies.Check(node, fixture.Expected.GetProperty("encrypted").EnumerateArray());
+    }
+
+    /// <summary>The backup was taken of the cluster in the folder <c>clean</c>.</summary>
+    [SystemFact]
+    public void A_backup_of_the_second_release_is_restored()
+    {
+        using var fixture = new Fixture(Types);
+        using TorcCluster cluster = TorcCluster.Start(1);
+        new RestoreProgram(fixture.Sub("backup")).Prove(cluster[0], "--users");
+        JsonElement[] records = [.. fixture.Expected.GetProperty("clean").EnumerateArray()];
+        RecordedReplies.Check(cluster[0], records.Where(static record => !ReadsSiblings(record)));
+
+        // A restore gives keys new versions, so the siblings are the same but their context is not.
+        JsonElement siblings = records.Single(ReadsSiblings);
+        using RespClient client = cluster[0].Connect();
+        client.Text("SELECT", $"{siblings[0]}").ShouldBe("OK");
+        RecordedReplies.JsonOf(client.Call("TORC.GET", $"{siblings[1][1]}").Items[1])
+            .ShouldBe(RecordedReplies.JsonOf(siblings[2][1]));
+
+        static bool ReadsSiblings(JsonElement record) => record[1][0].ValueEquals("TORC.GET");
+    }
+
+    /// <summary>A string is recorded as its length, the start of its SHA-256 hash, and its expiry time.</summary>
+    private static void CheckString(RespClient client, byte[] key, JsonElement expected)
+    {
+        string name = Encoding.Latin1.GetString(key);
+        RespValue value = client.CallWithKey("GET", key);
+        value.Kind.ShouldBe(RespKind.Bulk, name);
+        value.Bytes.Length.ShouldBe(expected[0].GetInt32(), name);
+        Convert.ToHexStringLower(SHA256.HashData(value.Bytes.Span)).ShouldStartWith(expected[1].GetString()!, customMessage: name);
+        client.CallWithKey("PEXPIRETIME", key).Integer.ShouldBe(expected[2].GetInt64(), name);
+    }
+}
