@@ -5,6 +5,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients;
 
 /// <summary>Celery and Sidekiq, each with a worker process on one node and callers on two: groups of jobs, jobs for later, jobs that fail first.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class JobWorkerTests
 {
     [SystemFact]

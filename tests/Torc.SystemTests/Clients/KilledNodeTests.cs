@@ -6,6 +6,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients;
 
 /// <summary>Applications and libraries go on when a node is killed.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class KilledNodeTests
 {
     /// <param name="script">Prints the port of that node half-way, and "ok" at the end.</param>

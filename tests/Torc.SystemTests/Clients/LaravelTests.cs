@@ -7,6 +7,7 @@ namespace Torc.SystemTests.Clients;
 
 /// <summary>Applications of Laravel keep their caches, sessions, queues and limits on three nodes, unchanged, by both clients that Laravel has. The checks are in <c>php/laravel.php</c>.</summary>
 [Collection(SharedClusterTests.Name)]
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class LaravelTests(SharedCluster shared)
 {
     [SystemTheory]

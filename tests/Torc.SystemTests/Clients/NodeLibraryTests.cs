@@ -5,6 +5,7 @@ namespace Torc.SystemTests.Clients;
 
 /// <summary>Libraries of Node.js that keep limits, locks, sessions and messages in Redis, unchanged on three nodes; the checks are in <c>node/libraries.js</c>.</summary>
 [Collection(SharedClusterTests.Name)]
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class NodeLibraryTests(SharedCluster shared)
 {
     [SystemTheory]

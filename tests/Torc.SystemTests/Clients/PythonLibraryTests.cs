@@ -5,6 +5,7 @@ namespace Torc.SystemTests.Clients;
 
 /// <summary>Libraries of Python that keep jobs, caches and sessions in Redis, unchanged on three nodes; the checks are in <c>python/libraries.py</c>.</summary>
 [Collection(SharedClusterTests.Name)]
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class PythonLibraryTests(SharedCluster shared)
 {
     [SystemTheory]

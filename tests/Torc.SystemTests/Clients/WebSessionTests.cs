@@ -13,6 +13,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients;
 
 /// <summary>A web application of ASP.NET Core keeps its sessions and its cache on three nodes, as it would on Redis, and one of them is killed.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class WebSessionTests(ITestOutputHelper output)
 {
     private const int Visitors = 12, VisitsBefore = 40, VisitsAfter = 80;

@@ -5,6 +5,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Deploy;
 
 /// <summary><c>samples/Aspire</c> under Aspire's own orchestrator, which is fetched for it: so only with <c>TORC_NIGHTLY=1</c>.</summary>
+[Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class AspireTests : IDisposable
 {
     private static readonly string AppHost = Checkout.Sub("samples/Aspire/AppHost");

@@ -10,6 +10,7 @@ namespace Torc.SystemTests.Deploy;
 /// The container file without an engine: its command and its health check run with its variables, on loopback. <c>TORC_NIGHTLY=1</c> also does what its first stage does,
 /// with only the files that it copies, and runs what comes of that.
 /// </summary>
+[Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class ContainerTests : IDisposable
 {
     private static readonly string[] Lines = File.ReadAllLines(Checkout.Sub("deploy/container/Dockerfile"));

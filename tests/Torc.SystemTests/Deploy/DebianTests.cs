@@ -8,6 +8,7 @@ namespace Torc.SystemTests.Deploy;
 
 /// <summary>The Debian package, unpacked and never installed. <c>TORC_NIGHTLY=1</c> also has lintian look at it.</summary>
 [Collection(SingleFileTests.Name)]
+[Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class DebianTests(SingleFile single) : IDisposable
 {
     private const string UnitPath = "/lib/systemd/system/torc.service";

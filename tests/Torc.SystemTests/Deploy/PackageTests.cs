@@ -6,6 +6,7 @@ namespace Torc.SystemTests.Deploy;
 
 /// <summary>What users install starts a cluster far from any checkout: the .NET tool, and the single file for machines without .NET.</summary>
 [Collection(SingleFileTests.Name)]
+[Trait(Nightly.Trait, Nightly.Packaging)]
 public sealed class PackageTests(SingleFile single)
 {
     private static readonly string Project = Checkout.Sub("src/Torc.Server");

@@ -9,6 +9,7 @@ namespace Torc.SystemTests.Sql;
 
 /// <summary>Each query runs through Entity Framework, and over objects in memory.</summary>
 [Collection(SqlClusterTests.Name)]
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class EntityFrameworkTests(SqlCluster shared)
 {
     private int _queries;

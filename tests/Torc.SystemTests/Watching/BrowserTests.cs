@@ -5,6 +5,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Watching;
 
 /// <summary>The dashboard in Chromium; what is done and seen there is in <c>node/dashboard.js</c>.</summary>
+[Trait(Nightly.Trait, Nightly.Browser)]
 public sealed class BrowserTests
 {
     [SystemFact]

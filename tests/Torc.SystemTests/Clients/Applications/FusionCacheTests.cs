@@ -9,6 +9,7 @@ using ZiggyCreatures.Caching.Fusion.Serialization.SystemTextJson;
 namespace Torc.SystemTests.Clients.Applications;
 
 /// <summary>Two instances of an application keep copies of what FusionCache has on three nodes, and tell each other of changes.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class FusionCacheTests
 {
     private const int Keys = 50;

@@ -8,6 +8,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients.Applications;
 
 /// <summary>Hangfire keeps its queue, schedule and results on three nodes.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class HangfireTests
 {
     private const int Jobs = 15, AllJobs = 2 * Jobs + 3;

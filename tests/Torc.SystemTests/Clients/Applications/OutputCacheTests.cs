@@ -11,6 +11,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients.Applications;
 
 /// <summary>Two instances of a web application share the pages that ASP.NET Core's output cache keeps on three nodes.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class OutputCacheTests
 {
     private const int Pages = 20;

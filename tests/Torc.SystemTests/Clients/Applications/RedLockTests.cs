@@ -8,6 +8,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients.Applications;
 
 /// <summary>RedLock.net guards something that only one may do at a time, with three nodes as its one server.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class RedLockTests
 {
     private const int Instances = 4, TurnsEach = 25;

@@ -12,6 +12,7 @@ using Torc.SystemTests.Processes;
 namespace Torc.SystemTests.Clients.Applications;
 
 /// <summary>Two instances of a SignalR application reach each other's clients over three nodes.</summary>
+[Trait(Nightly.Trait, Nightly.Frameworks)]
 public sealed class SignalRTests
 {
     private const int Messages = 200;

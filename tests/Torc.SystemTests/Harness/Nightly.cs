@@ -1,0 +1,18 @@
+namespace Torc.SystemTests.Harness;
+
+/// <summary>
+/// Marks tests that <c>.ci/run</c> leaves out. Each value names the part of <c>.ci/nightly</c> that runs them.
+/// </summary>
+internal static class Nightly
+{
+    internal const string Trait = "Nightly";
+
+    /// <summary>Tests that publish or pack the server.</summary>
+    internal const string Packaging = "packaging";
+
+    /// <summary>Tests that drive a real browser.</summary>
+    internal const string Browser = "browser";
+
+    /// <summary>Tests of third-party frameworks on top of a Redis or PostgreSQL client.</summary>
+    internal const string Frameworks = "frameworks";
+}
