@@ -14,7 +14,7 @@ internal static class TrackingCommands
         new()
         {
             Name = "client|tracking", Arity = -3, Kind = CommandKind.Broker, OnBroker = OnTracking, Flags = Plain | CommandFlags.ChangesSubscriber,
-            Level = ClusterLevel.Publications, Categories = CategoryNames.ConnectionSlow, Group = "connection", Since = "6.0.0",
+            Check = CheckLevel, Categories = CategoryNames.ConnectionSlow, Group = "connection", Since = "6.0.0",
             Complexity = "O(1). Some options may introduce additional complexity.",
             Syntax = "ON | OFF [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] [NOLOOP]",
             Summary = "Controls server-assisted client-side caching for the connection. It is told of changes that are made at any node. With several copies of a key it may be told of one change "
@@ -38,6 +38,16 @@ internal static class TrackingCommands
         Syntax = syntax,
         Summary = summary,
     };
+
+    /// <summary>Only ON needs the cluster level. OFF has always been accepted, and connection pools send it.</summary>
+    private static bool CheckLevel(Request request, ByteWriter reply)
+    {
+        if (!request.Arguments[2].Is("ON"u8) || request.Session!.View.Map is not { Level: < ClusterLevel.Publications } map)
+            return true;
+        reply.Error($"ERR CLIENT TRACKING ON requires cluster level {ClusterLevel.Publications}, but the cluster is at "
+            + $"level {map.Level}; upgrade all nodes or raise level-max");
+        return false;
+    }
 
     private static void OnTracking(Broker broker, Request request)
     {
