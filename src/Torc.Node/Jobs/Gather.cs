@@ -173,10 +173,15 @@ internal sealed class Gather(PlanContext context, JobTerms terms, PartialTaker t
             Take(new JobLayout(Session.Node, Session.View, _level, partitions, terms, _refusals));
     }
 
+    private string UnavailableError(int required) =>
+        $"UNAVAILABLE the query needs {required} {(required == 1 ? "replica" : "replicas")} of every partition and "
+        + "fewer can answer; wait for nodes to come back"
+        + (required > 1 && terms.Level is null ? ", or read at a lower level (TORC.CONSISTENCY)" : "");
+
     private void Take(JobLayout layout)
     {
         if (layout.Unmet > 0)
-            Fail($"UNAVAILABLE the query needs {layout.Unmet} {(layout.Unmet == 1 ? "replica" : "replicas")} of every partition and fewer can answer; wait for nodes to come back, or read at a lower level (TORC.CONSISTENCY)");
+            Fail(UnavailableError(layout.Unmet));
         else if (layout.Left.Count > 0 && _why?.StartsWith("OOM", StringComparison.Ordinal) == true)
             Fail(_why);
         _waiting.AddRange(layout.Pieces);

@@ -217,7 +217,7 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         QuorumRule rule = RuleOf(Request.WriteLevel);
         if (!rule.IsMetBy(WholeReplicas) && !CanBeHinted(rule))
         {
-            Refuse($"UNAVAILABLE the write needs {Shortage(rule)}{HintShortage()}; {Remedy("write")}");
+            Refuse(UnavailableError(rule));
             return false;
         }
         if (!Shard.View.ClockIsTrusted)
@@ -227,6 +227,9 @@ internal abstract class ChangeOperation : KeyOperation, IWritePhaseOwner
         }
         return true;
     }
+
+    protected virtual string UnavailableError(in QuorumRule rule) =>
+        $"UNAVAILABLE the write needs {Shortage(rule)}{HintShortage()}; {Remedy("write", Request.WriteLevel)}";
 
     private bool CanBeHinted(in QuorumRule rule) =>
         HintsCount && rule.IsMetBy(WholeReplicas.Or(Shard.Fallbacks.Hintable(Map, Request.Partition)));

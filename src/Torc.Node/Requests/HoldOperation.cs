@@ -134,7 +134,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
     {
         Request.WriteLevel = set.WriteLevel;
         QuorumRule rule = RuleOf(set.WriteLevel);
-        return rule.IsMetBy(WholeReplicas) ? null : $"UNAVAILABLE the write needs {Shortage(rule)}; {Remedy("write")}";
+        return rule.IsMetBy(WholeReplicas) ? null : $"UNAVAILABLE the write needs {Shortage(rule)}; {Remedy("write", set.WriteLevel)}";
     }
 
     /// <summary>Why the copies cannot take a set of changes now; null when they can.</summary>

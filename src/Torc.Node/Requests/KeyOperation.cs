@@ -96,8 +96,19 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         return $"{needed} and {whole} {(whole == 1 ? "is" : "are")} up and whole";
     }
 
-    /// <summary>What a client can do about that.</summary>
-    protected string Remedy(string verb) => Request.IsLinearizable ? "wait for nodes to come back" : $"wait for nodes to come back, or {verb} at a lower level (TORC.CONSISTENCY)";
+    /// <summary>What a client can do about that. A lower level is suggested only if the replicas that are up meet it.</summary>
+    protected string Remedy(string verb, ConsistencyLevel level) =>
+        level != LowestLevel && RuleOf(LowestLevel).IsMetBy(WholeReplicas)
+            ? $"wait for nodes to come back, or {verb} at a lower level (TORC.CONSISTENCY)"
+            : "wait for nodes to come back";
+
+    /// <summary>The lowest consistency level that a client can make this request run at.</summary>
+    protected virtual ConsistencyLevel LowestLevel => AlwaysNeedsQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.One;
+
+    /// <summary>The node raises the consistency level of such requests, whatever the client has set.</summary>
+    protected bool AlwaysNeedsQuorum =>
+        Request.IsLinearizable || Request.Keyspace == KeyspaceSettings.SystemId || Request.Spec.Has(CommandFlags.Internal)
+        || (Request.Kind != CommandKind.Read && Request.Spec.Level > 0);
 
     /// <summary>Whether a fallback's hint counts towards the request's level.</summary>
     public virtual bool HintsCount => false;

@@ -202,7 +202,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (_asksAllUntilMicros > 0)
             ReadExactly();
         else
-            RefuseAll($"UNAVAILABLE the read needs {Shortage(RuleOf(Request.ReadLevel))}; {Remedy("read")}");
+            RefuseAll($"UNAVAILABLE the read needs {Shortage(RuleOf(Request.ReadLevel))}; {Remedy("read", Request.ReadLevel)}");
     }
 
     public void OnValueOutOfReach() => RefuseAll(ValueOutOfReachError);

@@ -101,8 +101,19 @@ internal abstract class ReadThenWriteOperation : ChangeOperation, IReadPhaseOwne
         if (MayBeMade)
             OnReadLost(required);
         else
-            Refuse($"UNAVAILABLE a change reads a quorum first, or as many as its level asks for: it needs {Shortage(RuleOf(ReadLevel))}; wait for nodes to come back");
+            Refuse(ReadUnavailableError);
     }
+
+    protected override ConsistencyLevel LowestLevel =>
+        AlwaysNeedsQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.LocalQuorum;
+
+    /// <summary>Without a majority it is the read that cannot run, so no write level would help.</summary>
+    protected override string UnavailableError(in QuorumRule rule) =>
+        RuleOf(LowestLevel).IsMetBy(WholeReplicas) ? base.UnavailableError(rule) : ReadUnavailableError;
+
+    private string ReadUnavailableError =>
+        "UNAVAILABLE a change reads a quorum first, or as many as its level asks for: "
+        + $"it needs {Shortage(RuleOf(ReadLevel))}; wait for nodes to come back";
 
     public virtual void OnValueOutOfReach()
     {
