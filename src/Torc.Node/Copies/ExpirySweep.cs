@@ -50,8 +50,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             var partition = (ushort)(_position / KeyspaceSettings.UserKeyspacesMax);
             var keyspace = (byte)(_position % KeyspaceSettings.UserKeyspacesMax);
             budget -= LookAt(keyspace, partition, budget);
-            if (_from == 0)
-                _position = (_position + 1) % places;
+            if (_from == 0 && ++_position == places)
+                _position = 0;
         }
     }
 
@@ -74,9 +74,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
 
     private int LookAt(byte keyspace, ushort partition, int budget)
     {
-        bool isMine = shard.Owns(partition)
-            && Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, shard.IsComplete(partition), isLocal: false) == shard.View.Self;
-        if (!isMine || shard.Store.Counts(keyspace, partition).WithDeadline == 0)
+        // Most places have no key with a TTL, and that is the cheaper check.
+        if (shard.Store.Counts(keyspace, partition).WithDeadline == 0 || !IsCoordinator(partition))
         {
             _from = 0;
             return 0;
@@ -91,6 +90,9 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             Delete(keyspace, key, hasTotals, isOver);
         return _visited;
     }
+
+    private bool IsCoordinator(ushort partition) => shard.Owns(partition) && shard.View.Self
+        == Router.Coordinator(shard.View, CommandKind.ReadModifyWrite, partition, shard.IsComplete(partition), isLocal: false);
 
     /// <summary>A new deadline does not bring totals along, as it does a value, since others may add to theirs. So nobody deletes them who does not know the newest deadline of each data centre.</summary>
     private void Delete(byte keyspace, byte[] key, bool hasTotals, bool isOver)
