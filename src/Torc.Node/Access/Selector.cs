@@ -9,8 +9,8 @@ internal sealed class Selector
 {
     public const string SyntaxError = "Syntax error";
 
-    private readonly List<(byte[] Pattern, KeyRights Rights)> _keys = [];
-    private readonly List<byte[]> _channels = [];
+    private readonly List<(byte[] Pattern, GlobPattern Glob, KeyRights Rights)> _keys = [];
+    private readonly List<(byte[] Pattern, GlobPattern Glob)> _channels = [];
     private bool _hasAllKeys, _hasAllChannels;
 
     /// <summary>It allows nothing, but perhaps all channels (<c>acl-pubsub-default</c>).</summary>
@@ -28,7 +28,7 @@ internal sealed class Selector
     public IEnumerable<string> KeyRules => _hasAllKeys ? ["~*"]
         : _keys.Select(static key => key.Rights switch { KeyRights.Read => "%R~", KeyRights.Write => "%W~", _ => key.Pattern is [(byte)'*'] ? "%RW~" : "~" } + Names.Of(key.Pattern));
 
-    public IEnumerable<string> ChannelRules => _hasAllChannels ? ["&*"] : _channels.Select(static pattern => "&" + Names.Of(pattern));
+    public IEnumerable<string> ChannelRules => _hasAllChannels ? ["&*"] : _channels.Select(static channel => "&" + Names.Of(channel.Pattern));
 
     /// <summary>They make this selector out of a new one.</summary>
     public IEnumerable<string> Rules => [.. KeyRules, .. _hasAllChannels ? ChannelRules : ChannelRules.Prepend("resetchannels"), .. Commands.Rules];
@@ -92,9 +92,9 @@ internal sealed class Selector
     /// <summary>A pattern of <c>PSUBSCRIBE</c> has to be one of the selector's, letter for letter: whether one pattern covers another is not asked.</summary>
     public bool AllowsTopic(TopicKind kind, ReadOnlySpan<byte> name)
     {
-        foreach (byte[] pattern in _channels)
+        foreach ((byte[] pattern, GlobPattern glob) in _channels)
         {
-            if (kind == TopicKind.Pattern ? name.SequenceEqual(pattern) : GlobPattern.Matches(pattern, name))
+            if (kind == TopicKind.Pattern ? name.SequenceEqual(pattern) : glob.Matches(name))
                 return true;
         }
         return _hasAllChannels;
@@ -103,10 +103,10 @@ internal sealed class Selector
     /// <summary>Whether it allows every key that begins so: by a pattern that ends with a star, and has the prefix among its matches. What stands in front of the star matches a beginning of the prefix then.</summary>
     public bool AllowsPrefix(ReadOnlySpan<byte> prefix, KeyRights needed)
     {
-        foreach ((byte[] pattern, KeyRights rights) in _keys)
+        foreach ((byte[] pattern, GlobPattern glob, KeyRights rights) in _keys)
         {
             // A star that is escaped, or within brackets, takes no more than one byte.
-            if ((rights & needed) == needed && pattern is [.., (byte)'*'] and not [.., (byte)'\\', _] && !HasOpenBracket(pattern) && GlobPattern.Matches(pattern, prefix.IsEmpty ? "\0"u8 : prefix)
+            if ((rights & needed) == needed && pattern is [.., (byte)'*'] and not [.., (byte)'\\', _] && !HasOpenBracket(pattern) && glob.Matches(prefix.IsEmpty ? "\0"u8 : prefix)
                 && (!prefix.IsEmpty || !pattern.AsSpan().ContainsAnyExcept((byte)'*')))
                 return true;
         }
@@ -118,9 +118,9 @@ internal sealed class Selector
 
     public bool AllowsKey(ReadOnlySpan<byte> key, KeyRights needed)
     {
-        foreach ((byte[] pattern, KeyRights rights) in _keys)
+        foreach ((_, GlobPattern glob, KeyRights rights) in _keys)
         {
-            if ((rights & needed) == needed && GlobPattern.Matches(pattern, key))
+            if ((rights & needed) == needed && glob.Matches(key))
                 return true;
         }
         return _hasAllKeys;
@@ -142,9 +142,9 @@ internal sealed class Selector
         byte[] pattern = Names.Bytes(text);
         int known = _keys.FindIndex(key => key.Pattern.AsSpan().SequenceEqual(pattern));
         if (known < 0)
-            _keys.Add((pattern, rights));
+            _keys.Add((pattern, new GlobPattern(pattern), rights));
         else
-            _keys[known] = (pattern, _keys[known].Rights | rights);
+            _keys[known] = _keys[known] with { Rights = _keys[known].Rights | rights };
         return null;
     }
 
@@ -153,8 +153,8 @@ internal sealed class Selector
         if (Names.HasSpace(text))
             return SyntaxError;
         byte[] pattern = Names.Bytes(text);
-        if (!_channels.Exists(known => known.AsSpan().SequenceEqual(pattern)))
-            _channels.Add(pattern);
+        if (!_channels.Exists(known => known.Pattern.AsSpan().SequenceEqual(pattern)))
+            _channels.Add((pattern, new GlobPattern(pattern)));
         return null;
     }
 

@@ -32,12 +32,12 @@ internal sealed class RangeScan(Shard shard) : IScanVisitor
     /// <summary>Records of the range, or near it, cannot be read. On a copy that counts they are nobody's.</summary>
     public bool MetDamage { get; private set; }
 
-    /// <summary>Only keys that match it are listed, when there is one; see <see cref="GlobPattern"/>.</summary>
-    public byte[]? Pattern { get; init; }
+    /// <summary>Only keys that match it are listed, when there is one.</summary>
+    public GlobPattern? Pattern { get; init; }
 
     public bool IsChoosy => Pattern is not null;
 
-    public bool Wants(ReadOnlySpan<byte> key) => GlobPattern.Matches(Pattern, key);
+    public bool Wants(ReadOnlySpan<byte> key) => Pattern?.Matches(key) ?? true;
 
     /// <summary>Scans for a client. Cold without a read means that the caller must retry on the next tick.</summary>
     public ScanOutcome Run(

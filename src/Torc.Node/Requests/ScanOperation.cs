@@ -42,7 +42,7 @@ internal sealed class ScanOperation : Operation, IResumable
         : base(shard)
     {
         _request = request;
-        _scan = new RangeScan(shard) { Pattern = request.Arguments.Count > 4 ? request.Arguments[4].ToArray() : null };
+        _scan = new RangeScan(shard) { Pattern = request.Arguments.Count > 4 ? new GlobPattern(request.Arguments[4]) : null };
         bool valid = Utf8Parser.TryParse(request.Arguments[1], out _from, out _);
         valid &= Utf8Parser.TryParse(request.Arguments[2], out _budget, out _);
         if (!valid || _budget is < 1 or > ScanMessage.BudgetMax)

@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Commands;
 using Torc.Node.Peers.Messages;
 
 namespace Torc.Node.Subscriptions;
@@ -11,6 +12,9 @@ internal sealed class Topic(TopicKind kind, byte[] name)
     public TopicKind Kind => kind;
 
     public ReadOnlySpan<byte> Name => name;
+
+    /// <summary>The name, read as a pattern.</summary>
+    public GlobPattern Glob => field ??= new GlobPattern(name);
 
     /// <summary>Of a shard channel: it has one as a key has.</summary>
     public int Slot { get; } = kind == TopicKind.ShardChannel ? Slots.Of(name) : -1;

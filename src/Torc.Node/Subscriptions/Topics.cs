@@ -1,4 +1,3 @@
-using Torc.Node.Commands;
 using Torc.Node.Peers.Messages;
 
 namespace Torc.Node.Subscriptions;
@@ -25,7 +24,7 @@ internal sealed class Topics(ulong seed)
             return;
         foreach (Topic pattern in Of(TopicKind.Pattern).All)
         {
-            if (GlobPattern.Matches(pattern.Name, channel))
+            if (pattern.Glob.Matches(channel))
                 matches.Add(pattern);
         }
     }

@@ -23,10 +23,10 @@ internal static class ElementScan
     /// <param name="hasValues">It knows NOVALUES.</param>
     public static bool Check(Request request, ByteWriter reply, bool hasValues = false)
     {
-        ReadOnlySpan<byte> error = TryParse(request.Arguments, hasValues, out _);
+        ReadOnlySpan<byte> error = TryParse(request.Arguments, hasValues, out Options options);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty;
+        return error.IsEmpty && GlobPattern.Check(options.Pattern, reply);
     }
 
     public static void Answer(in ReadContext context, RowKind kind)
@@ -45,9 +45,10 @@ internal static class ElementScan
 
     private static void Answer(in ReadContext context, RowKind kind, in Options options, ulong cursor, ElementReader elements)
     {
+        GlobPattern? pattern = options.HasPattern ? new GlobPattern(options.Pattern) : null;
         int found = 0;
         for (ElementReader looked = elements; looked.MoveNext();)
-            found += Wants(options, looked) ? 1 : 0;
+            found += Wants(pattern, looked) ? 1 : 0;
         bool hasPairs = kind != RowKind.Set && !options.LeavesValues;
         context.Reply.ArrayHeader(2);
         Span<byte> text = stackalloc byte[CursorBytesMax];
@@ -56,7 +57,7 @@ internal static class ElementScan
         context.Reply.ArrayHeader(hasPairs ? found * 2 : found);
         while (elements.MoveNext())
         {
-            if (!Wants(options, elements))
+            if (!Wants(pattern, elements))
                 continue;
             context.Reply.Bulk(elements.Name);
             if (hasPairs && kind == RowKind.Hash)
@@ -66,7 +67,7 @@ internal static class ElementScan
         }
     }
 
-    private static bool Wants(in Options options, in ElementReader elements) => !options.HasPattern || GlobPattern.Matches(options.Pattern, elements.Name);
+    private static bool Wants(GlobPattern? pattern, in ElementReader elements) => pattern?.Matches(elements.Name) ?? true;
 
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool hasValues, out Options options)
     {

@@ -13,6 +13,7 @@ internal static class KeysCommand
         new()
         {
             Name = "keys", Arity = 2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
+            Check = static (request, reply) => GlobPattern.Check(request.Arguments[1], reply),
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceDangerous,
             Tips = CommandTips.AllShardsAnyOrder,
             Since = "1.0.0", Syntax = "pattern", Complexity = "O(N) with N being the number of keys in the cluster",
@@ -23,15 +24,20 @@ internal static class KeysCommand
     private sealed class Plan : PartitionWalk
     {
         private readonly ByteWriter _keys = new();
+        private GlobPattern _pattern = null!;
         private int _found;
 
-        public override void Start(PlanContext context) => Begin(context, context.Partitions);
+        public override void Start(PlanContext context)
+        {
+            _pattern = new GlobPattern(context.Arguments[1]);
+            Begin(context, context.Partitions);
+        }
 
         protected override ReadOnlySpan<byte> Pattern(PlanContext context) => context.Arguments[1] is [(byte)'*'] ? default : context.Arguments[1];
 
         protected override void OnKey(PlanContext context, ReadOnlySpan<byte> key)
         {
-            if (!GlobPattern.Matches(context.Arguments[1], key))
+            if (!_pattern.Matches(key))
                 return;
             _keys.Bulk(key);
             _found++;

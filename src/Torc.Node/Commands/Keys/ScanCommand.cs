@@ -1,5 +1,4 @@
 using System.Globalization;
-using Torc.Core.Cells;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Keys;
@@ -32,11 +31,11 @@ internal static class ScanCommand
         },
     ];
 
-    /// <summary>Whether a call that was admitted gives such a key.</summary>
-    public static bool IsAskedFor(CommandBuffer arguments, ReadOnlySpan<byte> key, RowKind kind)
+    /// <summary>The keys that an admitted call asks for.</summary>
+    public static KeyFilter FilterOf(CommandBuffer arguments)
     {
         TryParse(arguments, out Options options);
-        return (options.Kind is not { } wanted || wanted == (int)kind) && (!options.HasPattern || GlobPattern.Matches(options.Pattern, key));
+        return new KeyFilter(options.HasPattern ? new GlobPattern(options.Pattern) : null, options.Kind);
     }
 
     private ref struct Options
@@ -55,7 +54,7 @@ internal static class ScanCommand
             error = "ERR invalid cursor: no SCAN of this version replied it; begin again with 0"u8;
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty;
+        return error.IsEmpty && GlobPattern.Check(options.Pattern, reply);
     }
 
     /// <summary>The error in the options, empty when there is none.</summary>
@@ -110,6 +109,7 @@ internal static class ScanCommand
     {
         private readonly ByteWriter _keys = new();
         private PartReplies _window = null!;
+        private GlobPattern? _pattern;
         private int _place; // of the partition to go on with
         private ulong _hash; // from which to go on in it
         private int _windowSize = 1;
@@ -125,6 +125,7 @@ internal static class ScanCommand
         {
             TryParse(context.Arguments, out Options options);
             _budget = options.Count;
+            _pattern = FilterOf(context.Arguments).Pattern;
             bool isKnown = ScanCursor.TryDecode(options.Cursor, context.Session.Node.PartitionCount, out ScanCursor from);
             Check.That(isKnown);
             // Of a partition that this node is master of no more the next one takes the place.
@@ -203,7 +204,7 @@ internal static class ScanCommand
             {
                 ReadOnlySpan<byte> key = reader.Bulk();
                 if (end == 0 || StableHash.Hash64(key) < aligned)
-                    TakeKey(key, options);
+                    TakeKey(key);
             }
             _partitionsDone += end == 0 ? 1 : 0;
             // A range that does not finish its partition ended because the budget was spent, on keys or on what is left of deleted ones.
@@ -213,9 +214,9 @@ internal static class ScanCommand
             return end == 0;
         }
 
-        private void TakeKey(ReadOnlySpan<byte> key, in Options options)
+        private void TakeKey(ReadOnlySpan<byte> key)
         {
-            if (options.HasPattern && !GlobPattern.Matches(options.Pattern, key))
+            if (_pattern is not null && !_pattern.Matches(key))
                 return;
             _keys.Bulk(key);
             _found++;

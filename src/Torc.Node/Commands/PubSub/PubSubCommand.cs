@@ -63,7 +63,7 @@ internal static class PubSubCommand
     private static bool HasOnePattern(Request request, ByteWriter reply)
     {
         if (request.Arguments.Count <= 3)
-            return true;
+            return request.Arguments.Count == 2 || GlobPattern.Check(request.Arguments[2], reply);
         reply.Error(CommandErrors.WrongSubcommand(request.Arguments));
         return false;
     }
@@ -72,8 +72,8 @@ internal static class PubSubCommand
 
     private static void Channels(Broker broker, Request request, TopicKind kind)
     {
-        byte[]? pattern = request.Arguments.Count == 3 ? request.Arguments[2].ToArray() : null;
-        Topic[] found = [.. broker.Topics.Of(kind).All.Where(topic => CountOf(topic, request) > 0 && (pattern is null || GlobPattern.Matches(pattern, topic.Name)))];
+        GlobPattern? pattern = request.Arguments.Count == 3 ? new GlobPattern(request.Arguments[2]) : null;
+        Topic[] found = [.. broker.Topics.Of(kind).All.Where(topic => CountOf(topic, request) > 0 && (pattern is null || pattern.Matches(topic.Name)))];
         ByteWriter reply = broker.BeginReply();
         reply.ArrayHeader(found.Length);
         foreach (Topic topic in found)

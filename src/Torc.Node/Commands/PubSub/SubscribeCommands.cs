@@ -35,7 +35,8 @@ internal static class SubscribeCommands
         Channels = arity == -1 ? null : (kind, AreAll: true),
         Keys = kind == TopicKind.ShardChannel ? KeyPositions.All : KeyPositions.None,
         KeyUses = kind == TopicKind.ShardChannel ? ShardChannels.KeyUses : [],
-        Check = kind == TopicKind.ShardChannel ? ShardChannels.AreInOneSlot : null,
+        Check = kind == TopicKind.ShardChannel ? ShardChannels.AreInOneSlot
+            : name == "psubscribe" ? CheckPatterns : null,
         Level = ClusterLevel.Publications,
         Categories = CategoryNames.PubSubSlow,
         Group = "pubsub",
@@ -44,4 +45,7 @@ internal static class SubscribeCommands
         Syntax = syntax,
         Summary = summary,
     };
+
+    private static bool CheckPatterns(Request request, ByteWriter reply) =>
+        Enumerable.Range(1, request.Arguments.Count - 1).All(i => GlobPattern.Check(request.Arguments[i], reply));
 }

@@ -89,7 +89,7 @@ internal static class FunctionCommands
 
     private static void List(PlanContext context, FunctionTable functions)
     {
-        byte[]? pattern = null;
+        GlobPattern? pattern = null;
         bool withCode = false;
         CommandBuffer arguments = context.Arguments;
         for (int i = 2; i < arguments.Count; i++)
@@ -100,7 +100,7 @@ internal static class FunctionCommands
             }
             else if (pattern is null && arguments[i].Is("LIBRARYNAME"u8) && i + 1 < arguments.Count)
             {
-                pattern = arguments[++i].ToArray();
+                pattern = new GlobPattern(arguments[++i]);
             }
             else
             {
@@ -109,7 +109,7 @@ internal static class FunctionCommands
                 return;
             }
         }
-        FunctionLibrary[] shown = [.. functions.Libraries.Where(library => pattern is null || GlobPattern.Matches(pattern, ScriptStore.Bytes(library.Name)))];
+        FunctionLibrary[] shown = [.. functions.Libraries.Where(library => pattern is null || pattern.Matches(ScriptStore.Bytes(library.Name)))];
         context.Reply.ArrayHeader(shown.Length);
         foreach (FunctionLibrary library in shown)
             Describe(context.Reply, library, withCode, context.Call.Protocol);

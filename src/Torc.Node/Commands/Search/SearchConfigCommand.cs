@@ -53,8 +53,8 @@ internal static class SearchConfigCommand
 
     private static void OnGet(in SessionContext context)
     {
-        byte[] pattern = context.Arguments[2].ToArray();
-        (string Name, string? Setting, string Value)[] matching = Array.FindAll(Options, option => GlobPattern.Matches(pattern, Encoding.ASCII.GetBytes(option.Name), ignoreCase: true));
+        var pattern = new GlobPattern(context.Arguments[2], ignoreCase: true);
+        (string Name, string? Setting, string Value)[] matching = Array.FindAll(Options, option => pattern.Matches(Encoding.ASCII.GetBytes(option.Name)));
         bool isMap = context.Request.Protocol == RespProtocol.Resp3;
         if (isMap)
             context.Reply.MapHeader(matching.Length, RespProtocol.Resp3);

@@ -113,7 +113,6 @@ internal static class CommandCommand
         if (arguments.Count == 5)
         {
             ReadOnlySpan<byte> filter = arguments[3];
-            byte[] value = arguments[4].ToArray();
             if (filter.Is("MODULE"u8))
             {
                 specs = Modules.CategoryOf(arguments[4].Text()) is { } category ? [.. specs.Where(spec => spec.Categories.Contains(category))] : [];
@@ -125,7 +124,8 @@ internal static class CommandCommand
             }
             else if (filter.Is("PATTERN"u8))
             {
-                specs = [.. specs.Where(spec => GlobPattern.Matches(value, spec.NameBytes, ignoreCase: true))];
+                var pattern = new GlobPattern(arguments[4], ignoreCase: true);
+                specs = [.. specs.Where(spec => pattern.Matches(spec.NameBytes))];
             }
             else
             {

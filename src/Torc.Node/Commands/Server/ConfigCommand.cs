@@ -61,14 +61,14 @@ internal static class ConfigCommand
     private static void OnGet(in SessionContext context)
     {
         var matching = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        var patterns = new List<GlobPattern>();
+        for (int i = 2; i < context.Arguments.Count; i++)
+            patterns.Add(new GlobPattern(context.Arguments[i], ignoreCase: true));
         foreach ((string name, string value) in context.Surroundings.Configuration)
         {
             byte[] nameBytes = Encoding.UTF8.GetBytes(name);
-            for (int i = 2; i < context.Arguments.Count; i++)
-            {
-                if (GlobPattern.Matches(context.Arguments[i], nameBytes, ignoreCase: true))
-                    matching[name] = name == "databases" && context.Session.IsOfCluster ? "1" : value;
-            }
+            if (patterns.Exists(pattern => pattern.Matches(nameBytes)))
+                matching[name] = name == "databases" && context.Session.IsOfCluster ? "1" : value;
         }
         context.Session.KnowsDatabases |= matching.ContainsKey("databases") && !context.Session.IsOfCluster;
         context.Reply.MapHeader(matching.Count, context.Request.Protocol);

@@ -15,12 +15,13 @@ internal static class OwnKeys
     {
         if (ReplyReader.IsError(answer) || request.Spec.Name is not ("dbsize" or "keys" or "scan"))
             return answer;
+        KeyFilter filter = FilterOf(request);
         int gone = 0;
         var made = new List<byte[]>();
         foreach (UnitRow row in unit.Rows.Of(request.Keyspace))
         {
             (RowKind before, RowKind now) = row.KindsAt(unit.Now.WallMs);
-            bool wasThere = IsAskedFor(request, row.Key, before), isThere = IsAskedFor(request, row.Key, now);
+            bool wasThere = filter.Accepts(row.Key, before), isThere = filter.Accepts(row.Key, now);
             if (isThere && !wasThere)
                 made.Add(row.Key.ToArray());
             gone += wasThere && !isThere ? 1 : 0;
@@ -31,23 +32,24 @@ internal static class OwnKeys
         if (request.Spec.Name == "dbsize")
             reply.Integer(ReplyReader.IntegerOf(answer) + made.Count - gone);
         else
-            PutInto(unit, request, answer, made, reply);
+            PutInto(unit, request, filter, answer, made, reply);
         return reply.Written.ToArray();
     }
 
-    private static bool IsAskedFor(Request request, ReadOnlySpan<byte> key, RowKind kind) => kind != RowKind.None && request.Spec.Name switch
+    private static KeyFilter FilterOf(Request request) => request.Spec.Name switch
     {
-        "keys" => GlobPattern.Matches(request.Arguments[1], key),
-        "scan" => ScanCommand.IsAskedFor(request.Arguments, key, kind),
-        _ => true,
+        "keys" => new KeyFilter(new GlobPattern(request.Arguments[1]), Kind: null),
+        "scan" => ScanCommand.FilterOf(request.Arguments),
+        _ => default,
     };
 
     /// <param name="unit">Whose keys they are.</param>
     /// <param name="request">KEYS or SCAN.</param>
+    /// <param name="filter">Of the request.</param>
     /// <param name="answer">Of the store.</param>
     /// <param name="keys">Those that only the unit has, to which the others are added.</param>
     /// <param name="reply">To write to.</param>
-    private static void PutInto(Unit unit, Request request, ReadOnlySpan<byte> answer, List<byte[]> keys, ByteWriter reply)
+    private static void PutInto(Unit unit, Request request, KeyFilter filter, ReadOnlySpan<byte> answer, List<byte[]> keys, ByteWriter reply)
     {
         var reader = new ReplyReader(answer);
         if (request.Spec.Name == "scan")
@@ -61,7 +63,7 @@ internal static class OwnKeys
         for (int left = reader.ArrayHeader(); left > 0; left--)
         {
             ReadOnlySpan<byte> key = reader.Bulk();
-            if (unit.Rows.Find(request.Keyspace, key) is not { } row || IsAskedFor(request, key, row.KindsAt(unit.Now.WallMs).Now))
+            if (unit.Rows.Find(request.Keyspace, key) is not { } row || filter.Accepts(key, row.KindsAt(unit.Now.WallMs).Now))
                 keys.Add(key.ToArray());
         }
         reply.ArrayHeader(keys.Count);
