@@ -55,7 +55,8 @@ public sealed record RunSettings
 
     public NodeOptions Node { get; init; } = new() { TracesPromises = true };
 
-    public StorageOptions Storage { get; init; } = new();
+    /// <summary>Segments are small by default, because every restart scans the last ones to their full length.</summary>
+    public StorageOptions Storage { get; init; } = new() { SegmentBytes = 1 << 20 };
 
     public NetworkOptions Network { get; init; } = new();
 

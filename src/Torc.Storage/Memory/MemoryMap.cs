@@ -12,8 +12,14 @@ internal static unsafe partial class MemoryMap
 {
     private const int ProtectRead = 1, ProtectWrite = 2;
     private const int MapPrivate = 2, MapAnonymous = 0x20;
-    private const int AdviseDontNeed = 4, AdviseHugePage = 14, AdvisePopulateWrite = 23;
+    private const int AdviseDontNeed = 4, AdviseHugePage = 14, AdviseNoHugePage = 15, AdvisePopulateWrite = 23;
     private const nint MapFailed = -1;
+
+    /// <summary>
+    /// Turns off huge pages and populating. The tests and the simulator set it, because they open thousands of nearly
+    /// empty stores, and the kernel would clear several megabytes for each one.
+    /// </summary>
+    private static readonly bool IsLazy = AppContext.TryGetSwitch("Torc.Storage.LazyMemory", out bool isOn) && isOn;
 
     /// <summary>The memory, or null when the system has none left.</summary>
     public static byte* Map(long bytes, long alignmentBytes)
@@ -33,7 +39,8 @@ internal static unsafe partial class MemoryMap
             _ = UnmapPages(start, aligned - start);
         if (end < start + wideBytes)
             _ = UnmapPages(end, start + wideBytes - end);
-        _ = Advise(aligned, (nint)bytes, AdviseHugePage); // A hint: a kernel without huge pages refuses, and that is fine.
+        // A hint: a kernel without huge pages refuses, and that is fine.
+        _ = Advise(aligned, (nint)bytes, IsLazy ? AdviseNoHugePage : AdviseHugePage);
         return (byte*)aligned;
     }
 
@@ -48,7 +55,7 @@ internal static unsafe partial class MemoryMap
     /// <summary>Backs a page-aligned range with real pages now, so that nobody waits for a page fault later. Keeps its bytes.</summary>
     public static void Populate(byte* start, long bytes)
     {
-        if (OperatingSystem.IsLinux() && Advise((nint)start, (nint)bytes, AdvisePopulateWrite) == 0)
+        if (IsLazy || (OperatingSystem.IsLinux() && Advise((nint)start, (nint)bytes, AdvisePopulateWrite) == 0))
             return;
         for (long offset = 0; offset < bytes; offset += Environment.SystemPageSize)
             Volatile.Write(ref start[offset], Volatile.Read(ref start[offset]));

@@ -19,7 +19,7 @@ namespace Torc.Tests.Node;
 /// <summary>One node of a <see cref="LoopCluster"/> with one client connection.</summary>
 internal sealed class LoopNode
 {
-    private const long NativeBytes = 16 << 20;
+    private readonly DroppedStores _stores = new();
 
     private readonly LoopCluster _cluster;
     private readonly Outbox _outbox = new();
@@ -34,7 +34,6 @@ internal sealed class LoopNode
         Index = index;
         var info = new NodeInfo(joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host, 6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}", "", 1, birth);
         var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount) { ClusterPort = 16379 + index };
-        GC.AddMemoryPressure(NativeBytes);
         Disks = disks ?? [.. Enumerable.Range(0, cluster.ShardCount).Select(static _ => new CrashableDisk())];
         Node = new TorcNode(identity, joinsWith is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings, cluster.Options, RespLimits.Default, cluster.Surroundings, cluster.Commands);
         for (int shard = 0; shard < cluster.ShardCount; shard++)
@@ -42,20 +41,13 @@ internal sealed class LoopNode
             StorageOptions options = cluster.Storage with { ShardIndex = shard };
             IDisk disk = options.Mode == StorageMode.Memory ? NoDisk.Instance : Disks[shard];
             ShardStore.Open(disk, options, cluster.Now, out ShardStore? store, out RecoveryReport report).ShouldBe(OpenOutcome.Opened);
+            _stores.Add(store!);
             Node.OpenShard(shard, store!, report, disk, options);
         }
         _view = Node.View;
         _session = Node.OpenSession(1, "127.0.0.1:1", "127.0.0.1:2");
         ControlTurn((control, outbox) => control.Start(cluster.Now, outbox));
         OnView(force: true);
-    }
-
-    /// <summary>Stores keep their records outside of the managed heap. Clusters of tests are dropped when a test ends: the collector has to know what hangs on them.</summary>
-    ~LoopNode()
-    {
-        foreach (Shard? shard in Node?.Shards ?? [])
-            shard?.Store.Dispose();
-        GC.RemoveMemoryPressure(NativeBytes);
     }
 
     public int Index { get; }

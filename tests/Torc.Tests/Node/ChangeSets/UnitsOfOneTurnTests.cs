@@ -6,7 +6,8 @@ namespace Torc.Tests.Node.ChangeSets;
 /// <summary>Units on one node, whose log is cut anywhere.</summary>
 public sealed class UnitsOfOneTurnTests
 {
-    private static readonly StorageOptions Storage = new() { SegmentBytes = 1 << 20, Durability = Durability.Always };
+    private static readonly StorageOptions Storage =
+        new() { SegmentBytes = 1 << 20, ResidentBytesMax = 16 << 20, Durability = Durability.Always };
 
     /// <summary>The keys lie in several partitions. Whatever a loss of power leaves of the last write to the log, all are changed or none.</summary>
     [Fact]

@@ -9,7 +9,8 @@ internal static class SeriesCalls
     public static List<(long Time, double Value)> Samples(this LoopNode node, string command)
     {
         RespValue reply = node.Ask(command.Split(' '));
-        reply.IsError.ShouldBeFalse($"{command}: {reply}");
+        if (reply.IsError)
+            Assert.Fail($"{command}: {reply}");
         return [.. reply.Items.Select(static sample => (sample.Items[0].Integer, double.Parse(sample.Items[1].Text, CultureInfo.InvariantCulture)))];
     }
 

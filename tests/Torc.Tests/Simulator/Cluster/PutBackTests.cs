@@ -101,7 +101,7 @@ public sealed class PutBackTests
         foreach (CrashableDisk disk in cluster[2].Disks)
             disk.CapacityBytes = long.MaxValue;
         Restart(cluster, 2, copy: null);
-        cluster[2].Host!.Node.LogOffset.ShouldBeGreaterThan(0);
+        cluster.Until(() => cluster[2].Host!.Node.LogOffset > 0);
         Noticed(cluster).ShouldBeEmpty();
     }
 

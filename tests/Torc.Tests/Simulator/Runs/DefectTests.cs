@@ -8,6 +8,9 @@ namespace Torc.Tests.Simulator.Runs;
 /// </summary>
 public class DefectTests
 {
+    /// <summary>Most defects show within seconds, so a short run comes before the long ones.</summary>
+    private const long QuickMicros = 4_000_000;
+
     private const long DefectMicros = 30_000_000;
     private const long HarmlessMicros = 8_000_000;
     private const int SeedsMax = 30;
@@ -18,35 +21,35 @@ public class DefectTests
         [Defect.ReplyBeforeSync] = ([1], 1),
         [Defect.ReplyBeforeWrite] = ([1], 1),
         [Defect.LyingDisk] = ([1], 1),
-        [Defect.WipeUnnoticed] = ([1], 1),
+        [Defect.WipeUnnoticed] = ([1], 26),
         [Defect.IncompleteCounts] = ([3], 1),
-        [Defect.OutrankedIsApplied] = ([1], 9),
+        [Defect.OutrankedIsApplied] = ([1], 14),
         [Defect.StoppedWallClock] = ([6], 1),
         [Defect.HintCountedInStrict] = ([3], 1),
         [Defect.HintDroppedBeforeAck] = ([1], 1),
-        [Defect.WeakReads] = ([4], 1),
+        [Defect.WeakReads] = ([4], 3),
         [Defect.AckBeforeSync] = ([1], 1),
         [Defect.ReadBeforeSync] = ([4], 1),
         [Defect.RepairRestamps] = ([1, 4], 1),
-        [Defect.RepairNotStored] = ([4], 1),
-        [Defect.ExpiryStampedAfresh] = ([1, 6], 1),
+        [Defect.RepairNotStored] = ([4], 18),
+        [Defect.ExpiryStampedAfresh] = ([1, 6], 27),
         [Defect.LateAckCounts] = ([3], 1),
-        [Defect.DigestAlwaysMatches] = ([1, 4], 1),
+        [Defect.DigestAlwaysMatches] = ([1, 4], 5),
         [Defect.RootsAlwaysMatch] = ([1, 4], 1),
         [Defect.LeafNotUpdated] = ([7], 1),
         [Defect.UnreadableIsNotFound] = ([1, 3, 4], 1),
         [Defect.ForwardRunTwice] = ([1], 1),
         [Defect.ActorReused] = ([2], 1),
         [Defect.TombstoneDroppedEarly] = ([1], 1),
-        [Defect.StaleEpochAccepted] = ([9], 1),
+        [Defect.StaleEpochAccepted] = ([9], 4),
         [Defect.QuorumInOneSet] = ([1, 3], 1),
-        [Defect.VoteForgotten] = ([9], 1),
+        [Defect.VoteForgotten] = ([9], 4),
         [Defect.FloorForgotten] = ([1, 4], 1),
         [Defect.RemovedNotFenced] = ([9], 1),
         [Defect.PromiseNotGiven] = ([5], 1),
         [Defect.PromisedIsApplied] = ([5], 1),
         [Defect.ChangesUnnamed] = ([5], 1),
-        [Defect.ChangeRenamed] = ([5], 1),
+        [Defect.ChangeRenamed] = ([5], 6),
         [Defect.SettledTooEarly] = ([5], 3),
         [Defect.AddLost] = ([5], 1),
         [Defect.RemovalUndone] = ([5], 1),
@@ -62,10 +65,10 @@ public class DefectTests
         [Defect.WakeUpForgotten] = ([14], 1),
         [Defect.SumStored] = ([15], 1),
         [Defect.IndexEntryKept] = ([17], 1),
-        [Defect.QueryMarksAlwaysMatch] = ([18], 1),
-        [Defect.RoundJoinedLate] = ([1, 4], 1),
-        [Defect.WatchOmitsDeletes] = ([19], 1),
-        [Defect.WatchOmitsValues] = ([19], 1),
+        [Defect.QueryMarksAlwaysMatch] = ([18], 3),
+        [Defect.RoundJoinedLate] = ([1, 4], 10),
+        [Defect.WatchOmitsDeletes] = ([19], 2),
+        [Defect.WatchOmitsValues] = ([19], 2),
         [Defect.PromiseNotLogged] = ([5], 11),
         [Defect.StampUsedAgain] = ([2], 1),
         [Defect.ReadNotFinished] = ([5], 3),
@@ -85,13 +88,12 @@ public class DefectTests
     public void A_deliberate_defect_is_caught_by_the_checker_of_its_invariant(Defect defect)
     {
         (int[] invariants, int firstSeed) = Expected[defect];
-        bool caught = false;
-        for (int seed = firstSeed; seed < firstSeed + SeedsMax && !caught; seed++)
-        {
-            RunResult result = SimulationRun.Run(RunPlan.Draw((ulong)seed, DefectMicros, defect));
-            caught = result.Violations.Any(violation => invariants.Contains(violation.Invariant));
-        }
+        bool caught = IsCaught(firstSeed, QuickMicros)
+            || Enumerable.Range(firstSeed, SeedsMax).Any(seed => IsCaught(seed, DefectMicros));
         caught.ShouldBeTrue();
+
+        bool IsCaught(int seed, long micros) => SimulationRun.Run(RunPlan.Draw((ulong)seed, micros, defect))
+            .Violations.Any(violation => invariants.Contains(violation.Invariant));
     }
 
     [Theory]
