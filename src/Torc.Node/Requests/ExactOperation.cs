@@ -65,6 +65,8 @@ internal class ExactOperation : ReadThenWriteOperation
     /// <summary>It is in a row that counts (<see cref="JoinedChanges"/>), and says so when its turn comes.</summary>
     internal bool IsJoined { get; set; }
 
+    protected override bool HasBegunHere => IsJoined;
+
     /// <summary>It may be written together with those that wait behind it, and they with it.</summary>
     internal virtual bool TakesOthers => Request.Kind == CommandKind.ReadModifyWrite && !MayBeMade && Request.Change.Node != ChangeName.ByClient;
 

@@ -7,7 +7,14 @@ using Torc.Node.Shards;
 namespace Torc.Node.Requests;
 
 /// <summary>Whose requests have to stay in order: those of one connection, or of one other node, on one key. Keys that collide are one.</summary>
-internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulong GateKey);
+internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulong GateKey)
+{
+    public static ForwardLine Of(Request request) => new(request.Session, request.OriginNode, request.GateKey);
+
+    /// <summary>Whether it is a client's write, which its session may let overlap with earlier writes.</summary>
+    public static bool IsOrdered(Request request) => request.Session is not null
+        && request.Kind is CommandKind.Write or CommandKind.ReadModifyWrite && !RequestRouting.IsCommit(request);
+}
 
 /// <summary>
 /// A request that another node coordinates. It is offered elsewhere after a refusal (<see cref="RefusedForwards"/>), and when its coordinator vanished if it changes nothing or has
@@ -21,8 +28,9 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     private byte[]? _refusal; // the last one
     private bool _isNamed;
     private bool _wasLate;
+    private bool _isRerouted;
 
-    public ForwardLine Line { get; } = new(request.Session, request.OriginNode, request.GateKey);
+    public ForwardLine Line { get; } = ForwardLine.Of(request);
 
     public override Request? Subject => request;
 
@@ -37,6 +45,15 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         _isNamed = true;
         Shard.Unsettled.Name(request);
         request.Run.WasGivenAway = true;
+    }
+
+    /// <summary>While a write is rerouted, later writes of its line wait (<see cref="RefusedForwards"/>).</summary>
+    public void SetRerouted(bool isRerouted)
+    {
+        if (isRerouted == _isRerouted || (isRerouted && !ForwardLine.IsOrdered(request)))
+            return;
+        _isRerouted = isRerouted;
+        Shard.Refused.CountRerouted(Line, isRerouted ? 1 : -1);
     }
 
     public void Send(ushort node)
@@ -115,6 +132,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public void Wait(ReadOnlySpan<byte> refusal)
     {
         IsWaiting = true;
+        SetRerouted(true);
         Shard.Operations.Renew(this);
         if (refusal.IsEmpty)
             return;
@@ -142,11 +160,13 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         }
         else if (next == Shard.View.Self)
         {
+            SetRerouted(false);
             Leave();
             Shard.RunHere(request);
         }
         else
         {
+            SetRerouted(next != request.Coordinator);
             Shard.Operations.Renew(this);
             Send((ushort)next);
         }
@@ -182,6 +202,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
 
     private void End()
     {
+        SetRerouted(false);
         Leave();
         Shard.Refused.GoOn(Line);
     }

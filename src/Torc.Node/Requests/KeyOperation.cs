@@ -163,9 +163,16 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>It is this operation's turn on its key, for which it waited.</summary>
     public void Start()
     {
-        if (!IsEnded && IsStillHere())
+        if (IsEnded || !IsStillHere())
+            return;
+        if (MayCoordinate || HasBegunHere)
             OnStart();
+        else
+            OnMovedAway(); // the operation in front may have been handed over, and this one must not overtake it
     }
+
+    /// <summary>The request was applied here before it waited for the key, so it stays on an incomplete copy.</summary>
+    protected virtual bool HasBegunHere => false;
 
     /// <summary>
     /// An operation that waited goes on by the present map. The partition may have moved away meanwhile, or this node was removed: then what is left of the copy
@@ -289,9 +296,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>The copy here turned out not to count: another replica takes the request.</summary>
     protected void HandOver()
     {
-        Request request = Request;
+        Shard.Route(Request); // before End, which starts the requests behind it
         End();
-        Shard.Route(request);
     }
 
     protected void End()

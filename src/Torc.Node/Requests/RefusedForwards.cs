@@ -1,3 +1,4 @@
+using Torc.Node.Commands;
 using Torc.Node.Peers.Messages;
 using Torc.Node.Shards;
 
@@ -8,9 +9,36 @@ namespace Torc.Node.Requests;
 /// it may be refused or run: a node whose clock is off still takes reads. So a refused request waits until all of its connection and key are answered. Then the refused
 /// ones are offered elsewhere, one after the other. When a later change was run, the earlier request stays refused.
 /// </summary>
+/// <remarks>
+/// A session lets writes of a key overlap as long as it expects one coordinator for them
+/// (<see cref="Sessions.KeyOrder"/>). A write that goes to another node after all is <i>rerouted</i>. Later writes of
+/// its line could overtake it at the expected coordinator, so they wait here, too.
+/// </remarks>
 internal sealed class RefusedForwards(Shard shard)
 {
     private readonly List<ForwardOperation> _waiting = []; // by number
+    private readonly Dictionary<ForwardLine, int> _reroutedCounts = [];
+    private Request? _resumed; // first in its line, also if it is routed again at once
+
+    /// <summary>Whether a client's write could overtake an earlier one if it went to this coordinator now.</summary>
+    public bool CouldOvertake(Request request, int coordinator)
+    {
+        bool isExpected = coordinator == request.Coordinator;
+        if ((isExpected && _reroutedCounts.Count == 0) || request == _resumed || !ForwardLine.IsOrdered(request))
+            return false;
+        ForwardLine line = ForwardLine.Of(request);
+        return _reroutedCounts.ContainsKey(line) || (!isExpected && shard.Operations.IsForwarding(line));
+    }
+
+    /// <summary>Adds to the number of rerouted writes in a line, or subtracts from it.</summary>
+    public void CountRerouted(in ForwardLine line, int change)
+    {
+        int count = _reroutedCounts.GetValueOrDefault(line) + change;
+        if (count == 0)
+            _reroutedCounts.Remove(line);
+        else
+            _reroutedCounts[line] = count;
+    }
 
     /// <summary>A request was answered. True: the answer is not to be passed on, since the request is to be offered elsewhere, or again, later.</summary>
     public bool Keep(ForwardOperation answered, in ForwardReply reply)
@@ -31,7 +59,7 @@ internal sealed class RefusedForwards(Shard shard)
         return false;
     }
 
-    /// <summary>A change whose coordinator vanished, and that another may run again.</summary>
+    /// <summary>A change whose coordinator vanished, or one that was not sent because it could overtake.</summary>
     public void Keep(ForwardOperation unanswered) => Add(unanswered, default);
 
     /// <summary>A change was run, or may have been: what was refused before it would come too late.</summary>
@@ -65,7 +93,9 @@ internal sealed class RefusedForwards(Shard shard)
                 return; // one that would go to another node waits until those in front of it are answered
             target = next;
             _waiting.RemoveAt(index);
+            _resumed = waiting.Subject;
             waiting.SendOn(next);
+            _resumed = null;
         }
     }
 

@@ -71,7 +71,8 @@ internal sealed class RequestRouting(Shard shard)
         }
         int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.IsComplete(request.Partition), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Part || CanRunForwarded(request)));
-        if (here)
+        bool mustWait = chosen == Router.None && shard.Refused.CouldOvertake(request, coordinator);
+        if (here && !mustWait)
             shard.RunHere(request);
         else if (SiblingCommands.Refuses(request)) // its name would not go along
             shard.Replies.Error(request, SiblingCommands.OtherWriteError, refused: false);
@@ -84,8 +85,10 @@ internal sealed class RequestRouting(Shard shard)
                 refused: true);
         else if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
             shard.Replies.Error(request, $"ERR a command that another node runs may have {PeerFrame.PayloadBytesMax} bytes: send less at a time", refused: true);
+        else if (mustWait)
+            shard.Refused.Keep(NewForward(request));
         else
-            Forward(request, (ushort)coordinator);
+            Forward(request, (ushort)coordinator, chosen == Router.None && coordinator != request.Coordinator);
     }
 
     public void OnForward(ushort from, in PeerMessage message)
@@ -114,7 +117,7 @@ internal sealed class RequestRouting(Shard shard)
     }
 
     /// <summary>A transaction's write is never refused as busy, because its other keys may have changed.</summary>
-    private static bool IsCommit(Request request) =>
+    public static bool IsCommit(Request request) =>
         HoldCommands.IsKeep(request.Spec) || KeepSetCommand.Is(request.Spec);
 
     /// <summary>This node has just started and has no map yet. Who sent the request may give it to another one.</summary>
@@ -135,13 +138,20 @@ internal sealed class RequestRouting(Shard shard)
         FreeList<Request>.Return(request);
     }
 
-    private void Forward(Request request, ushort coordinator)
+    private void Forward(Request request, ushort coordinator, bool isRerouted)
+    {
+        ForwardOperation operation = NewForward(request);
+        operation.SetRerouted(isRerouted);
+        operation.Send(coordinator);
+    }
+
+    private ForwardOperation NewForward(Request request)
     {
         var operation = new ForwardOperation(shard, request);
         if (IsExact(shard.View.Map!, request) || KeepSetCommand.Is(request.Spec))
             operation.Name();
         shard.Operations.Add(operation, shard.Deadline(shard.Options.ForwardTimeoutMs));
-        operation.Send(coordinator);
+        return operation;
     }
 
     /// <summary>A forwarder may see health differently from this node: a replica that is whole runs what it is sent.</summary>

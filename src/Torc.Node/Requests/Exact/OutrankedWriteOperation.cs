@@ -12,6 +12,8 @@ namespace Torc.Node.Requests.Exact;
 /// <param name="joined">Earlier writes that share its outcome.</param>
 internal sealed class OutrankedWriteOperation(Shard shard, Version place, JoinedWrites? joined) : ExactOperation(shard)
 {
+    protected override bool HasBegunHere => Request.MayBeMade;
+
     protected override void OnStart()
     {
         if (!Shard.Unsettled.Outranked.IsReplaced(Request))
