@@ -7,6 +7,7 @@ namespace Torc.Tests.Node.Access;
 public sealed class MapAuthorizationTests
 {
     private const int Stale = 2;
+    private const string ChangePolicy = "TORC.CLUSTER POLICY 1 linearizable";
 
     private readonly IndexedCluster _cluster = new(3);
 
@@ -23,7 +24,6 @@ public sealed class MapAuthorizationTests
     [InlineData("ACL SETUSER ada -swapdb", "SWAPDB 0 1", "'swapdb' command")]
     [InlineData("ACL SETUSER ada -@admin", "TORC.AUTOSCALE SUGGEST", "'torc.autoscale|suggest' command")]
     [InlineData("ACL SETUSER ada resetkeys ~mine:*", "FT.CREATE i PREFIX 1 d: SCHEMA t TAG", "read all keys")]
-    [InlineData("ACL DELUSER ada", "TORC.CLUSTER POLICY 1 linearizable", "has been deleted")]
     public void A_node_that_missed_a_revocation_does_not_change_the_map(string revocation, string command, string why)
     {
         ulong epoch = RevokeWithoutStaleNode(revocation);
@@ -37,6 +37,45 @@ public sealed class MapAuthorizationTests
         Map.Epoch.ShouldBe(epoch);
         _cluster[Stale].Reconnect();
         _cluster.Ask(Stale, "ACL LOG").ShouldContain("$8 username $3 ada");
+    }
+
+    /// <summary>The links only stall, because a node that sees a peer as down does not even propose a fence.</summary>
+    [Theory]
+    [InlineData(ClusterLevel.Policies)]
+    [InlineData(ClusterLevel.KeyspaceFences)]
+    public void A_node_that_missed_a_revocation_neither_fences_a_database_nor_changes_its_policy(byte level)
+    {
+        var cluster = new IndexedCluster(3, levelMax: level);
+        cluster.Ask(0, "ACL SETUSER ada on >secret ~* &* +@all").ShouldBe("+OK");
+        cluster.Ask(Stale, "AUTH ada secret").ShouldBe("+OK");
+        cluster.Loop.Cut(0, Stale);
+        cluster.Loop.Cut(1, Stale);
+        Decide(cluster, 0, "ACL DELUSER ada");
+        ulong epoch = cluster[0].Node.View.Map!.Epoch;
+        cluster[Stale].Node.View.Map!.Epoch.ShouldBeLessThan(epoch);
+
+        cluster[Stale].Call(ChangePolicy.Split(' ')).ShouldBeEmpty();
+        cluster.PassOnWishes(Stale);
+        cluster.Loop.Heal(0, Stale);
+        cluster.Loop.Heal(1, Stale);
+
+        cluster.Await(Stale).ShouldStartWith("-NOPERM the user of this connection has been deleted");
+        cluster[0].Node.View.Map!.Epoch.ShouldBe(epoch);
+    }
+
+    [Fact]
+    public void A_user_who_is_disabled_after_the_fence_does_not_change_the_policy()
+    {
+        Decide(_cluster, Stale, ChangePolicy);
+        Map.HasFences.ShouldBeTrue();
+        Decide(_cluster, 0, "ACL SETUSER ada off");
+
+        _cluster.Await(Stale).ShouldStartWith("-NOPERM the user of this connection is disabled");
+
+        _cluster.PassOnWishes(Stale);
+        _cluster.Loop.Elapse(100);
+        Map.Keyspaces[1].Policy.ShouldBe(KeyspacePolicy.Lww);
+        Map.HasFences.ShouldBeFalse();
     }
 
     [Theory]
@@ -82,6 +121,19 @@ public sealed class MapAuthorizationTests
     }
 
     private ClusterMap Map => _cluster[0].Node.View.Map!;
+
+    /// <summary>Waits until the command's first map is decided, but not for its reply.</summary>
+    private static void Decide(IndexedCluster cluster, int node, string command)
+    {
+        ulong epoch = cluster[0].Node.View.Map!.Epoch;
+        cluster[node].Call(command.Split(' ')).ShouldBeEmpty();
+        cluster.PassOnWishes(node);
+        for (int ticks = 0; cluster[0].Node.View.Map!.Epoch == epoch; ticks++)
+        {
+            ticks.ShouldBeLessThan(100);
+            cluster.Loop.Elapse(20);
+        }
+    }
 
     /// <summary>Returns the epoch of the map that has the revocation.</summary>
     private ulong RevokeWithoutStaleNode(string revocation)
