@@ -3,6 +3,7 @@ using Torc.Node.Commands;
 using Torc.Node.Commands.PubSub;
 using Torc.Node.Commands.Strings.Long;
 using Torc.Node.Commands.Units;
+using Torc.Protocols.Resp;
 
 namespace Torc.Node.Sessions;
 
@@ -57,14 +58,21 @@ internal sealed class CommandTurns(Session session, Queue<Request> commands)
         return true;
     }
 
-    /// <summary>The command that was held and may go on now, if there is one.</summary>
-    public Request? TakePaused()
+    /// <summary>Runs the held command if the pause is over and, as in Redis, its user may still run it.</summary>
+    public void ResumePaused(ByteWriter scratch)
     {
         if (_paused is not { } request || session.Node.Pause.Holds(session, request))
-            return null;
+            return;
         EndPause();
         IsHeldUp = false;
-        return request;
+        scratch.Clear();
+        if (session.Login.JudgeAgain(request, isOfExec: false) is not { } error)
+        {
+            session.Proceed(request);
+            return;
+        }
+        scratch.Error(error);
+        session.Refuse(request);
     }
 
     /// <summary>Runs a plan.</summary>

@@ -172,8 +172,8 @@ public sealed class Session
     {
         _now = now;
         Login.Refresh();
-        if (_turns.IsPaused && _turns.TakePaused() is { } held)
-            Proceed(held);
+        if (_turns.IsPaused)
+            _turns.ResumePaused(_scratch);
         long taken = 0;
         SequencePosition next = input.Start;
         while (input.TryGet(ref next, out ReadOnlyMemory<byte> piece))
@@ -218,7 +218,7 @@ public sealed class Session
     }
 
     /// <summary>Runs an admitted command, or keeps it for EXEC. Nothing was written since it was admitted.</summary>
-    private void Proceed(Request request)
+    internal void Proceed(Request request)
     {
         if (Transaction is not null && !Transaction.RunsAtOnce(request.Spec))
             Gather(request);
@@ -385,7 +385,7 @@ public sealed class Session
         Place(request, _scratch.Written);
     }
 
-    private void Refuse(Request request)
+    internal void Refuse(Request request)
     {
         TransactionCommands.OnRefused(this, request, _scratch);
         _meter.Rejected(request, _scratch.Written);

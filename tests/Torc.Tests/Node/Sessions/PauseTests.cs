@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using Torc.Node.Sessions;
+using Torc.Tests.Node.Indexes;
 
 namespace Torc.Tests.Node.Sessions;
 
@@ -105,6 +106,21 @@ public sealed class PauseTests
         _cluster.Elapse(1_100);
         Node.Node.Pause.IsOver(_cluster.Now).ShouldBeFalse();
         Node.Call("GET", "k").ShouldBe("$-1");
+    }
+
+    [Theory]
+    [InlineData("ACL SETUSER ada -set")]
+    [InlineData("ACL SETUSER ada resetkeys")]
+    [InlineData("ACL DELUSER ada")]
+    public void A_held_command_is_authorized_again_when_the_pause_ends(string revocation)
+    {
+        var cluster = new IndexedCluster(3);
+        cluster.Ask(0, "ACL SETUSER ada on >secret ~* +@all").ShouldBe("+OK");
+        cluster[1].CallTogether("AUTH ada secret", "CLIENT PAUSE 10000 WRITE", "SET k v").ShouldBe("+OK +OK");
+        cluster.Ask(0, revocation).ShouldBeOneOf("+OK", ":1");
+        cluster.Loop.Elapse(10_100);
+        cluster[1].TakeOutput().ShouldStartWith("-NOPERM");
+        cluster.Ask(0, "EXISTS k").ShouldBe(":0");
     }
 
     private Session Other() => Node.Node.OpenSession(99, "127.0.0.1:9", "127.0.0.1:2");
