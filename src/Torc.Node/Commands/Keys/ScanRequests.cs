@@ -8,6 +8,9 @@ internal static class ScanRequests
 {
     public const int BudgetMax = Peers.Messages.ScanMessage.BudgetMax;
 
+    /// <summary>Each request copies and prepares its pattern, so a longer pattern is left to the caller.</summary>
+    private const int PatternBytesMax = 4 << 10;
+
     /// <summary>In place of a kind: also lists keys that are live on one replica and deleted on another.</summary>
     public static ReadOnlySpan<byte> OnAnyReplica => "any"u8;
 
@@ -16,10 +19,12 @@ internal static class ScanRequests
     /// <param name="from">The least hash.</param>
     /// <param name="budget">About how many records are looked at.</param>
     /// <param name="kind">Only keys of this kind; null for all.</param>
-    /// <param name="pattern">Only keys that match it; empty for all. A coordinator of an earlier version answers with all keys.</param>
+    /// <param name="pattern">A filter, or empty. The reply may have other keys too, so the caller must filter.</param>
     /// <returns>The part number.</returns>
     public static int Issue(PlanContext context, int partition, ulong from, int budget, int? kind = null, ReadOnlySpan<byte> pattern = default)
     {
+        if (pattern.Length > PatternBytesMax)
+            pattern = default;
         Request request = context.NewRequest(InternalCommands.Scan);
         request.Arguments.Add(Encoding.ASCII.GetBytes(from.ToString(CultureInfo.InvariantCulture)));
         request.Arguments.Add(Encoding.ASCII.GetBytes(Math.Min(budget, BudgetMax).ToString(CultureInfo.InvariantCulture)));

@@ -21,6 +21,18 @@ public sealed class LongPatternTests
     }
 
     [Fact]
+    public void A_huge_pattern_is_not_prepared_again_for_each_partition()
+    {
+        const int partitions = 64;
+        LoopNode node = new LoopCluster(1, partitions)[0];
+        string pattern = $"[{new string('k', 200_000)}]";
+        node.Call("MSET", "k", "v", "other", "v").ShouldBe("+OK");
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        node.Call("KEYS", pattern).ShouldBe("*1 $1 k");
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(pattern.Length * partitions / 2);
+    }
+
+    [Fact]
     public void Long_keys_are_found_by_long_patterns()
     {
         string run = new('a', 15_000);
