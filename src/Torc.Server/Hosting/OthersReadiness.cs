@@ -33,16 +33,16 @@ internal static class OthersReadiness
     }
 
     /// <summary>
-    /// The default consistency levels cannot be met for a partition that this node stores, or for most partitions.
-    /// A few partitions of other nodes do not count: all nodes would turn unready at once, and a load balancer would
-    /// turn the loss of two nodes in a large cluster into a total outage.
+    /// The default consistency levels cannot be met for most partitions, or for one whose replica on this node is out
+    /// of sync. Other partitions do not count, even if this node stores them: any two of five nodes share partitions
+    /// with each of the other three, so a load balancer would turn the loss of two nodes into a total outage.
     /// </summary>
     public static string? Unservable(ClusterView view, Func<int, bool> isCompleteHere)
     {
         ClusterMap map = view.Map!;
         int[] partitions = Outlooks.ShortPartitions(view, isCompleteHere);
         bool affectsThisNode = partitions.Length > map.PartitionCount / 2
-            || Array.Exists(partitions, partition => map.IsReplica(partition, view.Self));
+            || Array.Exists(partitions, at => map.IsReplica(at, view.Self) && !isCompleteHere(at));
         return affectsThisNode ? Describe(partitions, map) : null;
     }
 

@@ -40,21 +40,34 @@ public class OthersReadinessTests
         (OthersReadiness.Unservable(View(firstCatchesUp, false, isSecondUp), static _ => true) is null)
             .ShouldBe(serves);
 
-    [Fact]
-    public void Two_dead_nodes_of_a_large_cluster_make_only_the_replicas_of_their_common_partitions_unready()
+    /// <summary>A load balancer would otherwise drop all of them, although they serve most requests.</summary>
+    [Theory]
+    [InlineData(5)]
+    [InlineData(8)]
+    [InlineData(20)]
+    public void Two_dead_nodes_leave_the_others_ready_while_most_partitions_have_a_quorum(int nodes)
     {
-        ClusterMap map = Health.VerdictTests.Map(20);
-        ushort[] dead = map.ReplicasOf(0)[1..].ToArray();
-        ClusterView[] views = [.. map.Nodes.Where(self => !dead.Contains(self.Id)).Select(self => new ClusterView(
-            self.Id, map, [.. map.Nodes.Select(node => new PeerState(node, !dead.Contains(node.Id), [], 0, 0))],
-            clockIsTrusted: true, Standing.Member))];
-        ushort[] unready = [.. views
-            .Where(static view => OthersReadiness.Unservable(view, static _ => true) is not null)
-            .Select(static view => view.Self)];
-        unready.ShouldContain(map.ReplicasOf(0)[0]);
-        unready.Length.ShouldBeLessThan(views.Length / 2);
-        foreach (ClusterView view in views)
+        foreach (ClusterView view in ViewsWithTwoDead(nodes))
+        {
+            OthersReadiness.Unservable(view, static _ => true).ShouldBeNull();
             OthersReadiness.PartlyUnservable(view, static _ => true).ShouldNotBeNull();
+        }
+    }
+
+    [Fact]
+    public void A_node_is_unready_while_its_own_replica_of_a_partition_without_a_quorum_is_out_of_sync()
+    {
+        ClusterView view = ViewsWithTwoDead(20).Single(static view => view.Map!.IsReplica(0, view.Self));
+        OthersReadiness.Unservable(view, static partition => partition != 0).ShouldNotBeNull();
+    }
+
+    private static IEnumerable<ClusterView> ViewsWithTwoDead(int nodes)
+    {
+        ClusterMap map = Health.VerdictTests.Map(nodes);
+        ushort[] dead = map.ReplicasOf(0)[1..].ToArray();
+        PeerState[] peers = [.. map.Nodes.Select(node => new PeerState(node, !dead.Contains(node.Id), [], 0, 0))];
+        return map.Nodes.Where(self => !dead.Contains(self.Id))
+            .Select(self => new ClusterView(self.Id, map, [.. peers], clockIsTrusted: true, Standing.Member));
     }
 
     private static ClusterView View(bool firstCatchesUp, bool secondCatchesUp, bool isSecondUp) => new(
