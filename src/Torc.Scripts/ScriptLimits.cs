@@ -3,11 +3,14 @@ namespace Torc.Scripts;
 /// <summary>What one run of a script may take.</summary>
 public sealed record ScriptLimits
 {
-    /// <summary>CPU time is estimated from steps, so that time spent waiting never counts.</summary>
-    public const int StepsPerMs = 100_000;
+    /// <summary>
+    /// CPU time is estimated from steps, so that time spent waiting never counts. This is about the rate of the fastest
+    /// loops, because aborting a script early does more harm than aborting it late.
+    /// </summary>
+    public const int StepsPerMs = 500_000;
 
     /// <summary>Steps until the machine pauses, so that others get their turn: about 1 ms.</summary>
-    public int StepsInSlice { get; init; } = StepsPerMs;
+    public int StepsInSlice { get; init; } = 100_000;
 
     /// <summary>Steps of a whole run.</summary>
     public long StepsMax { get; init; } = 5_000L * StepsPerMs;

@@ -63,7 +63,7 @@ internal static class PatternLibrary
         if (isFind && (call[4].IsTrue || !pattern.ContainsAny(Specials)))
         {
             int found = text[start..].IndexOf(pattern);
-            call.Work(text.Length / 64);
+            call.Work((found < 0 ? text.Length - start : found + pattern.Length) / 64);
             return found < 0 ? call.Return(LuaValue.Nil) : call.Return(start + found + 1, start + found + pattern.Length);
         }
         var matcher = new PatternMatcher(text, pattern);

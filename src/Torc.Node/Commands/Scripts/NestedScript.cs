@@ -8,6 +8,9 @@ internal static class NestedScript
     /// <summary>Others wait meanwhile: there is no turn to be given between two commands of a transaction.</summary>
     private const int SlicesMax = 100;
 
+    /// <summary>The steps of a script that calls a command often enough to avoid the machine's own pauses.</summary>
+    private const int StepsMax = 1_000_000_000;
+
     private const string TooLong =
         "Script runs for too long within a transaction, where the limit is fixed and script-time-max-ms "
         + "cannot raise it. Run it outside of MULTI.";
@@ -16,7 +19,10 @@ internal static class NestedScript
     {
         if (!ScriptCall.TryFind(commands.Session, call, reply, out ScriptCall? script))
             return;
-        using var run = new ScriptRun(commands.Session, call, script, (int)commands.Session.Now.MonotonicMicros);
+        using var run = new ScriptRun(commands.Session, call, script, (int)commands.Session.Now.MonotonicMicros)
+        {
+            StepsBetweenPausesMax = StepsMax / SlicesMax,
+        };
         int start = reply.Length;
         ScriptWait wait = run.Start(commands, reply);
         for (int slice = 0; wait == ScriptWait.Turn && slice < SlicesMax; slice++)

@@ -30,11 +30,11 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>A script that stops in a turn of a shard begins anew with held keys, which costs far more than to go on for a while.</summary>
     private const int CallsInTurn = 10 * CallsInSlice;
 
-    /// <summary>Each command starts a new slice of the machine, so steps are added up across commands.</summary>
-    private const int StepsBetweenPausesMax = 20 * ScriptLimits.StepsPerMs;
-
     /// <summary>The cost of commands in steps: per call, per request to a partition, and by bytes handled.</summary>
-    private const int StepsPerCall = ScriptLimits.StepsPerMs / CallsInSlice, StepsPerRequest = 500, BytesPerStep = 16;
+    private const int StepsPerCall = 200, StepsPerRequest = 500, BytesPerStep = 16;
+
+    /// <summary>Most commands on a large row, such as GETBIT, touch little of it, so its size counts little.</summary>
+    private const int RowBytesPerStep = 128, StepsOfRowsMax = 2_000;
 
     private readonly Session _session;
     private readonly Request _call;
@@ -56,6 +56,9 @@ internal sealed class ScriptRun : IDisposable
 
     /// <summary>The command that the script runs.</summary>
     public Request Request { get; }
+
+    /// <summary>Each command starts a new slice of the machine, so steps are added up across commands.</summary>
+    public int StepsBetweenPausesMax { get; init; } = 2_000_000;
 
     /// <summary>The limits that were in effect when the run started.</summary>
     public ScriptLimits Limits => Lua.Limits;
@@ -144,7 +147,7 @@ internal sealed class ScriptRun : IDisposable
             return false;
         else
             commands.Run(Request, _reply);
-        Lua.Charge((commands.BytesWorkedOn - bytesBefore) / BytesPerStep);
+        Lua.Charge(Math.Min((commands.BytesWorkedOn - bytesBefore) / RowBytesPerStep, StepsOfRowsMax));
         return true;
     }
 

@@ -1,5 +1,6 @@
 using Torc.Node;
 using Torc.Scripts;
+using Torc.Storage;
 using Torc.Tests.Node.Parts;
 
 namespace Torc.Tests.Node.Commands.Units;
@@ -15,11 +16,11 @@ public sealed class ScriptLimitTests
 
     private static readonly NodeOptions Tight = new()
     {
-        Scripts = new ScriptLimits { StepsMax = 10 * ScriptLimits.StepsPerMs, MemoryBytesMax = 1 << 20 },
+        Scripts = new ScriptLimits { StepsMax = 2 * ScriptLimits.StepsPerMs, MemoryBytesMax = 1 << 20 },
     };
 
     [Theory]
-    [InlineData(1, "while true do pcall(function() while true do end end) end", "than 10 ms of CPU time")]
+    [InlineData(1, "while true do pcall(function() while true do end end) end", "than 2 ms of CPU time")]
     [InlineData(3, "for i = 1, 2e6 do end", "script-time-max-ms")]
     [InlineData(3, "for i = 1, 1e4 do redis.call('GET', KEYS[1]) end", "script-time-max-ms")]
     [InlineData(3, "for i = 1, 1000 do redis.call('DBSIZE') end", "script-time-max-ms")]
@@ -30,6 +31,30 @@ public sealed class ScriptLimitTests
         var cluster = new LoopCluster(nodes, options: Tight);
         cluster.Ask(0, "EVAL", $"redis.call('SET', KEYS[1], 1) {body}", "1", "key").ShouldContain(error);
         cluster.Ask(0, "EXISTS", "key").ShouldBe(":0");
+    }
+
+    /// <summary>Each of these takes a fraction of a second.</summary>
+    [Theory]
+    [InlineData("for i = 1, 45000 do redis.call('GETBIT', KEYS[1], i) end")]
+    [InlineData("local s = string.rep('x', 1e6) for i = 1, 2e5 do s:byte(i) end")]
+    [InlineData("local s = string.rep('x', 3e7) for i = 1, 8000 do s:find('x', i, true) end")]
+    public void The_default_limit_allows_many_cheap_calls_on_a_large_value(string body)
+    {
+        var cluster = new LoopCluster(3, storage: new() { SegmentBytes = 8 << 20, Mode = StorageMode.Memory });
+        int node = cluster[0].ReplicasOf("")[1]; // LoopNode would recurse for each pause that it answers itself
+        cluster.Ask(node, "SET", "bits", new string('x', 1_000_000)).ShouldBe("+OK");
+        cluster.Ask(node, "EVAL", $"{body} return 1", "1", "bits").ShouldBe(":1");
+    }
+
+    [Fact]
+    public void A_script_in_a_transaction_may_compute_between_its_commands()
+    {
+        var cluster = new LoopCluster(1);
+        const string script = "local s = string.rep('x', 1e6) "
+            + "for i = 1, 1e4 do for j = 1, 20 do s:byte(j) end redis.call('PING') end return 1";
+        cluster.Ask(0, "MULTI").ShouldBe("+OK");
+        cluster.Ask(0, "EVAL", script, "0").ShouldBe("+QUEUED");
+        cluster.Ask(0, "EXEC").ShouldBe("*1 :1");
     }
 
     [Fact]
