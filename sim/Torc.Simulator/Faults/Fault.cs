@@ -56,6 +56,8 @@ public sealed record Fault(int Number, FaultKind Kind, long AtMicros, long Durat
     /// <summary>The faults of a run, in order of time.</summary>
     public static IReadOnlyList<Fault> Plan(FaultOptions options, SeededRandom random, int nodes, long durationMicros)
     {
+        if (options.TargetsBridge)
+            return BridgeFaults.Plan(options, random, durationMicros);
         var faults = new List<Fault>();
         for (long at = 0; ;)
         {

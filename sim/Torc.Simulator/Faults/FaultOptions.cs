@@ -17,6 +17,9 @@ public sealed record FaultOptions
     /// <summary>The same of a kill, where that is to be shorter.</summary>
     public long KillMicrosMax { get; init; } = long.MaxValue;
 
+    /// <summary>Faults follow the schedule of <see cref="BridgeFaults"/> instead of a random one.</summary>
+    public bool TargetsBridge { get; init; }
+
     /// <summary>How far a wall clock jumps at most, either way, in milliseconds.</summary>
     public long ClockJumpMsMax { get; init; } = 10_000;
 

@@ -4,6 +4,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Network;
 using Torc.Simulator.Policies;
 using Torc.Simulator.Units;
 using Torc.Simulator.Waits;
@@ -113,14 +114,52 @@ internal static class Provocation
         },
     };
 
-    /// <summary>Two nodes coordinate through a third, which restarts all the time.</summary>
+    /// <summary>
+    /// Two nodes increment the same counters through a third. That node often loses power after it has promised a key
+    /// to one of them, and before it has synced the write. The other node then writes below the forgotten promise.
+    /// </summary>
     private static RunSettings Rivals(RunSettings drawn)
     {
-        RunSettings registers = Registers(Coordinators(drawn, [.. Enumerable.Repeat(FaultKind.Kill, 12), FaultKind.CutBothWays]));
+        RunSettings registers = Registers(Coordinators(drawn, FaultKind.PowerLoss));
         return registers with
         {
-            Faults = registers.Faults with { IntervalMeanMicros = SecondMicros / 2, DurationMicrosMax = 12 * SecondMicros, KillMicrosMax = 10_000 },
+            Partitions = 1,
+            Shards = 1,
+            InitialSkewMsMax = 0,
+            Network = new NetworkOptions { DelayMinMicros = 500, SpikeChance = 0 },
+            DiskMicrosMin = 100,
             DiskMicrosMean = 8_000,
+            Faults = registers.Faults with
+            {
+                TargetsBridge = true,
+                IntervalMeanMicros = 700_000,
+                DurationMicrosMax = 400_000,
+            },
+            Node = registers.Node with
+            {
+                HeartbeatIntervalMs = 50,
+                IndirectProbes = 0,
+                ProbeTimeoutMs = 100,
+                PeerSilenceMs = 300,
+                OperationTimeoutMs = 300,
+                ForwardTimeoutMs = 700,
+            },
+            OrderedWorkload = registers.OrderedWorkload with
+            {
+                Families = "x",
+                Keys = 30,
+                Clients = 15,
+                PipelineMax = 4,
+                PauseMeanMicros = 5_000,
+                KeyLifeMicros = 10 * SecondMicros,
+                KeyReturnMicros = 0,
+                OtherLevelShare = 0,
+                ReadWeight = 0,
+                WriteWeight = 0,
+                DeleteWeight = 0,
+                WriteIfAbsentWeight = 0,
+                ReadAndDeleteWeight = 0,
+            },
         };
     }
 

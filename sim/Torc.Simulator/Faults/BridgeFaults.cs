@@ -1,0 +1,33 @@
+using Torc.Base;
+
+namespace Torc.Simulator.Faults;
+
+/// <summary>
+/// A schedule for three nodes. Nodes 0 and 1 cannot reach each other, so both coordinate through node 2, the bridge.
+/// The bridge fails at regular intervals, and node 0 cannot reach it from just before until well after that.
+/// </summary>
+internal static class BridgeFaults
+{
+    private const int Late = 0;
+    private const int Early = 1;
+    private const int Bridge = 2;
+    private const long DownMicros = 10_000;
+
+    /// <summary>By then the cluster has formed and all copies are complete.</summary>
+    private const long StartMicros = 1_000_000;
+
+    public static IReadOnlyList<Fault> Plan(FaultOptions options, SeededRandom random, long durationMicros)
+    {
+        var faults = new List<Fault>();
+        Add(FaultKind.CutBothWays, StartMicros, durationMicros, Late, Early);
+        for (long at = StartMicros + options.IntervalMeanMicros; at < durationMicros; at += options.IntervalMeanMicros)
+        {
+            Add(FaultKind.CutOneWay, at, options.DurationMicrosMax, Late, Bridge);
+            Add(options.Kinds[random.Below(options.Kinds.Count)], at + DownMicros, DownMicros, Bridge, Late);
+        }
+        return faults;
+
+        void Add(FaultKind kind, long atMicros, long forMicros, int node, int other) =>
+            faults.Add(new Fault(faults.Count, kind, atMicros, forMicros, node, other, random.Next()));
+    }
+}
