@@ -1,3 +1,5 @@
+using Torc.Tests.Node.Indexes;
+
 namespace Torc.Tests.Node.Requests;
 
 /// <summary>An UNAVAILABLE error suggests a lower consistency level only when a lower level would succeed.</summary>
@@ -39,12 +41,12 @@ public sealed class UnavailableAdviceTests
     [Fact]
     public void A_query_that_needs_only_one_replica_does_not_suggest_a_lower_level()
     {
-        var cluster = new LoopCluster(3, copies: 1);
-        cluster[0].Send("FT.CREATE", "index", "PREFIX", "1", "k:", "SCHEMA", "n", "NUMERIC");
-        cluster.Elapse(2_000);
-        cluster[0].TakeOutput().ShouldBe("+OK");
-        cluster.Kill(1);
-        string error = cluster[0].CallPatiently("FT.SEARCH", "index", "*");
+        var cluster = new IndexedCluster(5);
+        cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
+        cluster.Ask(0, "TORC.CONSISTENCY READ ONE").ShouldBe("+OK");
+        for (int node = 1; node < 5; node++)
+            cluster.Loop.Kill(node);
+        string error = cluster.Count(0);
         error.ShouldStartWith("-UNAVAILABLE the query needs 1 replica");
         error.ShouldNotContain(Advice);
     }
