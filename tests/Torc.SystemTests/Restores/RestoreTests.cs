@@ -50,6 +50,20 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
     }
 
     [SystemFact]
+    public void A_restore_that_changes_a_policy_deletes_nothing_while_a_node_is_down()
+    {
+        using TorcCluster target = TorcCluster.Start(3, "--storage=memory", "--partitions=8");
+        using RespClient client = target[0].Connect();
+        Wait.UntilHolds(() => client.Text("TORC.CLUSTER", "POLICY", "0", "linearizable").ShouldBe("OK"));
+        client.Text("SET", "kept", "1").ShouldBe("OK");
+        target[2].Kill();
+        Wait.UntilHolds(() => client.Call("TORC.RESTORE", "TARGET")["nodes-down"]!.Integer.ShouldBe(1));
+
+        backedUp.Restore.Run(target[0], exitCode: 1, "--replace").ShouldContain("has 1 node down. Nothing was changed");
+        client.Text("GET", "kept").ShouldBe("1");
+    }
+
+    [SystemFact]
     public void The_same_cluster_is_replaced_only_when_that_is_asked_for_and_allowed()
     {
         TorcNode node = backedUp.Source[2];

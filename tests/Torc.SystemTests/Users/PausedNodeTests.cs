@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Text;
 using Npgsql;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Memcached;
@@ -31,10 +32,13 @@ public sealed class PausedNodeTests
         using RespClient disabled = paused.Connect(), stranger = paused.Connect();
         Send(disabled, "AUTH", "bob", "secret");
         Send(stranger, "INCR", "by-stranger");
+        using TcpClient browser = PostToDashboard(paused, """{"command":["SLOWLOG","GET"]}""");
         paused.Process.Signal(Signals.Continue);
 
         disabled.ReadReply().Text.ShouldStartWith("WRONGPASS");
         stranger.ReadReply().Text.ShouldStartWith("NOAUTH");
+        using var response = new StreamReader(browser.GetStream());
+        response.ReadLine().ShouldBe("HTTP/1.1 401 Unauthorized");
         deleted.IsClosedByNode().ShouldBeTrue();
         patient.ReadReply().Text.ShouldBe("default");
         admin.Text("EXISTS", "by-deleted", "by-stranger").ShouldBe("0");
@@ -77,6 +81,15 @@ public sealed class PausedNodeTests
             halfClosing.ReadReply().Text.ShouldBe("OK");
         }
         patient.Call("KEYS", "*").Items.Select(static key => key.Text).Order().ShouldBe(["after", "by-patient"]);
+    }
+
+    private static TcpClient PostToDashboard(TorcNode node, string body)
+    {
+        var client = new TcpClient(node.Host, node.HttpPort) { ReceiveTimeout = 60_000 };
+        client.GetStream().Write(Encoding.ASCII.GetBytes(
+            $"POST /dashboard/run HTTP/1.1\r\nHost: {node.Host}\r\nTorc-Dashboard: 1\r\n"
+            + $"Content-Length: {body.Length}\r\n\r\n{body}"));
+        return client;
     }
 
     private static NpgsqlConnection OpenSql(int port)

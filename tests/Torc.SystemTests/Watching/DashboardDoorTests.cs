@@ -88,6 +88,20 @@ public sealed class DashboardDoorTests : IDisposable
             ]).ShouldSucceed().Output;
     }
 
+    [SystemFact]
+    public void A_forwarded_command_of_a_remote_guest_is_not_local_at_a_node_on_the_same_machine()
+    {
+        using TorcCluster cluster = TorcCluster.Start(2, "--storage=memory", "--partitions=8");
+        _client.BaseAddress = new Uri($"http://127.0.0.1:{cluster[0].HttpPort}");
+        using RespClient client = cluster[0].Connect();
+        client.Text("CONFIG", "SET", "dashboard-commands", "any").ShouldBe("OK");
+
+        Wait.UntilHolds(() => Post(SlowLog, Mark).Text.ShouldContain("""{"node":1,"reply":["""));
+        string remote = Post(SlowLog, Mark, ("X-Forwarded-For", "192.0.2.1")).Text;
+        remote.ShouldContain("""{"node":0,"reply":[""");
+        remote.ShouldContain("own machine only");
+    }
+
     private static (string, string) Login(string login) => ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}");
 
     private (int Code, string Text) Post(string body, params (string Name, string Value)[] headers)
