@@ -31,7 +31,7 @@ internal sealed class ScriptRun : IDisposable
     private const int CallsInTurn = 10 * CallsInSlice;
 
     /// <summary>The cost of commands in steps: per call, per request to a partition, and by bytes handled.</summary>
-    private const int StepsPerCall = 200, StepsPerRequest = 500, BytesPerStep = 16;
+    private const int StepsPerCall = 200, StepsPerRequest = 100, BytesPerStep = 16;
 
     /// <summary>Most commands on a large row, such as GETBIT, touch little of it, so its size counts little.</summary>
     private const int RowBytesPerStep = 128, StepsOfRowsMax = 2_000;

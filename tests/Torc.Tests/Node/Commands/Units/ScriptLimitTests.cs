@@ -23,7 +23,7 @@ public sealed class ScriptLimitTests
     [InlineData(1, "while true do pcall(function() while true do end end) end", "than 2 ms of CPU time")]
     [InlineData(3, "for i = 1, 2e6 do end", "script-time-max-ms")]
     [InlineData(3, "for i = 1, 1e4 do redis.call('GET', KEYS[1]) end", "script-time-max-ms")]
-    [InlineData(3, "for i = 1, 1000 do redis.call('DBSIZE') end", "script-time-max-ms")]
+    [InlineData(3, "for i = 1, 2000 do redis.call('DBSIZE') end", "script-time-max-ms")]
     [InlineData(1, Allocates, "1048576 bytes (script-memory-max)")]
     [InlineData(3, Allocates, "script-memory-max")]
     public void A_limit_names_its_setting_and_discards_the_changes(int nodes, string body, string error)
