@@ -45,11 +45,7 @@ public sealed class ReservedSpace
         AppendUse use = grows ? AppendUse.Put : AppendUse.Delete;
         if (_budget is not null)
             return _budget.Admits((int)Math.Min(bytes, int.MaxValue), use) ? PutOutcome.Done : _budget.Refusal;
-        long missingBytes = MissingDiskBytes(bytes, use);
-        if (missingBytes <= 0)
-            return PutOutcome.Done;
-        bool mayGrow = _supply.TryRequestSpares((int)(missingBytes / _segmentBytes) + 1);
-        return mayGrow ? PutOutcome.Stalled : PutOutcome.DiskFull;
+        return AdmitOnDisk(bytes, use);
     }
 
     /// <summary>Reserves bytes that <see cref="Admit"/> has admitted in this turn.</summary>
@@ -63,9 +59,18 @@ public sealed class ReservedSpace
 
     public void Release(long bytes) => Reserve(-bytes);
 
-    /// <summary>With files: whether an ordinary append would take reserved space.</summary>
-    internal bool IsNeededFor(int bytes, AppendUse use) => Bytes > 0 && !IsSpending && MissingDiskBytes(bytes, use) > 0;
+    /// <summary>With files: whether an ordinary append fits without taking reserved space.</summary>
+    internal PutOutcome AdmitAppend(int bytes, AppendUse use) =>
+        Bytes == 0 || IsSpending ? PutOutcome.Done : AdmitOnDisk(bytes, use);
 
-    /// <summary>Bytes count twice, because a record that does not fit wastes the rest of its segment.</summary>
-    private long MissingDiskBytes(long bytes, AppendUse use) => (2 * (Bytes + bytes)) - _log.RoomFor(use);
+    /// <summary>Asks for more spare files if the existing ones are too few.</summary>
+    private PutOutcome AdmitOnDisk(long bytes, AppendUse use)
+    {
+        // Bytes count twice, because a record that does not fit wastes the rest of its segment.
+        long missingBytes = (2 * (Bytes + bytes)) - _log.RoomFor(use);
+        if (missingBytes <= 0)
+            return PutOutcome.Done;
+        bool mayGrow = _supply.TryRequestSpares((int)(missingBytes / _segmentBytes) + 1);
+        return mayGrow ? PutOutcome.Stalled : PutOutcome.DiskFull;
+    }
 }

@@ -205,6 +205,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         base.Reset();
         _row.ClearAndKeep(KeptBytesMax);
         _state = State.Coming;
+        _stamp = Version.None;
         _isAwaiting = false;
     }
 
@@ -309,6 +310,19 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
             Refuse("BUSY another unit of commands holds the key, or its replicas do not answer; try again later");
     }
 
+    protected override void OnAnswering()
+    {
+        base.OnAnswering();
+        CancelUnusedReservation();
+    }
+
+    /// <summary>A commit may write nothing, for example when the transaction has created and deleted the key.</summary>
+    private void CancelUnusedReservation()
+    {
+        if (Shard.Rows.Reservations.Has(GateKey))
+            ReserveOperation.Cancel(Shard, RecordKey, _stamp);
+    }
+
     protected override void OnEnded()
     {
         if (_isAwaiting)
@@ -404,6 +418,7 @@ internal sealed class HoldOperation(Shard shard) : ExactOperation(shard)
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         if (Replicas.Length == 1 && TryApply(Shard, request))
         {
+            Shard.Rows.Reservations.Release(GateKey, _stamp); // unless the write has used it
             End();
             return;
         }

@@ -125,8 +125,8 @@ internal sealed class LogTail : IDisposable
             return PutOutcome.Stalled;
         if (_budget != null && !_budget.Admits(bytes, use))
             return _budget.Refusal;
-        if (_budget == null && Space.IsNeededFor(bytes, use))
-            return _supply.IsDiskFull ? PutOutcome.DiskFull : PutOutcome.Stalled;
+        if (_budget == null && Space.AdmitAppend(bytes, use) is not PutOutcome.Done and var refusal)
+            return refusal;
         bool mayTakeNext = use >= _supply.LeastUse;
         bool fits = Active != null && Fits(Active, bytes);
         if (fits && (mayTakeNext || use >= Active!.LeastUse))
