@@ -186,6 +186,11 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         int replica = operation.Replicas.IndexOf(from);
         if (!_isActive || replica < 0)
             return;
+        if (reply.Status == WriteStatus.Promised && IsFullAndDispensable(replica))
+        {
+            Fail(replica);
+            return;
+        }
         if (reply.Status == WriteStatus.Promised || (reply.Status == WriteStatus.Superseded && MayLack(reply.Winner)))
         {
             owner.OnOutbid(reply.Winner);
@@ -198,6 +203,17 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         }
         _quorum.RepairAcknowledged(replica, operation.Counts(replica, reply.Complete));
         Decide();
+    }
+
+    /// <summary>
+    /// A repair that meets a promise normally makes the read rewrite the row, which a full disk refuses. So such a
+    /// replica counts as one that has no space for the repair, as long as the others could still form a quorum.
+    /// </summary>
+    private bool IsFullAndDispensable(int replica)
+    {
+        ushort node = operation.Replicas[replica];
+        bool isFull = node == Shard.View.Self ? Shard.Store.IsDiskFull : Shard.View.PeerOf(node)?.HasFullDisk == true;
+        return isFull && Shard.KeepsFiles && _rule.IsMetBy(operation.WholeReplicas.Except(_passed).Without(replica));
     }
 
     /// <summary>
@@ -398,7 +414,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Shard.Clock.Observe(_mergedVersion);
             ApplyResult applied = Shard.ApplyOfOthers(operation.RecordKey, merged, operation.Finished);
             operation.RememberObserved();
-            bool isOutbid = applied.Outcome == ApplyOutcome.Promised || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false } && MayLack(applied.Winner));
+            bool isOutbid = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
+                || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false } && MayLack(applied.Winner));
             if (isOutbid && _quorum.Decision == ReadDecision.Repair)
             {
                 owner.OnOutbid(applied.Winner);
