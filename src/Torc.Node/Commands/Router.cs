@@ -51,7 +51,7 @@ public static class Router
             bestReluctance = reluctance;
             bestLatency = latency;
         }
-        return best;
+        return best == None ? NewReplica(view, partition, isLocal, excluded) : best;
     }
 
     /// <summary>The same for a read of a hot key. When it has to travel, a number chooses among the replicas that are as willing as the nearest, in its data centre.</summary>
@@ -70,6 +70,23 @@ public static class Router
             if (qualifies && map.DataCentreOf(node) == map.DataCentreOf((ushort)nearest) && view.ReluctanceOf(node) == view.ReluctanceOf((ushort)nearest))
                 alike[count++] = node;
         }
-        return alike[(int)(choice % (uint)count)];
+        return count == 0 ? nearest : alike[(int)(choice % (uint)count)];
+    }
+
+    /// <summary>
+    /// The map that ends a move can arrive before the heartbeat in which the new replica reports that it is in sync.
+    /// So a replica whose last report is older than that map is worth trying. It refuses if it is not in sync.
+    /// </summary>
+    private static int NewReplica(ClusterView view, int partition, bool isLocal, ReadOnlySpan<ushort> excluded)
+    {
+        ClusterMap map = view.Map!;
+        foreach (ushort node in map.ReplicasOf(partition))
+        {
+            if (excluded.Contains(node) || (isLocal && map.DataCentreOf(node) != map.DataCentreOf(view.Self)))
+                continue;
+            if (view.PeerOf(node) is { IsUp: true, MapEpoch: > 0 } peer && peer.MapEpoch < map.EpochOf(partition))
+                return node;
+        }
+        return None;
     }
 }
