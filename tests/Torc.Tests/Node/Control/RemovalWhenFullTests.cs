@@ -92,6 +92,49 @@ public sealed class RemovalWhenFullTests
         Until(cluster, () => Enumerable.Range(0, Dead + 1).All(node => RecordsOn(cluster, node) == 0), "the catch-up");
     }
 
+    /// <summary>The gone node coordinated the write, so hints are its only remaining copies.</summary>
+    [Fact]
+    public void A_floor_without_a_gone_node_waits_for_late_hints()
+    {
+        var options = new NodeOptions { TombstoneAgeMs = 1_000, CopiesPerNodeMax = 0, HintRetryMs = 10_000 };
+        var cluster = new LoopCluster(5, shards: 1, options: options);
+        (string key, int[] remaining, int[] others) = KeyOfTheDeadNode(cluster);
+        cluster[Dead].CallTogether($"SET {{{key}}}deleted v", $"DEL {{{key}}}deleted").ShouldBe("+OK :1");
+        Array.ForEach(remaining, cluster.Kill);
+        cluster[Dead].CallPatiently("SET", key, "hinted").ShouldBe("+OK");
+        cluster.Kill(Dead);
+        Array.ForEach(remaining, cluster.RestartLinks);
+        cluster.Kill(Dead);
+        LoseMessages(cluster, others, remaining);
+
+        Ask(cluster, new ClusterWish.Change(new ChangeRequest.Remove([Dead])));
+        Until(cluster, () => cluster.Events.Exists(static one => one.Kind == NodeEventKind.FloorRaised), "a floor");
+
+        cluster[0].CallPatiently("GET", key).ShouldBe("$6 hinted");
+    }
+
+    /// <summary>A key of the dead node, its other replicas, and the nodes that keep hints for it.</summary>
+    private static (string Key, int[] Remaining, int[] Others) KeyOfTheDeadNode(LoopCluster cluster)
+    {
+        string key = Enumerable.Range(0, 100).Select(static number => $"key{number}")
+            .First(name => cluster[0].ReplicasOf(name).Contains(Dead));
+        int[] replicas = [.. cluster[0].ReplicasOf(key).Select(static node => (int)node)];
+        return (key, [.. replicas.Except([Dead])], [.. Enumerable.Range(0, 5).Except(replicas)]);
+    }
+
+    private static void LoseMessages(LoopCluster cluster, int[] senders, int[] receivers)
+    {
+        (int From, int To)[] links = [.. senders.SelectMany(from => receivers.Select(to => (from, to)))];
+        foreach ((int from, int to) in links)
+            cluster.Cut(from, to);
+        cluster.Elapse(500);
+        foreach ((int from, int to) in links)
+        {
+            cluster.Lose(from, to);
+            cluster.Heal(from, to);
+        }
+    }
+
     private void FillRemoveAndWrite(LoopCluster cluster, int keyBytes)
     {
         cluster[0].Call("SET", "kept", "value").ShouldBe("+OK");
