@@ -37,7 +37,7 @@ internal static class TransactionCommands
             Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = Quick, Keys = KeyPositions.All, KeyUses = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
             Level = Core.Maps.ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]", Complexity = "O(1) for every key.",
             Summary = "Has the next EXEC do nothing when another client changes one of the keys before. One that is missing, and is made and deleted meanwhile, counts as it was."
-                + " A connection can watch 50,000 keys. After a WATCH that failed, EXEC is aborted.",
+                + " A connection can watch 99,999 keys. After a WATCH that failed, EXEC is aborted.",
         },
         new()
         {

@@ -8,8 +8,8 @@ internal sealed record WatchedKey(byte Keyspace, byte[] Key, MovedRow? Row);
 /// <summary>The keys that a connection watches until its next EXEC, DISCARD, UNWATCH or RESET.</summary>
 internal sealed class WatchList
 {
-    /// <summary>EXEC locks every watched key, so half of its limit is left for the keys of its commands.</summary>
-    public const int KeysMax = Unit.KeysMax / 2;
+    /// <summary>EXEC locks every watched key, and its commands may need one more.</summary>
+    public const int KeysMax = Unit.KeysMax - 1;
 
     public List<WatchedKey> Keys { get; set; } = [];
 

@@ -14,11 +14,21 @@ public sealed class RefusedWatchTests
         var cluster = new LoopCluster(1);
         cluster[0].Call("WATCH", "first", "first").ShouldBe("+OK");
 
-        cluster.Ask(0, ["WATCH", .. Enumerable.Range(0, 50_000).Select(static key => $"{key}")])
-            .ShouldStartWith("-ERR WATCH would make this connection watch 50001 keys, and the limit is 50000");
+        cluster.Ask(0, ["WATCH", .. Enumerable.Range(0, 99_999).Select(static key => $"{key}")])
+            .ShouldStartWith("-ERR WATCH would make this connection watch 100000 keys, and the limit is 99999");
 
         Transact(cluster).ShouldStartWith(Aborted);
         cluster[0].Call("EXISTS", "x").ShouldBe(":0");
+        Transact(cluster).ShouldBe(Committed);
+    }
+
+    [Fact]
+    public void A_transaction_can_watch_all_but_one_of_the_keys_that_it_may_use()
+    {
+        var cluster = new LoopCluster(1, shards: 1);
+
+        cluster.Ask(0, ["WATCH", .. Enumerable.Range(0, 99_999).Select(static key => $"{key}")]).ShouldBe("+OK");
+
         Transact(cluster).ShouldBe(Committed);
     }
 
