@@ -4,8 +4,8 @@ namespace Torc.Scripts;
 public sealed record ScriptLimits
 {
     /// <summary>
-    /// CPU time is estimated from steps, so that time spent waiting never counts. This is about the rate of the fastest
-    /// loops, because aborting a script early does more harm than aborting it late.
+    /// Converts the limit on CPU time into a limit on steps, which also holds where no clock is read. This is about the
+    /// rate of the fastest loops, so the measured CPU time usually reaches its limit first.
     /// </summary>
     public const int StepsPerMs = 500_000;
 
@@ -15,12 +15,15 @@ public sealed record ScriptLimits
     /// <summary>Steps of a whole run.</summary>
     public long StepsMax { get; init; } = 5_000L * StepsPerMs;
 
+    /// <summary>The CPU time of a whole run, which the caller measures.</summary>
+    public long CpuMsMax => StepsMax / StepsPerMs;
+
     /// <summary>Bytes that a script may hold at once.</summary>
     public long MemoryBytesMax { get; init; } = 64 << 20;
 
-    /// <summary>The error for a run that exceeds <see cref="StepsMax"/>.</summary>
+    /// <summary>The error for a run that exceeds <see cref="StepsMax"/> or <see cref="CpuMsMax"/>.</summary>
     public string StepsError =>
-        $"Script took too many steps: it needs more than {StepsMax / StepsPerMs} ms of CPU time (script-time-max-ms). "
+        $"Script took too many steps: it needs more than {CpuMsMax} ms of CPU time (script-time-max-ms). "
         + "Split the work or raise the limit.";
 
     /// <summary>The error for a run that exceeds <see cref="MemoryBytesMax"/>.</summary>

@@ -140,6 +140,9 @@ public interface INodeSurroundings
     /// <summary>A clock that goes on within a turn, to tell people what a key costs. It stands where nobody measures.</summary>
     long ClockNanos => 0;
 
+    /// <summary>The CPU time that the calling thread has used. It stands still where runs must be repeatable.</summary>
+    long ThreadCpuNanos => 0;
+
     /// <summary>Null where nobody runs SQL.</summary>
     ISqlRunner? Sql => null;
 

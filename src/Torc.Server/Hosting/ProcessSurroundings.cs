@@ -35,6 +35,8 @@ internal sealed class ProcessSurroundings(LiveSettings settings, int clusterPort
 
     public long ClockNanos => HostClock.MonotonicNanos;
 
+    public long ThreadCpuNanos => HostClock.ThreadCpuNanos;
+
     public ProcessDescription Process
     {
         get

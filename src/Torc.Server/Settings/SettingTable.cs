@@ -98,8 +98,8 @@ public static class SettingTable
 
     public static readonly Setting<int> ScriptTimeMaxMs = Number(
         ScriptsGroup, "script-time-max-ms", 5_000, 1, HourMs, " ms",
-        "CPU time that one run of a script or function may use before it is aborted. The time is estimated from the "
-        + "work done, so waiting for other nodes or for a busy machine does not count.") with
+        "CPU time that one run of a script or function may use before it is aborted. "
+            + "Waiting for other nodes or for a busy machine does not count.") with
     { IsLive = true };
 
     public static readonly Setting<long> ScriptMemoryMax = Size(

@@ -14,6 +14,8 @@ internal sealed class TestSurroundings : INodeSurroundings
 
     public long ClockNanos => _nanos += NanosPerReading;
 
+    public long ThreadCpuNanos => ClockNanos;
+
     public ProcessDescription Process { get; } = new("0.0.0", 1, 6379, 0, 0, 0, 1, 0, 0, "test", "", "");
 
     public TrafficDescription Traffic { get; } = new(0, 0, 0, 0, 0, 0, 0, []);

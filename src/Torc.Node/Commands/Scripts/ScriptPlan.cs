@@ -18,6 +18,7 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
     private LockRenewal? _renewal;
     private int _issuedBeforeBeside;
     private long _answerBytes;
+    private long _cpuNanos; // of the current run
     private int _answered, _turnPart = -1, _lookPart = -1, _brokerPart = -1;
     private long _startedMicros;
     private int? _seed; // the same for all runs
@@ -87,6 +88,7 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
         EndRun();
         _answered = 0;
         _startedMicros = _context.Session.Now.MonotonicMicros;
+        _cpuNanos = 0;
         _context.Reply.Clear();
         _commands = new UnitCommands(unit);
         _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= (int)_startedMicros);
@@ -167,8 +169,20 @@ internal sealed class ScriptPlan : CommandPlan, IUnitBody
         _renewal ??= new LockRenewal(_context);
         if (Cache.IsKilled(_startedMicros))
             Abort("Script killed by user with SCRIPT KILL.");
+        else if (_cpuNanos > _run!.Limits.CpuMsMax * 1_000_000)
+            Abort(_run.Limits.StepsError);
         else if (!_renewal.TryBegin(_unit!.Rows))
-            _unit.GoOn(Handle(_run!.Continue(_commands, _context.Reply)));
+            _unit.GoOn(Handle(RunSlice()));
+    }
+
+    /// <summary>Measures the slices after the first one, so that short scripts never read the clock.</summary>
+    private ScriptWait RunSlice()
+    {
+        INodeSurroundings host = _context.Session.Surroundings;
+        long before = host.ThreadCpuNanos;
+        ScriptWait wait = _run!.Continue(_commands, _context.Reply);
+        _cpuNanos += host.ThreadCpuNanos - before;
+        return wait;
     }
 
     private void OnRenewed(LockRenewal renewal)

@@ -33,6 +33,16 @@ public sealed class ScriptLimitTests
         cluster.Ask(0, "EXISTS", "key").ShouldBe(":0");
     }
 
+    /// <summary>The script takes far fewer steps than the limit allows, but each slice uses a second of CPU time.</summary>
+    [Fact]
+    public void Measured_cpu_time_ends_a_script_whose_steps_are_slow()
+    {
+        var cluster = new LoopCluster(3, surroundings: new TestSurroundings { NanosPerReading = 1_000_000_000 });
+        cluster.Ask(0, "EVAL", "redis.call('SET', KEYS[1], 1) for i = 1, 2e6 do end", "1", "key")
+            .ShouldContain("more than 5000 ms of CPU time (script-time-max-ms)");
+        cluster.Ask(0, "EXISTS", "key").ShouldBe(":0");
+    }
+
     /// <summary>Each of these takes a fraction of a second.</summary>
     [Theory]
     [InlineData("for i = 1, 45000 do redis.call('GETBIT', KEYS[1], i) end")]
