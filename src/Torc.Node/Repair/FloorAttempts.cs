@@ -170,7 +170,7 @@ internal sealed class FloorAttempts(Shard shard)
         {
             if (node.Id == shard.View.Self || IsReady(shard, map, partition, node.Id))
                 continue;
-            if (node.State != NodeState.Gone)
+            if (node.State != NodeState.Gone || map.Level < ClusterLevel.FloorsWithoutGone)
                 return false;
             gone = [.. gone, node.Id];
         }

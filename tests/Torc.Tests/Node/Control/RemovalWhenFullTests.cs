@@ -92,6 +92,22 @@ public sealed class RemovalWhenFullTests
         Until(cluster, () => Enumerable.Range(0, Dead + 1).All(node => RecordsOn(cluster, node) == 0), "the catch-up");
     }
 
+    /// <summary>A replica of the older version would forget its fence against the gone node when it restarts.</summary>
+    [Theory]
+    [InlineData(ClusterLevel.FloorsWithoutGone - 1, false)]
+    [InlineData(ClusterLevel.FloorsWithoutGone, true)]
+    public void A_floor_without_a_gone_node_needs_its_cluster_level(byte level, bool rises)
+    {
+        var options = new NodeOptions { TombstoneAgeMs = 1_000, CopiesPerNodeMax = 0 };
+        var cluster = new LoopCluster(4, partitions: 4, shards: 1, options: options, levelMax: level);
+        cluster.Kill(Dead);
+        cluster[0].CallPatiently("SET", "key", "value").ShouldBe("+OK");
+        cluster[0].CallPatiently("DEL", "key").ShouldBe(":1");
+        Ask(cluster, new ClusterWish.Change(new ChangeRequest.Remove([Dead])));
+        cluster.Elapse(30_000);
+        cluster.Events.Exists(static one => one.Kind == NodeEventKind.FloorRaised).ShouldBe(rises);
+    }
+
     /// <summary>The gone node coordinated the write, so hints are its only remaining copies.</summary>
     [Fact]
     public void A_floor_without_a_gone_node_waits_for_late_hints()
