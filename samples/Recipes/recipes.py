@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A lock with a fencing token, a leader, a unique name and a transfer, in a linearizable keyspace. docs/RECIPES.md explains them.
+"""A lock with a fencing token, a leader, a unique name and a transfer, in a linearizable keyspace. docs/guides/recipes.md explains them.
 
     torc keyspace 1 --policy linearizable
     python3 samples/Recipes/recipes.py redis://localhost:6379/1

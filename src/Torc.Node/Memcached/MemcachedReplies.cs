@@ -10,7 +10,7 @@ internal static class MemcachedReplies
 {
     private const int NumberBytesMax = 20;
 
-    /// <summary>An error of a command. One that memcached has no words for keeps its text, whose first word docs/ERRORS.md explains.</summary>
+    /// <summary>An error of a command. One that memcached has no words for keeps its text, whose first word docs/reference/errors.md explains.</summary>
     public static void WriteError(ByteWriter to, ReadOnlySpan<byte> error, bool isLogin)
     {
         string text = Encoding.UTF8.GetString(error);

@@ -33,7 +33,7 @@ internal sealed class Meetings : IDisposable
 
     internal int IncrementsFirst { get; private set; }
 
-    /// <summary>INCRs of which nobody can say whether they counted: their coordinator died, and the SET is all that is left (docs/ERRORS.md).</summary>
+    /// <summary>INCRs of which nobody can say whether they counted: their coordinator died, and the SET is all that is left (docs/reference/errors.md).</summary>
     internal int Untold { get; private set; }
 
     internal int Count => _round * Keys;

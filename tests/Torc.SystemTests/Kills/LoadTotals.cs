@@ -14,7 +14,7 @@ internal sealed class LoadTotals
 
     internal long Acknowledged => Interlocked.Read(ref _acknowledged);
 
-    /// <summary>A read may miss what it could have seen: hints that counted are not all delivered (docs/GUARANTEES.md).</summary>
+    /// <summary>A read may miss what it could have seen: hints that counted are not all delivered (docs/reference/guarantees.md).</summary>
     internal bool MayReadOldValues { get; set; }
 
     internal long Refused { get; private set; }

@@ -3,7 +3,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.MapReduce;
 
-/// <summary>TORC.MAPREDUCE: a Lua script over all rows of a prefix, where they are (docs/MAPREDUCE.md).</summary>
+/// <summary>TORC.MAPREDUCE: a Lua script over all rows of a prefix, where they are (docs/guides/map-reduce.md).</summary>
 internal static class MapReduceCommands
 {
     private const string Container = "torc.mapreduce";

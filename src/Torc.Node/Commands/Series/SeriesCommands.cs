@@ -5,7 +5,7 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Commands.Series;
 
-/// <summary>The commands of RedisTimeSeries (docs/SERIES.md).</summary>
+/// <summary>The commands of RedisTimeSeries (docs/guides/time-series.md).</summary>
 internal static class SeriesCommands
 {
     private const string Since = "1.0.0";

@@ -12,7 +12,7 @@ public sealed class CommandsPageTests
     [Fact]
     public void The_page_says_what_the_descriptions_say()
     {
-        string path = Path.Combine(Repository.Root, "docs", "COMMANDS.md");
+        string path = Path.Combine(Repository.Root, "docs", "reference", "commands.md");
         string page = Page();
         if (Environment.GetEnvironmentVariable("TORC_REWRITE_GOLDEN") == "1")
             File.WriteAllText(path, page);
