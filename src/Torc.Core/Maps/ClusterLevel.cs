@@ -16,13 +16,15 @@ namespace Torc.Core.Maps;
 /// <item><term>5</term><description>Hashes, sets, sorted sets, lists and streams. Publish and subscribe. Units of commands: transactions and scripts. Keyspaces change places. Each coordinator's total of a number. Users. Indexes. Scaling. Garbage floors without nodes that are away. Policies of keyspaces.</description></item>
 /// <item><term>6</term><description>Transactions reserve memory and disk before they write. Garbage floors without gone nodes.
 /// A database is fenced while its conflict policy is changed.</description></item>
+/// <item><term>7</term><description>Transactions commit atomically across partitions. Commands on one key take
+/// one round trip.</description></item>
 /// </list>
 /// </remarks>
 public static class ClusterLevel
 {
     public const byte Oldest = 2;
 
-    public const byte Newest = 6;
+    public const byte Newest = 7;
 
     /// <summary>From this level on a map can say a number of copies for each data centre.</summary>
     public const byte CopiesByDataCentre = 3;
@@ -80,6 +82,9 @@ public static class ClusterLevel
 
     /// <summary>From this level on garbage floors rise without gone nodes: every node keeps its fence across restarts.</summary>
     public const byte FloorsWithoutGone = 6;
+
+    /// <summary>From this level on a commit record makes a transaction atomic across partitions.</summary>
+    public const byte AtomicCommits = 7;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }
