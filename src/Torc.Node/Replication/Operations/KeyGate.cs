@@ -18,13 +18,13 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     private sealed class Held
     {
         public KeyOperation? Holder;
-        public readonly Queue<KeyOperation> Waiters = new();
+        public readonly LinkedList<KeyOperation> Waiters = new();
         public bool IsPassedOn; // the waiters are being started one by one, until one of them holds the key
     }
 
     private readonly Dictionary<ulong, Held> _held = [];
     private readonly Stack<Held> _free = new();
-    private readonly Queue<KeyOperation> _noWaiters = new();
+    private readonly LinkedList<KeyOperation> _noWaiters = new();
 
     public enum Entry
     {
@@ -44,7 +44,8 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     public KeyOperation? HolderOf(ulong gateKey) => _held.Count > 0 && _held.TryGetValue(gateKey, out Held? held) ? held.Holder : null;
 
     /// <summary>The operations that wait for a key, in order.</summary>
-    public Queue<KeyOperation> WaitersOf(ulong gateKey) => _held.TryGetValue(gateKey, out Held? held) ? held.Waiters : _noWaiters;
+    public LinkedList<KeyOperation> WaitersOf(ulong gateKey) =>
+        _held.TryGetValue(gateKey, out Held? held) ? held.Waiters : _noWaiters;
 
     /// <summary>
     /// Whether waiting for this key could deadlock, because a transaction holds it or is queued for it.
@@ -67,7 +68,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
             return Entry.Entered;
         if (held.Waiters.Count >= waitersPerKeyMax)
             return Entry.Full;
-        held.Waiters.Enqueue(operation);
+        held.Waiters.AddLast(operation.QueueNode);
         return Entry.Queued;
     }
 
@@ -76,11 +77,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     {
         if (!_held.TryGetValue(operation.GateKey, out Held? held) || held.Holder is null)
             return Entry.Entered;
-        KeyOperation[] others = [.. held.Waiters];
-        held.Waiters.Clear();
-        held.Waiters.Enqueue(operation);
-        foreach (KeyOperation other in others)
-            held.Waiters.Enqueue(other);
+        held.Waiters.AddFirst(operation.QueueNode);
         return Entry.Queued;
     }
 
@@ -99,7 +96,8 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         {
             if (held.Holder == operation)
                 return true;
-            held.Waiters.Enqueue(operation);
+            if (!operation.IsQueued)
+                held.Waiters.AddLast(operation.QueueNode);
             return false;
         }
         held.Holder = operation;
@@ -117,8 +115,9 @@ internal sealed class KeyGate(int waitersPerKeyMax)
         if (held.IsPassedOn)
             return; // a waiter ended at once, and the loop below, further up the stack, starts the next
         held.IsPassedOn = true;
-        while (held.Holder is null && held.Waiters.TryDequeue(out KeyOperation? next))
+        while (held.Holder is null && held.Waiters.First?.Value is { } next)
         {
+            held.Waiters.RemoveFirst();
             next.Start();
             operation.Shard.Pool.Return(next);
         }
@@ -132,14 +131,7 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     /// <summary>Removes an operation that ended, for example by a timeout, while it was queued.</summary>
     public void RemoveWaiter(KeyOperation operation)
     {
-        if (_held.Count == 0 || !_held.TryGetValue(operation.GateKey, out Held? held) || held.Holder == operation)
-            return;
-        int count = held.Waiters.Count;
-        for (int i = 0; i < count; i++)
-        {
-            KeyOperation waiter = held.Waiters.Dequeue();
-            if (waiter != operation)
-                held.Waiters.Enqueue(waiter);
-        }
+        if (operation.IsQueued)
+            _held[operation.GateKey].Waiters.Remove(operation.QueueNode);
     }
 }

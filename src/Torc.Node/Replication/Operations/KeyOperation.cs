@@ -32,6 +32,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         "DAMAGED the record of this key cannot be read from disk, and there is no other replica; run torc inspect for "
         + "details, or write the key again to replace it";
 
+    private LinkedListNode<KeyOperation>? _queueNode;
+
     public Request Request { get; protected set; } = null!;
 
     /// <summary>
@@ -40,6 +42,11 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public ClusterMap Map { get; private set; } = null!;
 
     public bool HoldsKey { get; set; }
+
+    /// <summary>The operation's entry in its key's queue, which lets it leave the queue in constant time.</summary>
+    public LinkedListNode<KeyOperation> QueueNode => _queueNode ??= new LinkedListNode<KeyOperation>(this);
+
+    public bool IsQueued => _queueNode?.List is not null;
 
     /// <summary>The operation waits for a disk read, for log space or for the next tick.</summary>
     public bool IsParked { get; private set; }

@@ -70,7 +70,7 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
             request.MayBeApplied = true;
         }
         // The key's waiters arrived after this write, unless they are superseded writes too.
-        bool isNext = !(Shard.Gate.WaitersOf(GateKey).TryPeek(out KeyOperation? first) && first is SupersededWriteOperation);
+        bool isNext = Shard.Gate.WaitersOf(GateKey).First?.Value is not SupersededWriteOperation;
         var change = new SupersededWriteOperation(Shard, WasSent ? Stamp : Shard.Clock.Stamp(Shard.Now, VersionLowerBound), _merged);
         _merged = null;
         change.Begin(request, isNext);
