@@ -1,0 +1,1 @@
+"""An executable model of write batches. README.md describes its scope and its results."""

@@ -1,0 +1,54 @@
+"""The single-key operations that batches must coexist with: quorum reads, blind writes and per-key Paxos."""
+from collections.abc import Collection
+
+from .claims import Claim
+from .history import Request
+from .network import Process
+from .node import Node
+from .quorum import Round, granted
+from .replica import Reading, Row, Version
+
+PROMISE_ATTEMPTS = 3
+
+
+def newest(readings: Collection[Reading]) -> Reading:
+    """The newest row, and whether all these replicas have accepted it."""
+    row = max(readings).row
+    return Reading(row, all(reading == Reading(row, True) for reading in readings))
+
+
+def write(node: Node, request: Request, base: Row, version: Version) -> Process[None]:
+    key = request.steps[0].key
+    reply = request.execute({key: base.value})
+    row = Row(version, reply[0])
+    request.in_doubt = True
+    stores: Round[bool] = Round(node, "store", key, lambda peer: peer.replicas[key].store(row))
+    if (yield from granted(stores)):
+        request.answer(reply, node.network.now)
+
+
+def read_modify_write(node: Node, request: Request) -> Process[None]:
+    key = request.steps[0].key
+    version = node.new_version()
+    promises: Round[Reading] = Round(node, "promise", key, lambda peer: peer.replicas[key].promise(version, False))
+    if (yield from granted(promises)):
+        yield from write(node, request, max(promises.answers.values()).row, version)
+
+
+def run_command(node: Node, request: Request) -> Process[None]:
+    command, key, _ = request.steps[0]
+    if command == "SET":
+        yield from write(node, request, Row(), node.new_version())
+        return
+    if command == "GET":
+        reads: Round[Reading] = Round(node, "read", key, lambda peer: peer.replicas[key].read())
+        if (yield from granted(reads)) and (reading := newest(reads.answers.values())).is_accepted:
+            request.answer((reading.row.value,), node.network.now)
+            return
+    claim = Claim(node, [key], request.begin)
+    for _ in range(PROMISE_ATTEMPTS):
+        yield from read_modify_write(node, request)
+        if request.in_doubt:
+            break
+        claim.announce()
+    claim.withdraw()

@@ -1,0 +1,80 @@
+"""A node: its replicas, its view of the cluster map, and the state that a restart loses."""
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from .history import Request
+from .network import Message, Network, Process
+from .replica import Record, Replica, Version
+from .settings import Settings
+
+
+class Placement(NamedTuple):
+    epoch: int
+    sets: tuple[tuple[int, ...], ...]  # the current replicas, then the next ones during a move
+    gone: int | None = None
+
+    @property
+    def members(self) -> list[int]:
+        return sorted({node for replicas in self.sets for node in replicas if node != self.gone})
+
+
+@dataclass
+class Memory:
+    served: dict[tuple[str, int], int] = field(default_factory=dict)  # (key, node): the run that asked to catch up
+    claims: dict[tuple[str, Version], int] = field(default_factory=dict)  # (key, age): expiry time
+    holders: dict[str, list[Version]] = field(default_factory=lambda: defaultdict(list))
+    free_records: dict[str, list[tuple[Record, int]]] = field(default_factory=lambda: defaultdict(list))
+    records_created: int = 0
+    queue: list[Request] = field(default_factory=list)
+    is_working: bool = False
+    forward_to: int = 0
+    forward_until: int = 0
+
+
+class Node:
+    def __init__(self, network: Network, settings: Settings, peers: list[Node], view: dict[str, Placement]) -> None:
+        self.id = len(peers)
+        self.network = network
+        self.settings = settings
+        self.follows = settings.follows
+        self.peers = peers
+        self.view = dict(view)
+        self.replicas = {key: Replica(key, settings, self.is_member(key)) for key in view}
+        self.memory = Memory()
+        self.run = 0
+        self.is_up = True
+        self.clock = 0
+        self.outcomes: Counter[bool | None] = Counter()
+
+    def is_member(self, key: str) -> bool:
+        return self.id in self.view[key].members
+
+    def learn(self, key: str, placement: Placement) -> None:
+        if placement.epoch > self.view[key].epoch:
+            self.view[key] = placement
+            if not self.is_member(key):
+                self.replicas[key] = Replica(key, self.settings, in_sync=False)
+
+    def new_version(self) -> Version:
+        """Exceeds every version that this node has seen, because messages carry the sender's clock."""
+        self.clock = max(self.clock + 1, self.network.now)
+        return self.clock, self.id
+
+    def spawn(self, process: Process[object]) -> None:
+        run = self.run
+        self.network.spawn(process, lambda: self.is_up and self.run == run)
+
+    def send(self, kind: str, target: int, key: str, handle: Callable[[Node], object]) -> None:
+        clock = self.clock
+        peer = self.peers[target]
+
+        def deliver() -> None:
+            if peer.is_up:
+                peer.clock = max(peer.clock, clock)
+                handle(peer)
+
+        self.network.send(Message(kind, self.id, target, key), deliver)

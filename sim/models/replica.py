@@ -1,0 +1,161 @@
+"""One node's state for one partition, and its answers to requests. Nothing here sends a message."""
+from collections import defaultdict
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import NamedTuple
+
+from .settings import Rule, Settings
+
+Version = tuple[int, int]  # time, node
+Ballot = tuple[int, Version]  # the record's sequence, and the Paxos ballot within that sequence
+ZERO: Version = (0, 0)
+
+
+class Row(NamedTuple):
+    version: Version = ZERO
+    value: int = 0
+
+
+class Reading(NamedTuple):
+    row: Row
+    is_accepted: bool  # false if catch-up copied the row below a promise, so it cannot show that the row is chosen
+
+
+class Entry(NamedTuple):
+    base: Row
+    version: Version
+    value: int | None  # None if the key is only read
+
+
+class Record(NamedTuple):
+    home: str
+    node: int
+    run: int
+    number: int
+
+
+class Accepted(NamedTuple):
+    ballot: Ballot = (0, ZERO)
+    commit: bool = False
+
+
+@dataclass(eq=False)
+class Batch:
+    record: Record
+    sequence: int
+    entries: dict[str, Entry]
+    is_held: bool
+    age: Version
+    aborts: int
+
+
+class Refusal(NamedTuple):
+    rival: int | None = None
+    row: Row | None = None
+
+
+class Blocked(Enum):
+    BY_LOCK = auto()
+
+
+class Replica:
+    def __init__(self, key: str, settings: Settings, in_sync: bool) -> None:
+        self.key = key
+        self.follows = settings.follows
+        self.in_sync = in_sync
+        self.row = Row()
+        self.unaccepted: Row | None = None
+        self.lock: Batch | None = None
+        self.floor = ZERO  # the highest promise ever; blind writes and repair ignore it
+        self.promised = ZERO  # the highest promise to a single-key command
+        self.holds: set[Version] = set()  # unexpired promises to holds
+        self.record_promised: dict[Record, Ballot] = defaultdict(lambda: (0, ZERO))
+        self.record_accepted: dict[Record, Accepted] = defaultdict(Accepted)
+
+    def reading(self) -> Reading:
+        return Reading(self.row, self.row != self.unaccepted)
+
+    def read(self) -> Reading | Blocked:
+        if self.lock and self.lock.entries[self.key].value is not None and self.follows(Rule.GET_WAITS):
+            return Blocked.BY_LOCK
+        return self.reading()
+
+    def validate(self, base: Row) -> bool | Refusal | Blocked:
+        reading = self.read()
+        if isinstance(reading, Blocked):
+            return reading
+        return True if reading == Reading(base, True) else Refusal()
+
+    def store(self, row: Row) -> bool | Refusal | Blocked:
+        if self.lock and (self.follows(Rule.SET_WAITS) or row.version < self.lock.entries[self.key].version):
+            return Blocked.BY_LOCK
+        if row.version < max(self.row.version, self.promised, *self.holds):
+            return Refusal()
+        self.row = row
+        return True
+
+    def promise(self, version: Version, for_hold: bool) -> Reading | Refusal | Blocked:
+        if self.lock and self.follows(Rule.PROMISE_WAITS):
+            return Blocked.BY_LOCK
+        if version < max(self.floor, self.row.version):
+            return Refusal()
+        self.floor = version
+        if for_hold:
+            self.holds.add(version)
+        else:
+            self.promised = version
+        return self.reading()
+
+    def prepare(self, batch: Batch) -> Refusal | None:
+        base, version, value = batch.entries[self.key]
+        if self.lock:
+            return Refusal(self.lock.record.node)
+        checks_base = self.follows(Rule.HELD_BASE if batch.is_held else Rule.BASE)
+        if self.row.version > (base.version if checks_base else version):
+            return Refusal(self.row.version[1], self.row)
+        if (value is not None or batch.is_held) and self.floor > version and self.follows(Rule.PROMISES):
+            return Refusal(self.floor[1])
+        checks_equal = self.follows(Rule.HELD_EQUAL if batch.is_held else Rule.READ_EQUAL)
+        if value is None and checks_equal and self.reading() != Reading(base, True):
+            return Refusal()
+        if value is not None or self.follows(Rule.READ_LOCKS):
+            self.lock = batch
+        return None
+
+    def resolve(self, batch: Batch, commit: bool) -> bool:
+        """The message carries no rows, so only a replica that holds the lock can apply the batch."""
+        if self.lock is batch:
+            self.lock = None
+            _, version, value = batch.entries[self.key]
+            if commit and value is not None and (self.follows(Rule.FORCE_APPLY) or version >= self.floor):
+                self.row = max(self.row, Row(version, value))
+        return True
+
+    def highest_ballot(self, record: Record) -> Ballot:
+        return max(self.record_promised[record], self.record_accepted[record].ballot)
+
+    def promise_ballot(self, record: Record, ballot: Ballot) -> Accepted | Refusal:
+        highest = self.highest_ballot(record)
+        if highest[0] > ballot[0] and self.follows(Rule.FINISHED):
+            return Accepted(highest)
+        if highest > ballot:
+            return Refusal()
+        if self.follows(Rule.FENCE):
+            self.record_promised[record] = ballot
+        return self.record_accepted[record]
+
+    def accept(self, record: Record, proposal: Accepted) -> bool | Refusal:
+        if self.record_accepted[record] == proposal and not self.follows(Rule.COPIED_ACCEPT):
+            return True
+        if self.highest_ballot(record) > proposal.ballot:
+            return Refusal()
+        self.record_accepted[record] = proposal
+        return True
+
+    def merge_records(self, promised: dict[Record, Ballot], accepted: dict[Record, Accepted]) -> None:
+        if self.follows(Rule.COPY_PROMISED):
+            for record, ballot in promised.items():
+                self.record_promised[record] = max(self.record_promised[record], ballot)
+        if self.follows(Rule.COPY_ACCEPTED):
+            for record, proposal in accepted.items():
+                self.record_accepted[record] = max(self.record_accepted[record], proposal)

@@ -1,0 +1,66 @@
+"""The rules that a run can switch off, and the protocol's parameters. All times are in ticks."""
+from dataclasses import dataclass
+from enum import Enum, Flag, auto
+
+
+class Rule(Enum):
+    """README.md states each rule."""
+    BASE = auto()
+    PROMISES = auto()
+    READ_EQUAL = auto()
+    READ_LOCKS = auto()
+    GET_WAITS = auto()
+    SET_WAITS = auto()
+    PROMISE_WAITS = auto()
+    DURABLE = auto()
+    VALIDATE = auto()
+    TWICE = auto()
+    HELD_BASE = auto()
+    HELD_EQUAL = auto()
+    FENCE = auto()
+    ADOPT = auto()
+    ACCEPT_ROUND = auto()
+    COPIED_ACCEPT = auto()
+    NO_GUESS = auto()
+    FINISHED = auto()
+    REUSE = auto()
+    VOTERS_APPLY = auto()
+    NEW_RECORDS = auto()
+    FORCE_APPLY = auto()
+    EPOCH = auto()
+    JOINT = auto()
+    IN_SYNC = auto()
+    ALL_REPLICAS = auto()
+    NEWCOMERS = auto()
+    DRAIN = auto()
+    COPY_PROMISED = auto()
+    COPY_ACCEPTED = auto()
+    STALE_VOTES = auto()
+    STALE_BALLOTS = auto()
+    SAME_RUN = auto()
+    EARLY_RUN = auto()
+    EARLY_STABLE = auto()
+
+
+class Policy(Flag):
+    """How a coordinator responds to conflicts, apart from retrying."""
+    RETRIES = 0
+    HOLDS = auto()
+    FORWARDING = auto()
+    CLAIMS = auto()
+
+
+@dataclass(frozen=True)
+class Settings:
+    without: Rule | None = None
+    policy: Policy = Policy.HOLDS | Policy.CLAIMS
+    early_commit: bool = True
+    aborts_before_holds: int = 3
+    round_ticks: int = 15
+    recovery_ticks: int = 20
+    recovery_doublings: int = 0  # how many aborts of a group may double recovery_ticks for its next batch
+    lease_ticks: int = 30  # the lifetime of a claim, a hold and a hold's promise
+    request_ticks: int = 100
+
+    def follows(self, rule: Rule) -> bool:
+        return rule is not self.without

@@ -1,0 +1,77 @@
+"""A network on which a schedule delays chosen messages. Timeouts are so long that only the schedule causes events."""
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from .cluster import NODES, Cluster, Layout, Verdict
+from .network import Action, Message, Network
+from .recovery import recover
+from .settings import Policy, Rule, Settings
+
+STEP_TICKS = 25
+ANY = range(NODES)
+
+
+@dataclass(eq=False)
+class Block:
+    kinds: list[str]
+    sources: Collection[int]
+    targets: Collection[int]
+    key: str
+
+    def matches(self, message: Message) -> bool:
+        return (message.kind in self.kinds and message.source in self.sources and message.target in self.targets
+                and self.key in ("", message.key))
+
+
+class Stage(Network):
+    def __init__(self, without: Rule | None, layout: Layout, early_commit: bool = False) -> None:
+        super().__init__(0)
+        settings = Settings(without, Policy.HOLDS, early_commit, round_ticks=400, recovery_ticks=500)
+        self.cluster = Cluster(self, settings, layout)
+        self.blocks: list[Block] = []
+        self.delayed: list[tuple[Message, Action]] = []
+
+    def send(self, message: Message, deliver: Action) -> None:
+        if any(block.matches(message) for block in self.blocks):
+            self.delayed.append((message, deliver))
+        else:
+            super().send(message, deliver)
+
+    def step(self) -> None:
+        self.run(STEP_TICKS)
+
+    def block(self, kinds: str, by: Collection[int] = ANY, to: Collection[int] = ANY, key: str = "") -> Block:
+        self.blocks.append(Block(kinds.split(), by, to, key))
+        return self.blocks[-1]
+
+    def release(self, *blocks: Block) -> None:
+        self.blocks = [block for block in self.blocks if block not in blocks]
+        delayed = self.delayed
+        self.delayed = []
+        for message, deliver in delayed:
+            self.send(message, deliver)
+        self.step()
+
+    def submit(self, node: int, text: str, avoiding: Collection[int] = ()) -> None:
+        """From now on, the node's single-key commands do not reach the replicas that it avoids."""
+        self.block("read promise store", by=[node], to=avoiding)
+        self.cluster.submit(node, text)
+        self.step()
+
+    def wipe(self, node: int) -> None:
+        self.cluster.wipe(node)
+        self.step()
+
+    def move(self, key: str, replicas: tuple[int, ...]) -> None:
+        self.spawn(self.cluster.move(key, replicas))
+        self.step()
+
+    def recover(self, number: int, key: str) -> None:
+        node = self.cluster.nodes[number]
+        if batch := node.replicas[key].lock:
+            node.spawn(recover(node, batch))
+        self.step()
+
+    def verdict(self) -> Verdict:
+        self.release(*self.blocks)
+        return self.cluster.verdict()
