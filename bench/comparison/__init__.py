@@ -5,6 +5,7 @@
     contests     runs one meeting: start, warm up, measure A B A B, stop
     contenders   how a redis-server, Torc, etcd or memcached is started and made ready
     loads        the programs that load a server, and what they report
+    applications the loads that applications send, on three nodes against Redis with replicas
     sizes        memory for each key, and the time to come back with millions of keys
     processes    a started process: its end, its processor time, its memory
     machine      what this machine is, and when it is quiet

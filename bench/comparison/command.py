@@ -8,6 +8,7 @@ import time
 
 from comparison import (
     backups, builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes, statements)
+from comparison.applications import scenario as applications
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
@@ -31,6 +32,7 @@ scenarios:
   etcd        three synced nodes each
   registers   the same with a linearizable keyspace: compare-and-set, SET and GET
   memcached   one node in memory, through each one's own protocol
+  applications  counters, locks, hot keys, scripts and BullMQ on three nodes, against Redis 8.8 with two replicas
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
@@ -45,6 +47,7 @@ EXAMPLES = """examples:
   dotnet build -c Release src/Torc.Server && bench/compare
   bench/compare memory everysec --rounds 5 --json figures.json
   bench/compare memory --rounds 1 --seconds 0.5           a quick look
+  bench/compare applications --load incr lpush --setting shards=4
   bench/compare size --keys 5000000 --overwrites 5
   bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
@@ -55,8 +58,8 @@ def parse(arguments):
     parser = argparse.ArgumentParser(
         prog="bench/compare", description=ABOUT, epilog=EXAMPLES, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help="by default all")
-    parser.add_argument("--torc", default=contenders.TORC,
-                        help="torc.dll or an executable; default: this tree's Release build")
+    parser.add_argument("--torc", default=contenders.TORC, type=contenders.find_torc,
+                        help="torc.dll, its directory, a built checkout or an executable; default: this tree's Release build")
     parser.add_argument("--against", metavar="BUILD",
                         help="compare with another build of Torc in place of other servers: its torc.dll, executable or tree, or a commit "
                              f"(scenarios: {', '.join(builds.SETUPS)})")
@@ -68,6 +71,7 @@ def parse(arguments):
     parser.add_argument("--keys", type=int, default=5_000_000, help="size: how many keys (default 5000000)")
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
     parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
+    applications.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
@@ -81,6 +85,9 @@ def parse(arguments):
     unfit = [name for name in options.scenarios if options.against and name not in builds.SETUPS]
     if unfit:
         parser.error(f"--against does not go with {', '.join(unfit)}; it goes with: {', '.join(builds.SETUPS)}")
+    for name in ("load", "setting", "redis_server", "entry_nodes", "warm_up"):
+        if getattr(options, name) != parser.get_default(name) and options.scenarios != [scenarios.APPLICATIONS]:
+            parser.error(f"--{name.replace('_', '-')} applies only to {scenarios.APPLICATIONS}; run that scenario alone")
     if options.rounds < 1 or options.seconds <= 0 or options.overwrites < 0:
         parser.error("--rounds has to be at least 1, --seconds above 0, --overwrites not below 0")
     if not os.path.isdir(options.directory):
@@ -95,7 +102,8 @@ def run(options):
         torc=options.torc, rounds=options.rounds, seconds=options.seconds, wait_s=options.quiet_wait,
         deadline=time.monotonic() + options.minutes * 60, base_port=options.base_port)
     facts = {
-        "machine": machine.description(options.directory), "versions": contenders.versions(options.torc), "options": vars(options),
+        "machine": machine.description(options.directory), "options": vars(options),
+        "versions": contenders.versions(options.torc, options.redis_server),
         "contests": [], "skipped": [], "size": {}, "elements": {}, "join": {}, "cold": {}, "builds": {}}
     quiet = options.json == "-"
     if not quiet:
@@ -110,6 +118,8 @@ def run(options):
             facts["size"] = sizes.measure_all(options.keys, options.overwrites, settings)
             if not quiet:
                 report.print_sizes(facts["size"], options.keys, options.overwrites)
+        elif name == scenarios.APPLICATIONS:
+            hold_applications(options, settings, facts, quiet)
         elif name == scenarios.ELEMENTS:
             facts["elements"] = report.elements_json(found := elements.measure_all(settings))
             if not quiet:
@@ -146,6 +156,17 @@ def run(options):
         else:
             hold_contests(name, settings, facts, quiet)
     return facts
+
+
+def hold_applications(options, settings, facts, quiet):
+    try:
+        facts["applications"] = applications.measure(options, settings, quiet)
+    except Trouble as trouble:
+        skip(scenarios.APPLICATIONS, str(trouble), facts)
+        return
+    for name, figures in facts["applications"]["loads"].items():
+        if figures["failure"]:
+            skip(name, figures["failure"], facts)
 
 
 def hold_builds(options, settings, facts, quiet):

@@ -74,15 +74,16 @@ class Redis(Contender):
 
     program = "redis-server"
 
-    def __init__(self, name, base_port, fsync=None, replicas=0, wait_each=False):
+    def __init__(self, name, base_port, fsync=None, replicas=0, wait_each=False, executable="redis-server"):
         super().__init__(name, base_port)
         self.wait_replicas = min(replicas, 1)
         self.wait_each = wait_each
         for number in range(1 + replicas):
             port = base_port + number
             arguments = [
-                "redis-server", "--port", str(port), "--bind", "127.0.0.1", "--dir", self.path(f"redis-{number}"), "--save", "",
-                "--auto-aof-rewrite-percentage", "0", "--appendonly", "yes" if fsync else "no"]
+                executable, "--port", str(port), "--bind", "127.0.0.1", "--dir", self.path(f"redis-{number}"), "--save", "",
+                "--auto-aof-rewrite-percentage", "0", "--appendonly", "yes" if fsync else "no",
+                "--repl-diskless-sync-delay", "0"]
             if fsync:
                 arguments += ["--appendfsync", fsync]
             if number > 0:
@@ -164,15 +165,23 @@ class Answering(Contender):
         self.processes.append(Process(["dotnet", BENCHMARKS, "answer", str(base_port)], base_port))
 
 
+def find_torc(path):
+    """A directory is either the output directory of a build, or a checkout that has a Release build."""
+    if not os.path.isdir(path):
+        return path
+    inside = os.path.join(path, "torc.dll")
+    return inside if os.path.exists(inside) else os.path.join(path, os.path.relpath(TORC, ROOT))
+
+
 def torc_command(torc):
     """A built torc.dll runs under dotnet; anything else is an executable."""
     return ["dotnet", torc] if torc.endswith(".dll") else [torc]
 
 
-def versions(torc):
+def versions(torc, redis_server):
     """What each program says of itself; what is not installed is left out."""
     asked = {
-        "torc": torc_command(torc) + ["--version"], "redis-server": ["redis-server", "--version"],
+        "torc": torc_command(torc) + ["--version"], "redis-server": [redis_server, "--version"],
         "etcd": ["etcd", "--version"], "memcached": ["memcached", "--version"], "dotnet": ["dotnet", "--version"]}
     found = {}
     for program, command in asked.items():

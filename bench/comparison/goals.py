@@ -50,6 +50,14 @@ GOALS = {
         for command in "HSET HGET SADD SISMEMBER ZADD ZINCRBY ZRANK ZRANGE LPUSH LPOP LINDEX LRANGE SETRANGE GETRANGE".split()},
     "units": {load: [Goal("rate", 0.8, 1)] for load in ("EVAL -P 16", "MULTI -P 16", "XADD -P 16", "PUBLISH -P 16")},
     "series": {load: [Goal("rate", 1, 1.5)] for load in ("ADD -P 100", "MADD -P 256")},
+    "applications": {
+        "set": [Goal("rate", 0.85, 1.5)],
+        **{load: [Goal("rate", 0.7, 1)] for load in ("incr", "set-nx-px", "hset")},
+        **{load: [Goal("rate", 0.5, 1)] for load in ("lpush", "zincrby", "xadd", "limiter")},
+        "job-tagged": [Goal("rate", 0.4, 1)],
+        "job-untagged": [Goal("rate", 0.3, 0.7)],
+        "bullmq": [Goal("rate", 0.5, 0.8)],
+        "bullmq-one-node": [Goal("rate", 0.7, 1)]},
     "registers": {"CAS -P 1": [Goal("rate", 5, 8)]},
     "etcd": {"SET -P 1": [Goal("rate", 8, 12)], "GET -P 1": [Goal("rate", 8, 12)]},
 }

@@ -1,5 +1,6 @@
 """A process that the comparison started. Only such processes are ever ended, each by its id."""
 import ctypes
+import glob
 import os
 import signal
 import socket
@@ -64,6 +65,19 @@ class Process:
         with open(f"/proc/{self.process.pid}/stat") as stat:
             fields = stat.read().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
+
+    def compiler_seconds(self) -> dict[str, float]:
+        """CPU time of .NET's background JIT compiler, by thread, because an idle compiler thread exits."""
+        seconds = {}
+        for path in glob.glob(f"/proc/{self.process.pid}/task/*/stat"):
+            try:
+                with open(path) as stat:
+                    name, _, fields = stat.read().rpartition(")")
+            except (FileNotFoundError, ProcessLookupError):
+                continue
+            if "(.NET Tiered" in name:
+                seconds[path] = sum(map(int, fields.split()[11:13])) / TICKS_PER_SECOND
+        return seconds
 
     def resident_bytes(self):
         with open(f"/proc/{self.process.pid}/status") as status:

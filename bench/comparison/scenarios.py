@@ -178,7 +178,7 @@ SCENARIOS = {
     "memcached": memcached,
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
-            "registers": ["etcd", "redis-benchmark"],
+            "registers": ["etcd", "redis-benchmark"], "applications": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
@@ -189,7 +189,8 @@ GIANTS = "giants"
 CACHE = "cache"
 SEARCH = "search"
 SQL = "sql"
-NAMES = (*SCENARIOS, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE, SEARCH, SQL)
+APPLICATIONS = "applications"
+NAMES = (*SCENARIOS, APPLICATIONS, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE, SEARCH, SQL)
 
 
 def programs(name):

@@ -1,0 +1,188 @@
+"""The load generators. A run lasts for a given time, and then waits for the replies that are still due.
+
+redis-benchmark is not used because it can neither spread plain connections over several nodes nor stop after a given
+time. Python keeps up because it formats and checks a whole pipeline at once.
+"""
+import hashlib
+import itertools
+import json
+import os
+import random
+import select
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, contextmanager
+from dataclasses import dataclass
+
+from comparison import loads
+from comparison.applications.catalog import NUMBER, BullMq, Commands, Load
+from comparison.contenders import ROOT
+from comparison.processes import Trouble, end_with_parent
+from comparison.units import TIMEOUT_S, command, connect
+
+NODE_CLIENTS = os.path.join(ROOT, "tests/Torc.SystemTests/Clients/node")
+NODE_MODULES = os.path.join(NODE_CLIENTS, "node_modules")
+PLACEHOLDER = "~" * 12
+READ_BYTES = 1 << 14
+
+
+@dataclass
+class Run:
+    """`operations` counts only successful commands or jobs. Latencies are those of whole pipelines."""
+
+    operations: int = 0
+    seconds: float = 0
+    client_seconds: float = 0
+    p50_ms: float = 0
+    p99_ms: float = 0
+    errors: int = 0
+    first_error: str = ""
+
+
+Client = Callable[[float], Run]
+"""Applies a load for a number of seconds."""
+
+
+@dataclass
+class Connection:
+    link: socket.socket
+    sent_at: float = 0
+    received: bytes = b""
+
+
+def open_client(load: Load, ports: list[int], is_redis: bool) -> AbstractContextManager[Client]:
+    return bullmq_client(ports) if isinstance(load, BullMq) else command_client(load, ports, is_redis)
+
+
+@contextmanager
+def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator[Client]:
+    if load.script:
+        for port in ports:
+            execute(port, ["SCRIPT", "LOAD", load.script])
+    if load.fills:
+        loads.fill(ports[0], b"key:%012d", range(load.numbers))
+    execute(ports[0], *map(str.split, load.before))
+    template = pipeline_template(load, is_redis)
+    with ExitStack() as stack:
+        links = [stack.enter_context(connect(ports[number % len(ports)])) for number in range(load.clients)]
+        for link in links:
+            link.settimeout(None)  # A timeout costs a poll before each call, and epoll already bounds the wait.
+        yield lambda seconds: exchange(load, template, links, seconds)
+    execute(ports[0], *map(str.split, load.after))
+
+
+def execute(port: int, *commands: list[str]) -> None:
+    with connect(port) as link:
+        for words in commands:
+            link.sendall(command(*map(str.encode, words)))
+            reply = b""
+            while not is_complete(reply, 1):
+                reply += receive(link)
+            if reply.startswith(b"-"):
+                raise Trouble(f"{words[0]} failed on port {port}: {reply!r}")
+
+
+def pipeline_template(load: Commands, is_redis: bool) -> bytes:
+    digest = hashlib.sha1(load.script.encode()).hexdigest()
+    lines = load.on_redis if is_redis and load.on_redis else load.commands
+    encoded = [command(*line.replace("<sha>", digest).replace(NUMBER, PLACEHOLDER).encode().split()) for line in lines]
+    return b"".join(itertools.islice(itertools.cycle(encoded), load.pipeline)).replace(PLACEHOLDER.encode(), b"%012d")
+
+
+def exchange(load: Commands, template: bytes, links: list[socket.socket], seconds: float) -> Run:
+    """Each connection sends its next pipeline as soon as it has all replies to the previous pipeline."""
+    numbers = range(load.numbers)
+    draws = template.count(b"%")
+
+    def send(connection: Connection) -> None:
+        request = template % tuple(random.choices(numbers, k=draws))
+        connection.received = b""
+        connection.sent_at = time.perf_counter()
+        connection.link.sendall(request)
+
+    run = Run()
+    latencies = []
+    active = {link.fileno(): Connection(link) for link in links}
+    processor_before = time.process_time()
+    began = time.perf_counter()
+    with select.epoll() as poller:
+        for descriptor, connection in active.items():
+            poller.register(descriptor, select.EPOLLIN)
+            send(connection)
+        while active:
+            ready = poller.poll(TIMEOUT_S)
+            if not ready:
+                raise Trouble(f"{len(active)} connections received no reply for {TIMEOUT_S} s")
+            for descriptor, _ in ready:
+                connection = active[descriptor]
+                connection.received += receive(connection.link)
+                if not is_complete(connection.received, load.pipeline):
+                    continue
+                now = time.perf_counter()
+                latencies.append(now - connection.sent_at)
+                count_errors(connection.received, run)
+                if now - began < seconds:
+                    send(connection)
+                else:
+                    poller.unregister(descriptor)
+                    del active[descriptor]
+    run.seconds = time.perf_counter() - began
+    run.client_seconds = time.process_time() - processor_before
+    run.operations = len(latencies) * load.pipeline - run.errors
+    latencies.sort()
+    run.p50_ms = latencies[len(latencies) // 2] * 1e3
+    run.p99_ms = latencies[len(latencies) * 99 // 100] * 1e3
+    return run
+
+
+def receive(link: socket.socket) -> bytes:
+    part = link.recv(READ_BYTES)
+    if not part:
+        raise Trouble("the server closed a connection")
+    return part
+
+
+def is_complete(received: bytes, replies: int) -> bool:
+    """A bulk string has two lines, and other replies have one. No load receives arrays, or values with line breaks."""
+    lines = b"\n" + received
+    return received.endswith(b"\n") and received.count(b"\n") - lines.count(b"\n$") + lines.count(b"\n$-") == replies
+
+
+def count_errors(received: bytes, run: Run) -> None:
+    if received.startswith(b"-") or b"\n-" in received:
+        errors = [line for line in received.splitlines() if line.startswith(b"-")]
+        run.errors += len(errors)
+        run.first_error = run.first_error or errors[0][1:].decode(errors="replace")
+
+
+def bullmq_version() -> str:
+    try:
+        with open(os.path.join(NODE_MODULES, "bullmq/package.json")) as package:
+            return str(json.load(package)["version"])
+    except FileNotFoundError as error:
+        raise Trouble(f"BullMQ is missing: run `npm ci` in {NODE_CLIENTS}") from error
+
+
+@contextmanager
+def bullmq_client(ports: list[int]) -> Iterator[Client]:
+    """One process serves all runs, so that the warm-up also covers the JIT compiler of Node.js."""
+    def run(seconds: float) -> Run:
+        assert process.stdin and process.stdout
+        print(seconds, file=process.stdin, flush=True)
+        if not select.select([process.stdout], [], [], seconds + TIMEOUT_S)[0]:
+            raise Trouble(f"BullMQ did not finish its jobs within {TIMEOUT_S} s")
+        line = process.stdout.readline()
+        if not line:
+            raise Trouble("BullMQ failed with the error above")
+        return Run(**json.loads(line))
+
+    with subprocess.Popen(
+            ["node", os.path.join(os.path.dirname(__file__), "jobs.js"), *map(str, ports)],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "NODE_PATH": NODE_MODULES},
+            preexec_fn=end_with_parent) as process:
+        try:
+            yield run
+        finally:
+            process.kill()
