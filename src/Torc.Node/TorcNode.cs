@@ -1,3 +1,5 @@
+using Torc.Node.Replication.Rows;
+
 // One Torc node without sockets, files, clocks or threads. Torc.Server runs it in a process, and the simulator runs the
 // same code in virtual time.
 //
@@ -134,6 +136,8 @@ public sealed class TorcNode
 
     /// <summary>Handles pub/sub, keyspace notifications and client-side caching.</summary>
     public Broker Broker { get; }
+
+    internal WatchedWrites WatchedWrites { get; } = new();
 
     public NodeHotKeys HotKeys { get; }
 

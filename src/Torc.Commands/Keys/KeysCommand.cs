@@ -15,6 +15,7 @@ internal static class KeysCommand
         new()
         {
             Name = "keys", Arity = 2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
+            Reconcile = UncommittedKeys.List,
             Check = static (request, reply) => GlobPattern.Check(request.Arguments[1], reply),
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceDangerous,
             Tips = CommandTips.AllShardsAnyOrder,

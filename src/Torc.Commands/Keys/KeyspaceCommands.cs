@@ -20,6 +20,7 @@ internal static class KeyspaceCommands
         new()
         {
             Name = "dbsize", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Size(),
+            Reconcile = UncommittedKeys.Count,
             Flags = CommandFlags.ReadOnly | CommandFlags.Fast, Categories = CategoryNames.KeyspaceRead, Group = "server",
             Tips = CommandTips.SumOfShards,
             Since = "1.0.0", Complexity = "O(P) for P partitions",
@@ -28,9 +29,9 @@ internal static class KeyspaceCommands
                 + "yet." + OnClusterPort,
         },
         Flush("flushdb", "Empties the current database across the whole cluster.")
-            with { Traits = CommandTraits.Audited },
+            with { Traits = CommandTraits.Audited, Reconcile = UncommittedKeys.FlushDatabase },
         Flush("flushall", "Empties every database across the whole cluster.")
-            with { Traits = CommandTraits.Audited },
+            with { Traits = CommandTraits.Audited, Reconcile = UncommittedKeys.FlushAll },
     ];
 
     private static CommandSpec Flush(string name, string summary) => new()

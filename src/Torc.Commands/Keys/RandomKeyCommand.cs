@@ -17,6 +17,7 @@ internal static class RandomKeyCommand
         new()
         {
             Name = "randomkey", Arity = 1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
+            Reconcile = UncommittedKeys.Pick,
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow,
             Tips = CommandTips.OfOneShard,
             Since = "1.0.0",
@@ -55,17 +56,19 @@ internal static class RandomKeyCommand
             var reader = new ReplyReader(reply);
             int keys = reader.ArrayHeader() - 1;
             ulong end = reader.BulkNumber();
-            if (keys > 0)
-                Answer(context, ref reader, keys);
-            else
+            List<byte[]> candidates = [];
+            for (; keys > 0; keys--)
+            {
+                ReadOnlySpan<byte> key = reader.Bulk();
+                if (!UncommittedKeys.IsDeleted(context.Enclosing, context.Call.Keyspace, key))
+                    candidates.Add(key.ToArray());
+            }
+            if (candidates.Count == 0)
+            {
                 GoOn(context, end);
-        }
-
-        private static void Answer(PlanContext context, scoped ref ReplyReader reader, int keys)
-        {
-            for (int skipped = context.Session.Random.Below(keys); skipped > 0; skipped--)
-                reader.Bulk();
-            context.Reply.Bulk(reader.Bulk());
+                return;
+            }
+            context.Reply.Bulk(candidates[context.Session.Random.Below(candidates.Count)]);
             context.Finish();
         }
 

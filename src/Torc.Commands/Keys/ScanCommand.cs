@@ -26,6 +26,7 @@ internal static class ScanCommand
         new()
         {
             Name = "scan", Arity = -2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = CheckOptions,
+            Reconcile = UncommittedKeys.Scan,
             Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow,
             Tips = CommandTips.Cursor,
             Since = "2.8.0", Syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type]",

@@ -53,7 +53,8 @@ internal static class ScriptCommands
                         + "node.") with { Tips = CommandTips.TrueOnAllShards },
                 Sub("flush", -2, static () => new FlushPlan(), "[ASYNC | SYNC]",
                     "Unloads the stored scripts for all nodes. Another node that has run a script may keep it cached "
-                        + "until that node restarts.") with { Tips = CommandTips.AllNodesSucceed },
+                        + "until that node restarts.")
+                    with { Tips = CommandTips.AllNodesSucceed, Traits = CommandTraits.SplitsTransaction },
                 OfNode("kill", 2, OnKill, "",
                     "Aborts the scripts that are running on this node, and discards their writes.") with { Tips = CommandTips.OneShardSucceeds },
                 OfNode("debug", 3, OnDebug, "<YES | SYNC | NO>",

@@ -164,7 +164,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
                 return TransactionOutcome.Waits;
             default:
                 _issuedBeforeBeside = _context.Issued;
-                _beside = new DatabaseWideCommand(_context, _run!.Request);
+                _beside = new DatabaseWideCommand(_context, _run!.Request, _unit);
                 return _beside.IsDone ? EndBeside() : TransactionOutcome.Waits;
         }
     }
@@ -241,13 +241,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         return Handle(Resume(answer));
     }
 
-    private ScriptWait Resume(byte[] answer)
-    {
-        Request request = _run!.Request;
-        if (request.Spec.Name is "flushall" or "flushdb" && !ReplyReader.IsError(answer))
-            _unit!.Flush(request.Spec.Name == "flushdb" ? request.Keyspace : null);
-        return _run.Resume(_commands, answer, _context.Reply);
-    }
+    private ScriptWait Resume(byte[] answer) => _run!.Resume(_commands, answer, _context.Reply);
 
     private void CountRunning(bool isRunning)
     {

@@ -87,7 +87,7 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>The command that it waits for was answered.</summary>
     public ScriptWait Resume(TransactionExecutor commands, ReadOnlySpan<byte> answer, ByteWriter reply)
     {
-        _step = Lua.Resume(UncommittedKeys.PutInto(commands.Transaction, Request, answer));
+        _step = Lua.Resume(commands.Reconcile(Request, answer));
         return GoOn(commands, reply);
     }
 
@@ -143,7 +143,7 @@ internal sealed class ScriptRun : IDisposable
         long bytesBefore = commands.BytesWorkedOn;
         commands.Show(Request, isOfScript: true);
         if (Request.Kind == CommandKind.Broker && Request.Spec.IsForReplicas)
-            Publish(commands);
+            _reply.Integer(commands.Publish(Request));
         else if (Request.Kind == CommandKind.Broker || TransactionExecutor.IsDatabaseWide(Request))
             return false;
         else
@@ -154,13 +154,6 @@ internal sealed class ScriptRun : IDisposable
 
     /// <summary>A run that only shows which keys there are has shown enough.</summary>
     private static ScriptWait Pause(TransactionExecutor commands) => commands.IsIncomplete ? ScriptWait.None : ScriptWait.Turn;
-
-    /// <summary>The message leaves when the script's changes are made. How many get it is not known before.</summary>
-    private void Publish(TransactionExecutor commands)
-    {
-        commands.Publish(Request);
-        _reply.Integer(0);
-    }
 
     private void CountError()
     {

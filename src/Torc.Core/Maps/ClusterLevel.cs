@@ -86,5 +86,8 @@ public static class ClusterLevel
     /// <summary>From this level on a commit record makes a transaction atomic across partitions.</summary>
     public const byte AtomicCommits = 7;
 
+    /// <summary>From this level on WATCH and key locks learn when a missing key was last written.</summary>
+    public const byte Absences = 7;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
+using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -70,6 +71,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     /// <summary>The command is a unit by itself: no other one looks at what it writes before that is stored.</summary>
     internal bool IsOwnTransaction { get; init; }
+
+    /// <summary>The transaction that waits for this <see cref="DatabaseWideCommand"/>, if any.</summary>
+    internal Transaction? Enclosing { get; init; }
 
     public Session Session { get; } = session;
 

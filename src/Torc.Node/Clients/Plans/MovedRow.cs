@@ -50,9 +50,9 @@ internal sealed class MovedRow
     /// <summary>Asks for a row to move. Never below a quorum: what is moved must be what was acknowledged. A long one comes as a stub where its parts can follow (<see cref="TransactionChunks"/>).</summary>
     public static void Ask(PlanContext context, ReadOnlySpan<byte> key) => Ask(context, key, Levels.AtLeastQuorum(context.Call.ReadLevel), takesStub: context.IsOwnTransaction);
 
-    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, string command = InternalCommands.Row, bool takesStub = false)
+    public static void Ask(PlanContext context, ReadOnlySpan<byte> key, ConsistencyLevel level, bool takesStub = false)
     {
-        Request request = context.NewRequest(command);
+        Request request = context.NewRequest(InternalCommands.Row);
         request.Arguments.Add(key);
         if (takesStub)
             NumberArgument.Add(request.Arguments, (ulong)context.Session.Node.ShortCommandBytes);

@@ -98,6 +98,7 @@ public sealed class Broker
         while (_entries.TryPeek(out Entry first) && (Now.MonotonicMicros >= first.DeadlineMicros || _hasTooManyEarly || _announcements.IsAcknowledged(first.Number, _node.View)))
             Confirm(_entries.Dequeue());
         _hasTooManyEarly = false;
+        _topics.Receivers.EndTurn(_topics.Of(TopicKind.Pattern));
     }
 
     /// <summary>A request of this node's own client.</summary>
@@ -251,7 +252,7 @@ public sealed class Broker
         _topics.Match(kind, channel, _matches);
         int receivers = 0;
         foreach (Topic topic in _matches)
-            receivers += topic.Subscribers.Count + topic.RemoteCount;
+            receivers += topic.ReceiverCount;
         BeginReply().Integer(receivers);
         EndReply(request);
         FanOut(kind, channel, payload);
@@ -273,6 +274,7 @@ public sealed class Broker
         if (!topic.Subscribers.Remove(subscriber))
             return;
         subscriber.Remove(topic);
+        _topics.Receivers.OnChanged(topic);
         if (topic.Subscribers.Count == 0)
             _wantedHere[(int)topic.Kind]--;
         _announcements.Note(topic);
@@ -316,6 +318,7 @@ public sealed class Broker
             {
                 _wantedHere[(int)kind] += topic.Subscribers.Count == 1 ? 1 : 0;
                 subscriber.Add(topic);
+                _topics.Receivers.OnChanged(topic);
             }
             Confirmations.Joined(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);
         }
@@ -408,6 +411,7 @@ public sealed class Broker
         {
             Topic topic = _topics.Of(kind).FindOrAdd(name);
             topic.SetRemoteCount(from, subscribers);
+            _topics.Receivers.OnChanged(topic);
             _topics.RemoveIfUnused(topic);
         }
         _notifications.OnInterest();

@@ -47,6 +47,9 @@ internal sealed class Topic(TopicKind kind, byte[] name)
         }
     }
 
+    /// <summary>The subscribers on all nodes that PUBLISH counts.</summary>
+    public int ReceiverCount => Subscribers.Count + RemoteCount;
+
     public bool IsUnused => LocalCount == 0 && _remoteSubscribers.Count == 0 && !IsDirty;
 
     public bool IsWantedBy(ushort node) => _remoteSubscribers.Exists(entry => entry.Node == node);

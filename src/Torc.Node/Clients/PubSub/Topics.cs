@@ -13,6 +13,8 @@ internal sealed class Topics(ulong seed)
 
     public IEnumerable<Topic> All => _tables.SelectMany(static table => table.All);
 
+    public ReceiverCounts Receivers { get; } = new(seed);
+
     public TopicTable Of(TopicKind kind) => _tables[(int)kind];
 
     public void RemoveIfUnused(Topic topic) => Of(topic.Kind).RemoveIfUnused(topic);
@@ -38,6 +40,7 @@ internal sealed class Topics(ulong seed)
         foreach (Topic topic in All.Where(topic => topic.IsWantedBy(node)).ToArray())
         {
             topic.SetRemoteCount(node, 0);
+            Receivers.OnChanged(topic);
             RemoveIfUnused(topic);
         }
     }

@@ -13,11 +13,11 @@ internal sealed class DatabaseWideCommand : IPlanParts, IDisposable
     private readonly PlanContext _plan;
     private readonly int _first;
 
-    public DatabaseWideCommand(PlanContext outer, Request command)
+    public DatabaseWideCommand(PlanContext outer, Request command, Transaction? transaction)
     {
         _outer = outer;
         _first = outer.Issued;
-        _plan = new PlanContext(outer.Session, command, command.Spec.MakePlan!(), this);
+        _plan = new PlanContext(outer.Session, command, command.Spec.MakePlan!(), this) { Enclosing = transaction };
         _plan.Plan.Start(_plan);
     }
 

@@ -7,21 +7,45 @@ using Torc.Protocols.Resp;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Runs the commands that MULTI has queued as a <see cref="Transaction"/>. SELECT, which changes what key names refer
-/// to, and database-wide commands such as DBSIZE split the queue: each runs between two separate transactions.
+/// Runs the commands that MULTI has queued as one <see cref="Transaction"/>. Database-wide commands at the end of the
+/// queue run after the commit, so that no locks are held for them. A database-wide change such as FLUSHDB cannot be
+/// part of a transaction, so it splits the queue and runs between two transactions.
 /// </summary>
 internal sealed class ExecPlan : CommandPlan, ITransactionBody
 {
+    private enum Phase
+    {
+        /// <summary>Between two transactions or commands.</summary>
+        Idle,
+
+        /// <summary>A database-wide command runs outside any transaction.</summary>
+        Alone,
+
+        /// <summary>The replies that are needed before the transaction begins are being collected.</summary>
+        Preparing,
+
+        InTransaction,
+    }
+
     private MultiQueue _queued = null!;
     private List<WatchedKey> _watched = [];
     private PlanContext _context = null!;
+    private Phase _phase;
     private Transaction? _current;
-    private DatabaseWideCommand? _databaseWide; // the command that runs between two units
+    private TransactionExecutor _executor = null!;
+    private ExternalCommands? _external;
+    private ISuspendedScript? _script;
+    private Dictionary<int, byte[]>? _preparedReplies; // by position in the queue
     private Dictionary<int, int>? _published; // requests to the broker, and where their replies belong
     private SortedDictionary<(int At, int Part), byte[]>? _answers; // several may belong to one place
-    private int _next, _end, _start;
-    private int _afterDatabaseWide; // what was issued before was for a command that has finished
+    private int _next, _end; // the current transaction's range of the queue
+    private int _position; // the command in that range that is being prepared or run
+    private int _start; // of the current transaction's replies
+    private int _seed; // for scripts, the same in all runs
+    private byte _keyspace; // selected by the commands that are prepared so far
     private bool _isAborted;
+
+    private ExternalCommands External => _external ??= new ExternalCommands(_context);
 
     public override void Start(PlanContext context)
     {
@@ -33,6 +57,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         }
         _queued = transaction;
+        _seed = (int)session.Now.MonotonicMicros;
         session.MultiQueue = null;
         bool hasWatchFailed = session.Watched.HasFailed;
         (_watched, session.Watched.Keys) = (session.Watched.Keys, _watched);
@@ -60,43 +85,38 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             Advance();
             return;
         }
-        if (part < _afterDatabaseWide)
-            return;
-        if (_databaseWide is null)
+        if (_external is { IsWaiting: true })
+        {
+            _external.OnReply(part, reply);
+            if (!_external.IsWaiting)
+                OnExternalDone();
+        }
+        else if (_external is null || part >= _external.EndPart)
         {
             _current?.OnReply(part, reply);
-            return;
         }
-        _databaseWide.OnReply(part, reply);
-        EndDatabaseWideIfDone();
     }
 
     public override void OnClosed(PlanContext context)
     {
         _current?.Close();
-        _databaseWide?.Close();
+        _external?.Close();
+        _watched.ForEach(static key => key.Release()); // a shard may still be reading the list
+        if (!context.IsShared)
+            EndScript();
     }
 
     TransactionOutcome ITransactionBody.Run(Transaction unit)
     {
         _isAborted = false;
         foreach (WatchedKey watched in _watched)
-            _isAborted |= unit.Find(watched.Keyspace, watched.Key).Version != (watched.Row?.Version ?? Version.None);
+            _isAborted |= unit.Find(watched.Keyspace, watched.Key).HasChangedSince(watched);
         if (_isAborted && !unit.IsIncomplete)
             return TransactionOutcome.Done;
         _context.Reply.Truncate(_start);
-        var commands = new TransactionExecutor(unit);
-        for (int i = _next; i < _end; i++)
-        {
-            Request request = Prepare(i);
-            commands.Show(request);
-            if (!MayRun(request))
-                continue;
-            commands.Run(request, _context.Reply);
-            if (commands.NeedsSession)
-                return TransactionOutcome.Waits;
-        }
-        return TransactionOutcome.Done;
+        _executor = new TransactionExecutor(unit);
+        _external?.Rewind();
+        return RunFrom(_next);
     }
 
     void ITransactionBody.OnDone(Transaction unit)
@@ -108,12 +128,9 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             Finish();
             return;
         }
-        _next = _end;
-        _watched.Clear();
         foreach ((Request message, int at) in unit.Messages)
             (_published ??= []).Add(_context.SendToBroker(message), at);
-        _current = null;
-        Advance();
+        EndTransaction();
     }
 
     void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error)
@@ -124,94 +141,235 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         }
         _context.Reply.Truncate(_start);
-        for (; _next < _end; _next++)
-            _context.Reply.Error(error);
-        _current = null;
-        Advance();
+        for (int i = _next; i < _end; i++)
+        {
+            if (!TryWritePreparedReply(i))
+                _context.Reply.Error(error);
+        }
+        EndTransaction();
     }
 
-    /// <summary>The next commands.</summary>
     private void Advance()
     {
-        while (!_context.Finished && _databaseWide is null && _current is null && _published is null or { Count: 0 })
+        while (!_context.Finished && _phase == Phase.Idle && _published is null or { Count: 0 })
         {
-            IReadOnlyList<Request> commands = _queued.Commands;
-            if (_next == commands.Count && _watched.Count == 0)
+            if (_next == _queued.Commands.Count && _watched.Count == 0)
             {
                 PutAnswers();
                 Finish();
                 return;
             }
             _start = _context.Reply.Length;
-            _end = _next;
+            _keyspace = _context.Session.Keyspace;
+            _external?.Clear();
             _context.RefreshMapping(); // SWAPDB may stand between two units, or between WATCH and EXEC
-            while (_end < commands.Count && !SplitsTransaction(commands[_end]))
-                _end++;
+            _end = _queued.EndOfTransaction(_next);
             if (_end > _next || _watched.Count > 0)
             {
-                BeginTransaction();
+                PrepareFrom(_next);
                 return;
             }
-            RunAlone(Prepare(_next));
+            RunAlone(Bind(_next++));
         }
     }
 
-    private void BeginTransaction()
+    private void OnExternalDone()
     {
+        switch (_phase)
+        {
+            case Phase.Alone:
+                RunExternalAlone(_queued.Commands[_next - 1]);
+                Advance();
+                break;
+            case Phase.Preparing:
+                PrepareFrom(_position);
+                break;
+            default:
+                _current!.Continue(TryRunExternal() ? RunFrom(_position + 1) : TransactionOutcome.Waits);
+                break;
+        }
+    }
+
+    /// <summary>Gives each command its database, and begins the transaction.</summary>
+    private void PrepareFrom(int first)
+    {
+        _phase = Phase.Preparing;
+        for (_position = first; _position < _end; _position++)
+        {
+            Request request = Bind(_position);
+            if (RunsBeforeLocking(request) && !TryPrepareReply(request))
+                return;
+        }
+        _phase = Phase.InTransaction;
+        _external?.Clear();
         _current = new Transaction(_context, this);
         foreach (WatchedKey watched in _watched)
             _current.Add(watched.Keyspace, watched.Key);
         for (int i = _next; i < _end; i++)
         {
-            Request request = Prepare(i);
+            Request request = _queued.Commands[i];
             foreach (int place in request.Spec.Keys.Of(request.Arguments))
                 _current.Add(request.Keyspace, request.Arguments[place]);
         }
         _current.Begin();
     }
 
-    private void RunAlone(Request request)
+    /// <summary>SELECT decides which keys are locked, and a query such as FT.SEARCH may wait for locked keys.</summary>
+    private static bool RunsBeforeLocking(Request request) =>
+        request.Spec.Has(CommandTraits.SelectsDatabase)
+        || (TransactionExecutor.IsDatabaseWide(request) && request.Spec.Has(CommandFlags.ReadOnly)
+            && request.Spec.Has(CommandFlags.NoScript));
+
+    private bool TryPrepareReply(Request request)
     {
-        _next++;
-        Show(request);
-        if (!MayRun(request))
-            return;
-        if (request.Kind == CommandKind.Session)
+        using var reply = new ByteWriter();
+        if (MayRun(request, reply))
         {
-            request.Spec.OnSession!(new SessionContext(_context.Session, request, _context.Session.Now, _context.Reply));
-            return;
+            if (request.Kind == CommandKind.Session)
+                _keyspace = RunOnSession(request, reply);
+            else if (External.TryRun(request, transaction: null, out ExternalReply answer))
+                reply.Write(answer.Bytes);
+            else
+                return false;
         }
-        _databaseWide = new DatabaseWideCommand(_context, request);
-        EndDatabaseWideIfDone();
+        (_preparedReplies ??= [])[_position] = reply.Written.ToArray();
+        return true;
     }
 
-    /// <summary>False: the error is its answer.</summary>
-    private bool MayRun(Request request)
+    private bool TryWritePreparedReply(int position)
     {
-        if (_context.Session.Login.Reauthorize(request, isOfExec: true) is not { } error)
-            return request.Spec.Check is null || request.Spec.Check(request, _context.Reply);
-        _context.Reply.Error(error);
-        return false;
+        if (_preparedReplies?.GetValueOrDefault(position) is not { } reply)
+            return false;
+        _context.Reply.Write(reply);
+        return true;
     }
 
-    private void EndDatabaseWideIfDone()
+    private TransactionOutcome RunFrom(int first)
     {
-        if (!_databaseWide!.IsDone)
-            return;
-        _context.Reply.Write(_databaseWide.Reply);
-        _databaseWide.Dispose();
-        (_databaseWide, _afterDatabaseWide) = (null, _context.Issued);
+        for (_position = first; _position < _end; _position++)
+        {
+            Request request = _queued.Commands[_position];
+            request.Protocol = _context.Session.Protocol; // HELLO may have changed it
+            _executor.Show(request);
+            if (TryWritePreparedReply(_position) || !MayRun(request, _context.Reply))
+                continue;
+            if (!TryRun(request) || _executor.NeedsSession)
+                return TransactionOutcome.Waits;
+        }
+        return TransactionOutcome.Done;
+    }
+
+    /// <summary>Returns false if the command has to wait.</summary>
+    private bool TryRun(Request request)
+    {
+        if (request.Spec.Script is { } script)
+        {
+            _script = script.RunInTransaction(_executor, request, _seed + _position, _context.Reply);
+            return _script is null || TryRunExternal();
+        }
+        if (TransactionExecutor.IsDatabaseWide(request))
+            return _executor.IsIncomplete || TryRunExternal();
+        if (request.Kind == CommandKind.Session && !_executor.IsInTurn)
+            RunOnSession(request, _context.Reply);
+        else
+            _executor.Run(request, _context.Reply);
+        return true;
+    }
+
+    /// <summary>Continues the database-wide command or the suspended script at the current position.</summary>
+    private bool TryRunExternal()
+    {
+        if (_executor.IsInTurn)
+        {
+            EndScript(); // a turn cannot wait, so the transaction starts again with locks
+            return false;
+        }
+        do
+        {
+            Request request = _script?.Command ?? _queued.Commands[_position];
+            if (request.Spec.IsWrite)
+                Unwatch(); // a flush cannot be undone, so a later run must not abort because of it
+            if (!External.TryRun(request, _current, out ExternalReply answer))
+                return false;
+            if (_script is null)
+                _context.Reply.Write(_executor.Reconcile(request, answer.Bytes));
+            else if (_script.Resume(answer, _context.Reply))
+                EndScript();
+        }
+        while (_script is not null);
+        return true;
+    }
+
+    private void EndScript()
+    {
+        _script?.Dispose();
+        _script = null;
+    }
+
+    private void EndTransaction()
+    {
+        Unwatch();
+        _context.Session.Keyspace = _keyspace;
+        _next = _end;
+        _current = null;
+        _phase = Phase.Idle;
         Advance();
     }
 
-    private static bool SplitsTransaction(Request request) =>
-        request.Spec.Has(CommandTraits.SelectsDatabase) || TransactionExecutor.IsDatabaseWide(request);
-
-    /// <summary>It runs as the connection is now.</summary>
-    private Request Prepare(int command)
+    private void Unwatch()
     {
-        Request request = _queued.Commands[command];
-        request.Keyspace = _context.Session.Keyspace;
+        _watched.ForEach(static key => key.Release());
+        _watched.Clear();
+    }
+
+    private void RunAlone(Request request)
+    {
+        Show(request);
+        if (!MayRun(request, _context.Reply))
+            return;
+        if (request.Kind == CommandKind.Session)
+            _context.Session.Keyspace = RunOnSession(request, _context.Reply);
+        else
+            RunExternalAlone(request);
+    }
+
+    private void RunExternalAlone(Request request)
+    {
+        _phase = Phase.Alone;
+        if (!External.TryRun(request, transaction: null, out ExternalReply answer))
+            return;
+        _context.Reply.Write(answer.Bytes);
+        _phase = Phase.Idle;
+    }
+
+    /// <summary>
+    /// Returns the database that the command leaves selected. The connection keeps its own, because EXEC may abort.
+    /// </summary>
+    private byte RunOnSession(Request request, ByteWriter reply)
+    {
+        Session session = _context.Session;
+        byte before = session.Keyspace;
+        session.Keyspace = request.Keyspace;
+        request.Spec.OnSession!(new SessionContext(session, request, session.Now, reply));
+        byte after = session.Keyspace;
+        session.Keyspace = before;
+        return after;
+    }
+
+    /// <summary>If this returns false, it has written the error.</summary>
+    private bool MayRun(Request request, ByteWriter reply)
+    {
+        if (_context.Session.Login.Reauthorize(request, isOfExec: true) is not { } error)
+            return request.Spec.Check is null || request.Spec.Check(request, reply);
+        reply.Error(error);
+        return false;
+    }
+
+    /// <summary>A command uses the database and protocol that the commands before it have selected.</summary>
+    private Request Bind(int position)
+    {
+        Request request = _queued.Commands[position];
+        request.Keyspace = _keyspace;
         request.Protocol = _context.Session.Protocol;
         return request;
     }
@@ -248,6 +406,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     private void Finish()
     {
+        Unwatch();
         Show(_context.Call);
         _queued?.End();
         _context.Finish();

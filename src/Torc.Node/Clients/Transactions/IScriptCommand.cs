@@ -9,6 +9,9 @@ internal interface IScriptCommand
     /// <summary>Returns false only if this node knows that the script changes nothing.</summary>
     bool MayWrite(Session session, Request call);
 
-    /// <summary>Runs the script between MULTI and EXEC, on the transaction's rows, and appends the reply.</summary>
-    void RunInTransaction(TransactionExecutor commands, Request call, ByteWriter reply);
+    /// <summary>
+    /// Runs the script between MULTI and EXEC, on the transaction's rows. Returns null if it has ended and has appended
+    /// its reply.
+    /// </summary>
+    ISuspendedScript? RunInTransaction(TransactionExecutor commands, Request call, int seed, ByteWriter reply);
 }

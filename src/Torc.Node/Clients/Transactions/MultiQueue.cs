@@ -9,6 +9,7 @@ internal sealed class MultiQueue(Session session)
 {
     private readonly List<Request> _commands = [];
     private long _bytes;
+    private int _split; // where the last search for the end of a transaction stopped
 
     public IReadOnlyList<Request> Commands => _commands;
 
@@ -59,6 +60,29 @@ internal sealed class MultiQueue(Session session)
         _commands.Add(copy);
         reply.SimpleString("QUEUED"u8);
     }
+
+    /// <summary>
+    /// Returns the end of the transaction that starts at a position, or that position if its command runs alone.
+    /// Each call must start at or after the previous result.
+    /// </summary>
+    public int EndOfTransaction(int start)
+    {
+        int end = start;
+        for (_split = Math.Max(_split, start); _split < _commands.Count; _split++)
+        {
+            Request request = _commands[_split];
+            if (SplitsTransaction(request))
+                break;
+            if (!TransactionExecutor.IsDatabaseWide(request) && !request.Spec.Has(CommandTraits.SelectsDatabase))
+                end = _split + 1;
+        }
+        return end;
+    }
+
+    private static bool SplitsTransaction(Request request) =>
+        TransactionExecutor.IsDatabaseWide(request)
+        && (request.Spec.IsWrite || request.Spec.Has(CommandFlags.Admin)
+            || request.Spec.Has(CommandTraits.SplitsTransaction));
 
     public void End()
     {

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
@@ -24,7 +25,7 @@ internal static class TransactionCommands
         },
         new()
         {
-            Name = "exec", Arity = 1, Kind = CommandKind.Plan, Flags = Flags | CommandFlags.SkipSlowLog, Categories = Slow, Group = "transactions", Since = "1.2.0", Level = Torc.Core.Maps.ClusterLevel.Collections,
+            Name = "exec", Arity = 1, Kind = CommandKind.Plan, Flags = Flags | CommandFlags.SkipSlowLog, Categories = Slow, Group = "transactions", Since = "1.2.0", Level = ClusterLevel.Collections,
             Traits = CommandTraits.NotQueued | CommandTraits.RunsTransaction,
             MakePlan = static () => new ExecPlan(), Complexity = "The sum of the costs of the queued commands",
             Summary = "Runs the queued commands as one transaction. The keys may be on any nodes, and other clients "
@@ -42,11 +43,11 @@ internal static class TransactionCommands
         {
             Name = "watch", Arity = -2, Kind = CommandKind.Plan, Flags = Quick, Keys = KeyPositions.All, KeyUses = ["RO"], Categories = Fast, Group = "transactions", Since = "2.2.0",
             Traits = CommandTraits.NotQueued,
-            Level = Torc.Core.Maps.ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]",
+            Level = ClusterLevel.Collections, MakePlan = static () => new WatchPlan(), Syntax = "key [key ...]",
             Complexity = "O(N) for N keys",
-            Summary = "Makes the next EXEC abort if another client changes one of the keys first. A missing key that "
-                + "is created and deleted again counts as unchanged. A connection can watch up to 99,999 keys. If "
-                + "WATCH fails, the next EXEC aborts.",
+            Summary = "Makes the next EXEC abort if another client changes one of the keys first, even if the key is "
+                + "created and deleted again. A connection can watch up to 99,999 keys. If WATCH fails, the next EXEC "
+                + "aborts.",
         },
         new()
         {
@@ -92,11 +93,11 @@ internal static class TransactionCommands
         context.Reply.Ok();
     }
 
-    /// <summary>All keys are watched, or none: with an error.</summary>
+    /// <summary>Reads the version of each key. If a read fails, the next EXEC aborts.</summary>
     private sealed class WatchPlan : PartsPlan
     {
-        private readonly List<WatchedKey> _found = [];
         private readonly List<byte[]> _newKeys = [];
+        private readonly List<WatchedKey> _issued = [];
         private bool _hadFailed;
 
         public override void Start(PlanContext context)
@@ -137,15 +138,24 @@ internal static class TransactionCommands
             }
         }
 
-        protected override void Issue(PlanContext context, int part) =>
-            MovedRow.Ask(context, _newKeys[part], Levels.AtLeastQuorum(context.Call.ReadLevel), InternalCommands.Head);
+        protected override void Issue(PlanContext context, int part)
+        {
+            var watched = new WatchedKey(context, _newKeys[part]);
+            _issued.Add(watched);
+            context.Session.Watched.Keys.Add(watched);
+            Request request = context.NewRequest(InternalCommands.Head);
+            request.ReadLevel = Levels.AtLeastQuorum(context.Call.ReadLevel);
+            request.Arguments.Add(watched.Key);
+            if (context.Session.View.Map!.Level >= ClusterLevel.Absences)
+                request.Arguments.Add("absence"u8);
+            context.Issue(request);
+        }
 
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) =>
-            _found.Add(new WatchedKey(context.Call.Keyspace, _newKeys[part], MovedRow.From(reply)));
+            _issued[part].OnRead(reply);
 
         protected override void OnAllDone(PlanContext context)
         {
-            context.Session.Watched.Keys.AddRange(_found);
             context.Session.Watched.HasFailed = _hadFailed;
             context.Reply.Ok();
             context.Finish();

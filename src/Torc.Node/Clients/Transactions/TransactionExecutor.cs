@@ -52,9 +52,6 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
             case CommandKind.Broker:
                 unit.Publish(request, reply.Length);
                 break;
-            case CommandKind.Plan when request.Spec.Script is { } script:
-                script.RunInTransaction(this, request, reply);
-                break;
             case CommandKind.Plan:
                 RunPlan(request, reply);
                 break;
@@ -68,8 +65,12 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
     /// <summary>Whether a command is about all keys (DBSIZE, SCAN, FLUSHALL): no unit can hold them.</summary>
     public static bool IsDatabaseWide(Request request) => request.Kind == CommandKind.Plan && request.Spec.Keys.IsNone;
 
-    /// <summary>A message whose reply nobody waits for.</summary>
-    public void Publish(Request request) => unit.Publish(request, at: -1);
+    /// <summary>Publishes a message after the commit, and returns the number of receivers that it has now.</summary>
+    public int Publish(Request request)
+    {
+        unit.Publish(request, at: -1);
+        return Session.Node.Broker.Topics.Receivers.Of(request.Spec.Channels!.Value.Kind, request.Arguments[1]);
+    }
 
     /// <summary>Lets MONITOR show a command that is about to run. Like all that a unit tells, it is told when the run counts.</summary>
     public void Show(Request request, bool isOfScript = false)
@@ -77,6 +78,12 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
         if (Session.Node.Broker.Monitors.AreThere)
             MonitorLine.Write(unit.Events, Session, request, isOfScript);
     }
+
+    /// <summary>Takes the reply to a command that ran outside the transaction, and returns the reply to show.</summary>
+    public ReadOnlySpan<byte> Reconcile(Request request, ReadOnlySpan<byte> reply) =>
+        request.Spec.Reconcile is { } reconcile && !ReplyReader.IsError(reply)
+            ? reconcile(unit, request, reply)
+            : reply;
 
     public void Take(Request part) => _parts.Enqueue(part);
 

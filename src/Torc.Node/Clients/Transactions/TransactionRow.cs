@@ -4,6 +4,7 @@ using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
@@ -35,6 +36,7 @@ internal sealed class TransactionRow : ITurnRow
     private ItemAttributes _attributes;
     private bool _isAgreed, _isChanged;
     private bool _wasExpired; // when it was read
+    private Absence _absence; // if the key was missing then
     private int _readBytes;
     private LargeDraft? _draft;
     private LargeRow? _fetched; // a large row that came after all, for this unit alone
@@ -125,7 +127,6 @@ internal sealed class TransactionRow : ITurnRow
         _change = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isAgreed = reader.BulkNumber() != 0;
         IsLocked = true;
-        IsFlushed = false;
         Undo();
     }
 
@@ -148,8 +149,9 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>The row from the only copy of the key. Nobody changes that before the turn ends, and nothing is undone: it is read again. <see cref="EndDraft"/> has to follow.</summary>
-    public void Read(in RowView row, bool isLive, Version change)
+    public void Read(in RowView row, bool isLive, Version change, Absence absence)
     {
+        _absence = absence;
         Version = isLive ? row.MaxVersion : Version.None;
         _change = change;
         _bytes.Clear();
@@ -173,13 +175,17 @@ internal sealed class TransactionRow : ITurnRow
         (_draft, _isPatch) = (null, true);
     }
 
+    /// <summary>Whether the key was written after WATCH, also by an earlier transaction that shares this row.</summary>
+    public bool HasChangedSince(WatchedKey watched) =>
+        _isChanged || Version != watched.Version || (Version.IsNone && watched.MayHaveExisted(Place, _absence));
+
     /// <summary>The key is held no more.</summary>
     public void Drop() => IsLocked = false;
 
     /// <summary>Forgets what the unit has made of it.</summary>
     public void Undo()
     {
-        _isChanged = false;
+        _isChanged = IsFlushed = false;
         _isPatch = Remote is not null;
         Remote?.BeginRun();
         _bytes.Clear();
@@ -304,7 +310,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>What it held when it was read, and what it holds now; none: there is no such key.</summary>
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {
-        RowKind read = _deadlineMs == 0 || _deadlineMs > wallMs ? _kind : RowKind.None;
+        RowKind read = !IsFlushed && (_deadlineMs == 0 || _deadlineMs > wallMs) ? _kind : RowKind.None;
         return (read, IsRemote ? Remote!.Kind ?? read : ValueAt(wallMs).Kind);
     }
 
@@ -337,6 +343,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
         _wasExpired = value.IsExpired;
+        _absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
         _fetched = null;
         Remote = value.IsPatch ? new RemoteCommands(_readBytes) : null;
     }

@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -161,7 +162,8 @@ internal sealed class TransactionRows(PlanContext context)
                 return false;
             if (found.HasValue)
                 shard.Store.Cache.CountUse(key.Hash);
-            row.Read(found, found.IsLive(shard.Now.WallMs), shard.Clock.Stamp(shard.Now, found.MaxVersion));
+            var absence = Absence.Of(shard, row.Place, partition, found);
+            row.Read(found, found.IsLive(shard.Now.WallMs), shard.Clock.Stamp(shard.Now, found.MaxVersion), absence);
         }
         return true;
     }

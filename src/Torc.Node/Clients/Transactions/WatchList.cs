@@ -1,9 +1,4 @@
-using Torc.Node.Clients.Plans;
-
 namespace Torc.Node.Clients.Transactions;
-
-/// <summary>A key as WATCH found it.</summary>
-internal sealed record WatchedKey(byte Keyspace, byte[] Key, MovedRow? Row);
 
 /// <summary>The keys that a connection watches until its next EXEC, DISCARD, UNWATCH or RESET.</summary>
 internal sealed class WatchList
@@ -18,6 +13,7 @@ internal sealed class WatchList
 
     public void Clear()
     {
+        Keys.ForEach(static key => key.Release());
         Keys.Clear();
         HasFailed = false;
     }

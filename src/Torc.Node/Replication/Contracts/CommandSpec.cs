@@ -201,6 +201,11 @@ public sealed record CommandSpec
     /// <summary>Null unless the command runs a script or a function.</summary>
     internal IScriptCommand? Script { get; init; }
 
+    /// <summary>
+    /// For a database-wide command inside a transaction: combines the store's reply with the uncommitted rows.
+    /// </summary>
+    internal Func<Transaction, Request, ReadOnlySpan<byte>, ReadOnlySpan<byte>>? Reconcile { get; init; }
+
     public bool IsScript => Script is not null;
 
     /// <summary>What it waits for when there is nothing for it.</summary>

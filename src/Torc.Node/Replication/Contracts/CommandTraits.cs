@@ -36,7 +36,7 @@ internal enum CommandTraits
     /// <summary>Runs the queued commands of a transaction: EXEC.</summary>
     RunsTransaction = 1 << 8,
 
-    /// <summary>Changes the connection's database, which splits a transaction in two.</summary>
+    /// <summary>Changes the connection's database: SELECT.</summary>
     SelectsDatabase = 1 << 9,
 
     /// <summary>Uses no connection state, so a transaction can run it on a shard's thread: PING.</summary>
@@ -53,4 +53,7 @@ internal enum CommandTraits
 
     /// <summary>Decides itself whether its reply is sent: CLIENT REPLY.</summary>
     SetsReplyMode = 1 << 14,
+
+    /// <summary>Splits MULTI … EXEC as FLUSHDB does, although it has no write flag: SCRIPT FLUSH.</summary>
+    SplitsTransaction = 1 << 15,
 }

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using Torc.Core.Cells;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;
@@ -37,7 +38,10 @@ public static class InternalCommands
     /// <summary>Added to a kind in <see cref="Row"/> and <see cref="Put"/>: the value is a stub.</summary>
     public const int ManifestKind = 0x100;
 
-    /// <summary><c>torc.head key</c>: the same with an empty value, for WATCH.</summary>
+    /// <summary>
+    /// <c>torc.head key [absence]</c>: the same with an empty value, for WATCH. With the option, the reply for a
+    /// missing key is its <see cref="Absence"/> as a string.
+    /// </summary>
     public const string Head = "torc.head";
 
     /// <summary>
@@ -94,9 +98,9 @@ public static class InternalCommands
         },
         new()
         {
-            Name = Head, Arity = 2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+            Name = Head, Arity = -2, Kind = CommandKind.Read, Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
             Traits = CommandTraits.MetadataOnly,
-            Keys = KeyPositions.One, Summary = "The version of a row.", OnRead = OnRow,
+            Keys = KeyPositions.One, Summary = "The version of a row.", OnRead = OnHead,
         },
         new()
         {
@@ -162,6 +166,15 @@ public static class InternalCommands
         context.Reply.BulkInteger(context.Row.DeadlineMs);
         context.Reply.Bulk(Number(context.Row.MaxVersion.Stamp));
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));
+    }
+
+    private static void OnHead(in ReadContext context)
+    {
+        Request request = context.Request;
+        if (context.IsLive || request.Arguments.Count == 2)
+            OnRow(context);
+        else
+            context.Reply.Bulk(Absence.Of(context.Shard!, request.Keyspace, request.Partition, context.Row).Encode());
     }
 
     private static void OnRemove(ref WriteContext context)

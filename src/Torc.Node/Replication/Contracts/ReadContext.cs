@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;
@@ -36,6 +37,9 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// About how often the key was used lately; null unless keys are evicted by that. Told to the same commands.
     /// </summary>
     public int? Uses { readonly get; internal set; }
+
+    /// <summary>The shard that read the row. Null in transactions and coalesced reads.</summary>
+    internal Shard? Shard { get; init; }
 
     public readonly CommandBuffer Arguments => Request.Arguments;
 

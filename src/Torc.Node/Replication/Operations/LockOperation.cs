@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
@@ -265,6 +266,11 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         Request.ApplyPolicy(Map);
         bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayLend(this, row);
         LockedValue value = row.HasEnded(Shard.Now.WallMs) ? LockedValue.Expired : Value;
+        if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
+        {
+            byte[] absence = Absence.Of(Shard, Request.Keyspace, Request.Partition, row).Encode();
+            value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
+        }
         LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed);
         Shard.Replies.End(asked);
         RememberObserved();

@@ -46,6 +46,8 @@ internal sealed class LocalRows(
 
     public required RowObservers Observers { get; init; }
 
+    public required WatchedWrites Watched { get; init; }
+
     public SpaceReservations Reservations => reservations;
 
     /// <summary>The ID of the local client whose write is being stored, or 0.</summary>
@@ -380,7 +382,10 @@ internal sealed class LocalRows(
         Version newest = FlushWatermarks.IsWatermarkKey(key.Keyspace, key.Key) ? NewestIn(FlushWatermarks.KeyspaceOf(key.Key), key.Partition) : Version.None;
         MergeOutcome merge = RowMerge.Merge(current, delta, _merged, out Version max);
         if (merge == MergeOutcome.KeptLeft)
+        {
+            NotifyWatchers(key, delta.MaxVersion); // a flush may have overtaken the write
             return new ApplyResult(ApplyOutcome.Applied, RowMerge.Reflects(current, delta), Version.Max(newest, current.MaxVersion), false, null);
+        }
 
         if (merge == MergeOutcome.TookRight)
             return StoreMerged(key, place, counted, delta, isReflected: true, newest, outbox);
@@ -429,6 +434,7 @@ internal sealed class LocalRows(
     {
         _damaged.OnComplete(partition);
         Observers.OnComplete(partition);
+        Watched.OnInterrupted();
     }
 
     /// <summary>Decodes a record for a scan. If this returns false, call <see cref="OnUnreadable"/>.</summary>
@@ -505,6 +511,7 @@ internal sealed class LocalRows(
                 parted.OnReplaced(key);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
+            NotifyWatchers(key, row.MaxVersion);
             _damaged.OnStored(key);
             if (isOfUsers && !isTombstone)
                 store.Cache.CountUse(key.Hash);
@@ -514,6 +521,12 @@ internal sealed class LocalRows(
                 listener.OnStored(key.Key, Author, outbox);
         }
         return outcome;
+    }
+
+    private void NotifyWatchers(in RecordKey key, Version written)
+    {
+        if (Watched.Count > 0 && written != floors.Of(key.Keyspace, key.Partition).Version)
+            Watched.OnWritten(key, written);
     }
 
     private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row) => ApplyOutcomes.Of(store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isReplicated));

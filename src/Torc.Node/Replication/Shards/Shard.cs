@@ -112,6 +112,7 @@ public sealed class Shard
         Rows = new LocalRows(store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited, new ChunkedRows(this), new SpaceReservations(this))
         {
             Young = Tombstones.Young,
+            Watched = node.WatchedWrites,
             Observers = new([.. observers]),
         };
         Eviction = new ShardEviction(this);
@@ -626,6 +627,7 @@ public sealed class Shard
         RemoteWrites.OnPeerDown(node);
         Relays.OnPeerDown(node);
         InDoubt.OnPeerDown(node);
+        Rows.Watched.OnInterrupted();
         Operations.PeerDown(node, Pool);
     }
 

@@ -16,7 +16,9 @@ namespace Torc.Node.Replication.WriteBatches;
 /// </code>
 /// </remarks>
 /// <param name="kind">The value's type, or None if the key does not exist.</param>
-/// <param name="value">The entire value, or a <see cref="ValuePatch"/>.</param>
+/// <param name="value">
+/// The entire value, or a <see cref="ValuePatch"/>. The lock of a missing key returns its <see cref="Rows.Absence"/>.
+/// </param>
 /// <param name="deadlineMs">The key's expiry time, or 0.</param>
 /// <param name="patched">The version that the patch applies to, or none if the value is not a patch.</param>
 internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, Version patched = default)

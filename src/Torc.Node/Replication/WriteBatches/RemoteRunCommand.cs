@@ -50,7 +50,7 @@ internal static class RemoteRunCommand
             return;
         }
         TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
-        row.Read(held, isLive: true, Version.None);
+        row.Read(held, isLive: true, Version.None, absence: default);
         using var answer = new ByteWriter();
         Request command = FreeList<Request>.Rent();
         for (int at = FirstAt; at < arguments.Count; at++)

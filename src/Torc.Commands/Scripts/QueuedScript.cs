@@ -1,0 +1,57 @@
+using Torc.Node.Clients.Transactions;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Commands.Scripts;
+
+/// <summary>One run of a script between MULTI and EXEC. It is suspended only for commands such as KEYS.</summary>
+internal sealed class QueuedScript(TransactionExecutor commands, Request call, ScriptCall script, int seed)
+    : ISuspendedScript
+{
+    /// <summary>The script does not yield to other clients between slices, so their number is limited.</summary>
+    private const int SlicesMax = 100;
+
+    /// <summary>The steps of a script that calls a command often enough to avoid the machine's own pauses.</summary>
+    private const int StepsMax = 1_000_000_000;
+
+    private const string TooLong =
+        "Script exceeded the time limit for scripts inside a transaction, which script-time-max-ms cannot raise. Run "
+            + "it outside of MULTI.";
+
+    private readonly ScriptRun _run = new(commands.Session, call, script, seed)
+    {
+        StepsBetweenPausesMax = StepsMax / SlicesMax,
+    };
+
+    private int _slices;
+    private long _recordedBytes;
+
+    public Request Command => _run.Request;
+
+    /// <summary>Returns true if the script has ended.</summary>
+    public bool Start(ByteWriter reply) => RunSlices(_run.Start(commands, reply), reply);
+
+    public bool Resume(ExternalReply answer, ByteWriter reply)
+    {
+        _recordedBytes += answer.Bytes.Length;
+        for (int i = 0; i < Command.Arguments.Count; i++)
+            _recordedBytes += Command.Arguments[i].Length;
+        if (_recordedBytes > _run.Limits.MemoryBytesMax)
+        {
+            _run.Stop(_run.Limits.MemoryError, reply);
+            return true;
+        }
+        _run.Charge(answer.Requests, answer.Bytes.Length);
+        return RunSlices(_run.Resume(commands, answer.Bytes, reply), reply);
+    }
+
+    public void Dispose() => _run.Dispose();
+
+    private bool RunSlices(ScriptWait wait, ByteWriter reply)
+    {
+        for (; wait == ScriptWait.Turn && _slices < SlicesMax; _slices++)
+            wait = _run.Continue(commands, reply);
+        if (wait == ScriptWait.Turn)
+            _run.Stop(TooLong, reply);
+        return wait != ScriptWait.Command;
+    }
+}

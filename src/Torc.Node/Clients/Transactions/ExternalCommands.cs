@@ -1,0 +1,102 @@
+using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>The reply to an external command, and the number of requests that it took.</summary>
+internal readonly record struct ExternalReply(byte[] Bytes, int Requests);
+
+/// <summary>
+/// Runs the commands that a transaction's rows cannot answer, such as KEYS, FLUSHDB and PUBSUB, one at a time.
+/// A transaction may run several times, so the replies are recorded, and replayed for as long as a run sends the same
+/// commands. Otherwise a flush would be repeated, and a script that uses the keys it has listed might never settle.
+/// </summary>
+internal sealed class ExternalCommands(PlanContext context)
+{
+    private readonly List<(byte[] Command, ExternalReply Reply)> _recorded = [];
+    private byte[]? _awaited;
+    private DatabaseWideCommand? _plan; // null while the broker is asked
+    private int _position, _firstPart;
+
+    public bool IsWaiting => _awaited is not null;
+
+    /// <summary>Replies to earlier parts are late ones, for example to a SCAN that has already failed.</summary>
+    public int EndPart { get; private set; }
+
+    /// <summary>Another run begins.</summary>
+    public void Rewind() => _position = 0;
+
+    public void Clear()
+    {
+        _recorded.Clear();
+        _position = 0;
+    }
+
+    /// <summary>If this returns false, repeat the call once <see cref="IsWaiting"/> is false again.</summary>
+    public bool TryRun(Request request, Transaction? transaction, out ExternalReply reply)
+    {
+        byte[] command = Encode(request);
+        if (_position == _recorded.Count || !_recorded[_position].Command.AsSpan().SequenceEqual(command))
+        {
+            _recorded.RemoveRange(_position, _recorded.Count - _position);
+            _awaited = command;
+            Start(request, transaction);
+        }
+        reply = IsWaiting ? default : _recorded[_position++].Reply;
+        return !IsWaiting;
+    }
+
+    public void OnReply(int part, ReadOnlySpan<byte> reply)
+    {
+        if (part < _firstPart)
+            return;
+        if (_plan is null)
+        {
+            Record(reply);
+            return;
+        }
+        _plan.OnReply(part, reply);
+        if (_plan.IsDone)
+            Record(_plan.Reply);
+    }
+
+    public void Close() => _plan?.Close();
+
+    private void Start(Request request, Transaction? transaction)
+    {
+        _firstPart = context.Issued;
+        if (request.Kind == CommandKind.Broker)
+        {
+            Request copy = context.Session.RentRequest();
+            copy.Arguments.CopyFrom(request.Arguments);
+            copy.Spec = request.Spec;
+            copy.Kind = request.Kind;
+            copy.Protocol = request.Protocol;
+            context.SendToBroker(copy);
+            return;
+        }
+        _plan = new DatabaseWideCommand(context, request, transaction);
+        if (_plan.IsDone)
+            Record(_plan.Reply);
+    }
+
+    private void Record(ReadOnlySpan<byte> reply)
+    {
+        EndPart = context.Issued;
+        _recorded.Add((_awaited!, new ExternalReply(reply.ToArray(), EndPart - _firstPart)));
+        _awaited = null;
+        _plan?.Dispose();
+        _plan = null;
+    }
+
+    private static byte[] Encode(Request request)
+    {
+        using var bytes = new ByteWriter();
+        bytes.WriteByte(request.Keyspace);
+        bytes.WriteByte((byte)request.Protocol);
+        for (int i = 0; i < request.Arguments.Count; i++)
+            bytes.Bulk(request.Arguments[i]);
+        return bytes.Written.ToArray();
+    }
+}

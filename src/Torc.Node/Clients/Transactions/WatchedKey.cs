@@ -1,0 +1,100 @@
+using Torc.Core.Maps;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Rows;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>
+/// A key as WATCH found it. An existing key is compared by its version. A missing key may be created and deleted
+/// again, which shows in its tombstone (<see cref="Absence"/>) or in <see cref="WatchedWrites"/>. If the tombstone may
+/// have been erased and this node may have missed the write, the key counts as changed.
+/// </summary>
+internal sealed class WatchedKey
+{
+    /// <summary>A write's timestamp is at most this far behind the watcher's clock, beyond the allowed skew.</summary>
+    private const long TimestampLagMsMax = 60_000;
+
+    private readonly TorcNode _node;
+    private readonly byte _place;
+    private readonly int _partition, _interruptions;
+    private readonly ulong _gateKey, _epoch;
+    private readonly long _sinceMs;
+    private readonly bool _receivedAllWrites;
+    private Absence? _absence; // null if the key existed, or the cluster level is too low to tell
+    private bool _isRegistered = true;
+
+    /// <summary>Must precede the read of the key, and <see cref="Release"/> must follow.</summary>
+    public WatchedKey(PlanContext context, byte[] key)
+    {
+        _node = context.Session.Node;
+        Keyspace = context.Call.Keyspace;
+        Key = key;
+        _place = context.Databases.PlaceOf(Keyspace);
+        _partition = _node.View.Map!.PartitionOf(Slots.Of(key));
+        _epoch = _node.View.Map!.EpochOf(_partition);
+        _gateKey = Request.GateKeyOf(_place, StableHash.Hash64(key));
+        _sinceMs = _node.View.Clock.Correct(context.Session.Now).WallMs;
+        _interruptions = _node.WatchedWrites.Interruptions;
+        _receivedAllWrites = ReceivesAllWrites();
+        _node.WatchedWrites.Add(_gateKey);
+    }
+
+    public byte Keyspace { get; }
+
+    public byte[] Key { get; }
+
+    /// <summary>None if the key was missing.</summary>
+    public Version Version { get; private set; }
+
+    /// <summary>Takes the reply to <see cref="InternalCommands.Head"/>.</summary>
+    public void OnRead(ReadOnlySpan<byte> reply)
+    {
+        if (reply[0] == (byte)'$')
+        {
+            _absence = Absence.Decode(ReplyReader.BulkOf(reply));
+            return;
+        }
+        Version = MovedRow.From(reply)?.Version ?? Version.None;
+        Release();
+    }
+
+    public void Release()
+    {
+        if (_isRegistered)
+            _node.WatchedWrites.Remove(_gateKey);
+        _isRegistered = false;
+    }
+
+    /// <summary>For a key that was missing and is missing now. A shard's thread may call this.</summary>
+    public bool MayHaveExisted(byte place, Absence now)
+    {
+        if (_absence is not { } then)
+            return false;
+        if (!_isRegistered || _node.WatchedWrites.NewestOf(_gateKey) > then.Newest)
+            return true;
+        if (place != _place)
+            return now.LastWrite.WallMs > _sinceMs; // after SWAPDB, the versions are those of two different rows
+        return now.LastWrite > then.Newest
+            || (MayHaveErased(now.Watermark, then) && !(_receivedAllWrites && ReceivesAllWrites()));
+    }
+
+    /// <summary>A write may keep the timestamp of the record that it replaces. Any other has a recent one.</summary>
+    private bool MayHaveErased(Version watermark, Absence then)
+    {
+        long oldestMs = _sinceMs - TimestampLagMsMax - (2 * _node.View.Clock.SkewMsMax);
+        return watermark > then.Newest && (!then.LastWrite.IsNone || watermark.WallMs >= oldestMs);
+    }
+
+    private bool ReceivesAllWrites()
+    {
+        ClusterMap map = _node.View.Map!;
+        foreach (ushort replica in map.MembersOf(_partition))
+        {
+            if (!_node.View.IsUp(replica))
+                return false;
+        }
+        return map.IsReplica(_partition, _node.View.Self) && map.EpochOf(_partition) == _epoch
+            && _node.WatchedWrites.Interruptions == _interruptions;
+    }
+}

@@ -1,0 +1,46 @@
+using Torc.Core.Cells;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Rows;
+
+/// <summary>
+/// What a replica knows about the past of a key that does not exist. WATCH compares two of these.
+/// <code>
+/// last write 16 | watermark 16
+/// </code>
+/// </summary>
+/// <param name="LastWrite">The version of the key's tombstone or expired row, or none.</param>
+/// <param name="Watermark">A flush or tombstone collection may have erased writes up to this version.</param>
+internal readonly record struct Absence(Version LastWrite, Version Watermark)
+{
+    private const int EncodedBytes = 32;
+
+    /// <summary>Every later write of the key has a higher version.</summary>
+    public Version Newest => Version.Max(LastWrite, Watermark);
+
+    public static Absence Of(Shard shard, byte keyspace, ushort partition, in RowView row)
+    {
+        Version flushed = shard.FlushWatermarks.Of(keyspace, partition).Version;
+        ulong collected = shard.GcWatermarks.InEffect(partition);
+        return new Absence(
+            row.MaxVersion > flushed ? row.MaxVersion : Version.None,
+            collected == 0 ? flushed : Version.Max(flushed, GcWatermarks.VersionOf(collected)));
+    }
+
+    /// <summary>Nodes of earlier versions send no bytes, which decode as a key without a past.</summary>
+    public static Absence Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        return bytes.Length < EncodedBytes ? default : new Absence(reader.ReadVersion(), reader.ReadVersion());
+    }
+
+    public byte[] Encode()
+    {
+        using var bytes = new ByteWriter(EncodedBytes);
+        bytes.WriteVersion(LastWrite);
+        bytes.WriteVersion(Watermark);
+        return bytes.Written.ToArray();
+    }
+}

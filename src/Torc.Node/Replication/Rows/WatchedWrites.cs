@@ -1,0 +1,55 @@
+using System.Collections.Concurrent;
+using Torc.Node.Replication.Contracts;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Rows;
+
+/// <summary>
+/// Remembers the newest write that this node's replicas have received for each key that one of its clients watches.
+/// The rows cannot always tell, because a flush, tombstone collection or a delete on a single node leaves no record.
+/// Sessions add and remove keys while shards report writes, so all members are thread-safe.
+/// </summary>
+internal sealed class WatchedWrites
+{
+    private readonly record struct Entry(int Watchers, Version Newest);
+
+    private readonly ConcurrentDictionary<ulong, Entry> _entries = new(); // by gate key
+    private int _count, _interruptions;
+
+    /// <summary>The number of watches over all connections.</summary>
+    public int Count => Volatile.Read(ref _count);
+
+    /// <summary>Changes whenever this node may have missed writes.</summary>
+    public int Interruptions => Volatile.Read(ref _interruptions);
+
+    public void OnInterrupted() => Interlocked.Increment(ref _interruptions);
+
+    public void Add(ulong gateKey)
+    {
+        Interlocked.Increment(ref _count);
+        _entries.AddOrUpdate(
+            gateKey, new Entry(1, Version.None), static (_, entry) => entry with { Watchers = entry.Watchers + 1 });
+    }
+
+    public void Remove(ulong gateKey)
+    {
+        for (bool isRemoved = false; !isRemoved;)
+        {
+            Entry entry = _entries[gateKey];
+            isRemoved = entry.Watchers == 1
+                ? _entries.TryRemove(KeyValuePair.Create(gateKey, entry))
+                : _entries.TryUpdate(gateKey, entry with { Watchers = entry.Watchers - 1 }, entry);
+        }
+        Interlocked.Decrement(ref _count);
+    }
+
+    public Version NewestOf(ulong gateKey) =>
+        _entries.TryGetValue(gateKey, out Entry entry) ? entry.Newest : Version.None;
+
+    public void OnWritten(in RecordKey key, Version version)
+    {
+        ulong gateKey = Request.GateKeyOf(key.Keyspace, key.Hash);
+        while (_entries.TryGetValue(gateKey, out Entry entry) && entry.Newest < version)
+            _entries.TryUpdate(gateKey, entry with { Newest = version }, entry);
+    }
+}
