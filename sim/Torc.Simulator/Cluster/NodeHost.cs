@@ -26,9 +26,11 @@ internal sealed class NodeHost
     private const long LetGoMicrosMax = 2_000_000;
     private const long LookMicros = 10_000;
     private const int QuietLooks = 3;
+    private const long OwnFrameMicrosMax = 200;
     private readonly SimulatedMachine _machine;
     private readonly ClusterContext _context;
     private readonly Stack<Outbox> _freeOutboxes = new();
+    private readonly Queue<byte[]> _ownFrames = new();
     private ulong _lastVote;
     private readonly List<ShardHost> _shards = [];
     private readonly PeerLinks _links;
@@ -263,7 +265,20 @@ internal sealed class NodeHost
     private void Send(ushort node, ReadOnlySpan<byte> frames)
     {
         _tampering?.Sent(frames);
-        _links.Send(node, frames);
+        if (node == Node.View.Self && Node.View.IsFormed)
+            SendToOwnShards(frames);
+        else
+            _links.Send(node, frames);
+    }
+
+    private void SendToOwnShards(ReadOnlySpan<byte> frames)
+    {
+        while (!frames.IsEmpty && PeerFrame.TryReadHeader(frames, out int length, out _))
+        {
+            _ownFrames.Enqueue(frames.Slice(PeerFrame.HeaderBytes, length).ToArray());
+            frames = frames[(PeerFrame.HeaderBytes + length)..];
+            After(Random.Between(1, OwnFrameMicrosMax), () => OnFrame(Node.View.Self, _ownFrames.Dequeue(), isGuest: false));
+        }
     }
 
     private long TickMicros => _context.Settings.Node.TickIntervalMs * Instant.MicrosPerMs;

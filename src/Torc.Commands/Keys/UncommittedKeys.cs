@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Keys;

@@ -34,6 +34,11 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     public override void Start(PlanContext context)
     {
         _context = context;
+        if (_unit is not null)
+        {
+            _unit.Begin();
+            return;
+        }
         Request call = context.Call;
         if (ScriptCall.IsOfFunction(call.Spec))
         {
@@ -45,6 +50,15 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             _lookPart = ScriptStore.Issue(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(ScriptCall.HashOf(call.Arguments[1])));
         else
             Begin();
+    }
+
+    /// <summary>A function cannot be prepared, because its library may have changed on another node.</summary>
+    internal override Transaction? Prepare(PlanContext context)
+    {
+        _context = context;
+        if (_unit is null && !ScriptCall.IsOfFunction(context.Call.Spec) && FindScript() is null)
+            context.Reply.Clear();
+        return _unit;
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -96,8 +110,11 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _cpuNanos = 0;
         _context.Reply.Clear();
         _commands = new TransactionExecutor(unit);
-        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= (int)_startedMicros);
-        return Handle(_run.Start(_commands, _context.Reply));
+        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= (int)(_startedMicros + _context.Call.Ticket));
+        TransactionOutcome outcome = Handle(_run.Start(_commands, _context.Reply));
+        if (unit.IsInTurn)
+            EndRun(); // the next script of the group reuses the machine
+        return outcome;
     }
 
     void ITransactionBody.OnDone(Transaction unit)
@@ -129,17 +146,18 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         Begin();
     }
 
+    /// <summary>Creates the transaction, or writes the error and returns null.</summary>
+    private Transaction? FindScript() =>
+        _unit = ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script)
+            ? new Transaction(_context, this) { UsesKeysOfCall = true }
+            : null;
+
     private void Begin()
     {
-        if (!ScriptCall.TryFind(_context.Session, _context.Call, _context.Reply, out _script))
-        {
+        if (FindScript() is { } transaction)
+            transaction.Begin();
+        else
             Finish();
-            return;
-        }
-        _unit = new Transaction(_context, this);
-        foreach (int place in _context.Call.Spec.Keys.Of(_context.Arguments))
-            _unit.Add(_context.Call.Keyspace, _context.Arguments[place]);
-        _unit.Begin();
     }
 
     private TransactionOutcome Handle(ScriptWait wait)

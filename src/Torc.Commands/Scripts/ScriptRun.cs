@@ -113,7 +113,7 @@ internal sealed class ScriptRun : IDisposable
     {
         while (_step is ScriptStep.Calls or ScriptStep.AsksPermission)
         {
-            if (IsSliceOver(commands))
+            if (IsSliceOver(commands) || commands is { IsInTurn: true, IsIncomplete: true })
                 return Pause(commands);
             _calls++;
             Lua.Charge(StepsPerCall);

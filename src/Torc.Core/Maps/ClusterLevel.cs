@@ -14,7 +14,7 @@ namespace Torc.Core.Maps;
 /// <item><term>3</term><description>Nodes tell the levels that they know when a link opens and with heartbeats. A replication factor for each data centre. Writes are relayed in other data centres. Nodes that are gone for ever. Garbage floors: replicas agree on them, and tell them with their roots.</description></item>
 /// <item><term>4</term><description>Exact changes: what depends on the old value is made under a promise of a quorum, and rows name the changes in them.</description></item>
 /// <item><term>5</term><description>Hashes, sets, sorted sets, lists and streams. Publish and subscribe. Units of commands: transactions and scripts. Keyspaces change places. Each coordinator's total of a number. Users. Indexes. Scaling. Garbage floors without nodes that are away. Policies of keyspaces.</description></item>
-/// <item><term>6</term><description>Transactions reserve memory and disk before they write. Garbage floors without gone nodes.
+/// <item><term>6</term><description>Garbage floors without gone nodes.
 /// A database is fenced while its conflict policy is changed.</description></item>
 /// <item><term>7</term><description>Transactions commit atomically across partitions. Commands on one key take
 /// one round trip.</description></item>
@@ -76,9 +76,6 @@ public static class ClusterLevel
 
     /// <summary>From this level on a map can fence a database while its conflict policy is being changed.</summary>
     public const byte KeyspaceFences = 6;
-
-    /// <summary>From this level on a transaction reserves space on the replicas before its first write.</summary>
-    public const byte Reservations = 6;
 
     /// <summary>From this level on garbage floors rise without gone nodes: every node keeps its fence across restarts.</summary>
     public const byte FloorsWithoutGone = 6;

@@ -164,6 +164,7 @@ internal sealed class NodeHost : IDisposable
             shard.Start();
         _control.Start(_shards);
         _door = new PeerListener(_parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Now.ClusterSecrets), UnauthenticatedPeersMax, _log, _stopping.Token);
+        _parts.Links.Loopback = _door.OnLoopback;
         _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _door.OnDialled, _log, _stopping.Token);
         _control.Dial(_dialers);
         _timer = new HostTimer(_parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fate);

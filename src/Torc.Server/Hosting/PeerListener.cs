@@ -115,7 +115,19 @@ internal sealed class PeerListener(
             log.PeerRefused(reason, address);
     }
 
-    private void OnFrame(PeerLink link, ByteWriter messages)
+    /// <summary>Delivers the frames that a shard has sent to its own node, and drops any others.</summary>
+    internal void OnLoopback(ushort to, ReadOnlySpan<byte> frames)
+    {
+        while (to == node.View.Self && !frames.IsEmpty && PeerFrame.TryReadHeader(frames, out int length, out _))
+        {
+            var messages = new ByteWriter(length);
+            messages.Write(frames.Slice(PeerFrame.HeaderBytes, length));
+            frames = frames[(PeerFrame.HeaderBytes + length)..];
+            OnFrame(null, messages);
+        }
+    }
+
+    private void OnFrame(PeerLink? link, ByteWriter messages)
     {
         Span<bool> addressed = stackalloc bool[shards.Length];
         bool toControl = false, toBroker = false;
@@ -125,7 +137,7 @@ internal sealed class PeerListener(
         {
             count++;
             ref bool seen = ref toControl;
-            if (message.Partition != PeerFrame.ControlPartition && link.IsGuest)
+            if (message.Partition != PeerFrame.ControlPartition && link is { IsGuest: true })
                 continue;
             if (message.Partition == PeerFrame.BrokerPartition)
                 seen = ref toBroker;
@@ -135,13 +147,13 @@ internal sealed class PeerListener(
             seen = true;
         }
         if (reader.Failed)
-            link.End("received a malformed frame");
+            link?.End("received a malformed frame");
         if (reader.Failed || addressees == 0)
         {
             new ReceivedFrame(link, messages, count, 1).Release();
             return;
         }
-        var frame = new ReceivedFrame(link, messages, count, addressees);
+        var frame = new ReceivedFrame(link, messages, count, addressees) { From = link?.Node ?? node.View.Self };
         if (toControl)
             control.OnFrame(frame);
         if (toBroker)

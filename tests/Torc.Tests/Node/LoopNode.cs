@@ -22,6 +22,8 @@ internal sealed class LoopNode
     private readonly DroppedStores _stores = new();
 
     private readonly LoopCluster _cluster;
+    private readonly Queue<byte[]> _ownFrames = new();
+    private bool _isDeliveringOwnFrames;
     private readonly Outbox _outbox = new();
     private readonly List<Request> _requests = [];
     private ClusterView _view;
@@ -285,6 +287,25 @@ internal sealed class LoopNode
         Perform(shard);
     }
 
+    private void Send(ushort node, ReadOnlySpan<byte> frames)
+    {
+        if (node == Index)
+            _ownFrames.Enqueue(frames.ToArray());
+        else
+            _cluster.Send(Index, node, frames);
+    }
+
+    /// <summary>Frames between the node's own shards arrive in order, right after the turn that sent them.</summary>
+    private void DeliverOwnFrames()
+    {
+        if (_isDeliveringOwnFrames)
+            return;
+        _isDeliveringOwnFrames = true;
+        while (_ownFrames.TryDequeue(out byte[]? frames))
+            Receive((ushort)Index, frames);
+        _isDeliveringOwnFrames = false;
+    }
+
     public int PartitionOf(string key) => Node.View.Map!.PartitionOf(Slots.Of(Encoding.UTF8.GetBytes(key)));
 
     private void OnView(bool force)
@@ -359,9 +380,9 @@ internal sealed class LoopNode
     {
         ColdRead[] reads = [.. _outbox.ColdReads];
         foreach (ushort node in _outbox.ImmediateNodes)
-            _cluster.Send(Index, node, _outbox.ImmediateFrames(node));
+            Send(node, _outbox.ImmediateFrames(node));
         foreach (ushort node in _outbox.GatedNodes)
-            _cluster.Send(Index, node, _outbox.GatedFrames(node));
+            Send(node, _outbox.GatedFrames(node));
         SessionReply[] replies = [.. _outbox.Replies, .. _outbox.ReadyReplies];
         Delivery[] deliveries = [.. _outbox.Deliveries];
         byte[] events = _outbox.KeyEvents.Written.ToArray();
@@ -387,6 +408,7 @@ internal sealed class LoopNode
                 _session.Broker.Push(delivery, bytes);
         }
         Dispatch();
+        DeliverOwnFrames();
         foreach (ColdRead read in reads)
         {
             if (HeldReads is null)

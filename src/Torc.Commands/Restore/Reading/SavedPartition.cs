@@ -11,6 +11,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.WriteBatches;

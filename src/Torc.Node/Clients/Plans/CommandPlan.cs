@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Plans;
@@ -31,6 +32,12 @@ public abstract class CommandPlan
 
     /// <summary>Issues the first requests, or finishes at once.</summary>
     public abstract void Start(PlanContext context);
+
+    /// <summary>
+    /// Returns the plan's transaction before <see cref="Start"/>, so that it can commit together with those ahead of it
+    /// in the pipeline. Null if the plan has to do something else first.
+    /// </summary>
+    internal virtual Transaction? Prepare(PlanContext context) => null;
 
     /// <summary>The reply to the request that was issued as number <paramref name="part"/>.</summary>
     public abstract void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply);
@@ -142,6 +149,14 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     public void Finish() => Finished = true;
 
     internal void Answered() => Outstanding--;
+
+    /// <summary>Hands work to this node's shard for a partition; returns its part number.</summary>
+    internal int SendWork(IShardWork work, int partition)
+    {
+        Request request = NewRequest(LockCommands.Turn);
+        request.Attempt.Work = work;
+        return IssueToPartition(request, partition);
+    }
 
     /// <summary>Keyspaces have changed places since.</summary>
     internal bool IsMappingStale => !Databases.AreSame(CurrentMapping(Session));

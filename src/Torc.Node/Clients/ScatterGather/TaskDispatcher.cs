@@ -4,6 +4,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 
@@ -34,6 +35,8 @@ internal sealed class TaskDispatcher(Shard shard)
             Cancel(request, order.Id);
         else if (order.Purpose == TaskPurpose.HotKeys)
             ListHotKeys(request, (byte)order.Subject);
+        else if (shard.Commits.Parts.MustWaitForLocks(partition: null))
+            shard.Commits.Parts.WaitForLocks(partition: null, DeferredRequest.Of(shard, request));
         else
             Run(request, order);
     }

@@ -17,13 +17,28 @@ namespace Torc.Node.Clients.Sessions;
 /// </remarks>
 internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 {
+    /// <summary>The most transactions of one connection that run together.</summary>
+    private const int PipelineMax = 128;
+
     private Request? _waiting;
+    private Request? _held; // parsed, but not admitted until the pipeline has run
+    private bool _isPipelineRunning;
     private PlanContext? _exclusive; // under way
     private Request? _paused;
     private int _unfinished; // of the commands under way, those of which something is still to be done
 
     /// <summary>No command is taken now.</summary>
-    public bool IsStalled { get; private set; }
+    public bool IsStalled
+    {
+        get => field || _isPipelineRunning;
+        private set;
+    }
+
+    /// <summary>
+    /// Consecutive scripts and multi-key commands that have not started. They are gathered until the input ends or
+    /// another command follows, so that the first can take the others along (<see cref="OptimisticRun"/>).
+    /// </summary>
+    public Queue<PlanContext> Pipeline { get; } = new();
 
     /// <summary>A command waits until it is the oldest.</summary>
     public bool IsWaiting => _waiting is not null;
@@ -54,7 +69,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>Whether CLIENT PAUSE holds an admitted command. Those before it go on, and none is taken behind it.</summary>
     public bool TryPause(Request request)
     {
-        if (!session.Node.Pause.Delays(session, request))
+        if (Pipeline.Count > 0 || !session.Node.Pause.Delays(session, request))
             return false;
         _paused = request;
         IsStalled = true;
@@ -84,8 +99,46 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     {
         var plan = new PlanContext(session, request, request.Spec.NewPlan(request, session.View.Map!));
         request.Plan = plan;
-        StartOrWait(request, mayStart: !plan.IsExclusive || IsFirst(request));
+        if (Pipeline.Count > 0 || (plan.IsExclusive && MayPipeline(request.Spec)))
+            Pipeline.Enqueue(plan);
+        else
+            StartOrWait(request, mayStart: !plan.IsExclusive || IsFirst(request));
     }
+
+    /// <summary>Keeps a command that cannot join the pipeline until the pipeline has run.</summary>
+    public bool TryHold(Request request)
+    {
+        if (Pipeline.Count == 0 || (Pipeline.Count < PipelineMax && MayPipeline(session.FindCommand(request.Arguments[0]))))
+            return false;
+        _held = request;
+        return true;
+    }
+
+    /// <summary>Starts the pipeline's next plan, or the command behind it. Returns false if nothing can start.</summary>
+    public bool TryAdvancePipeline()
+    {
+        _isPipelineRunning = Pipeline.Count > 0 || _held is not null;
+        if (!_isPipelineRunning || _exclusive is not null)
+            return false;
+        if (Pipeline.Count == 0)
+        {
+            Request held = _held!;
+            _held = null;
+            session.Login.Refresh();
+            session.Admit(held);
+            return true;
+        }
+        if (_unfinished > Pipeline.Count + (_held is null ? 0 : 1))
+            return false;
+        PlanContext next = Pipeline.Dequeue();
+        next.RefreshMapping();
+        StartOrWait(next.Call, mayStart: true);
+        return true;
+    }
+
+    private bool MayPipeline(CommandSpec? spec) =>
+        spec is { Kind: CommandKind.Plan, KindFor: null, Blocking: null } and ({ IsScript: true } or { IsTransaction: not null })
+        && session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;
 
     public void RunAtBroker(Request request) => StartOrWait(request, mayStart: session.Broker.MayDispatch(commands.Count));
 
@@ -120,7 +173,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     {
         _exclusive?.Plan.OnClosed(_exclusive);
         _exclusive = null;
-        _waiting = null;
+        _waiting = _held = null;
+        Pipeline.Clear();
         EndPause();
     }
 

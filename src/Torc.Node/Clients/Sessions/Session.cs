@@ -16,10 +16,12 @@ using Torc.Core.Cells.Chunks;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Access;
 using Torc.Node.Clients.ClusterMode;
+using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Sessions;
@@ -227,16 +229,36 @@ public sealed class Session
             Request request = _next;
             _next = null;
             Accept(request);
-            _scratch.Clear();
             if (outcome == ParseOutcome.Refused)
+            {
+                _scratch.Clear();
                 _scratch.Error(error!.Message);
-            if (outcome != ParseOutcome.Command || !CommandGate.TryAdmit(this, request, _scratch))
                 Refuse(request);
-            else if (!_node.Pause.MayDelay || !_scheduler.TryPause(request))
-                Proceed(request);
+            }
+            else if (_scheduler.TryHold(request))
+            {
+                FlushReady();
+            }
+            else
+            {
+                Admit(request);
+            }
         }
         return false;
     }
+
+    /// <summary>Checks a parsed command, and runs it unless it is refused or paused.</summary>
+    internal void Admit(Request request)
+    {
+        _scratch.Clear();
+        if (!CommandGate.TryAdmit(this, request, _scratch))
+            Refuse(request);
+        else if (!_node.Pause.MayDelay || !_scheduler.TryPause(request))
+            Proceed(request);
+    }
+
+    /// <summary>The scripts and multi-key commands that wait behind the running plan, in order.</summary>
+    internal Queue<PlanContext> PipelinedPlans => _scheduler.Pipeline;
 
     /// <summary>Runs an admitted command, or queues it for EXEC. The scratch buffer must still be empty.</summary>
     internal void Proceed(Request request)
@@ -396,7 +418,8 @@ public sealed class Session
     private void Enqueue(Request request) => _dispatched.Add(_node.ShardOf(request.Partition), request);
 
     /// <summary>Returns a lock ID that no other transaction in the cluster uses.</summary>
-    internal ulong NextLockId() => StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_lockIds));
+    internal ulong NextLockId() =>
+        StableHash.Combine(_node.Actor.Value, StableHash.Combine((ulong)Id, ++_lockIds)) & ~HoldClaim.Flags;
 
     /// <summary>Gives a command its place in the reply order.</summary>
     private void Accept(Request request)
@@ -494,13 +517,17 @@ public sealed class Session
 
     private void FlushReady()
     {
-        while (HeadIsAnswered)
+        do
         {
-            ReadOnlySpan<byte> kept = _queue.Peek().BufferedReply;
-            BufferedReplyBytes -= kept.Length;
-            Output.Write(kept);
-            LeaveQueue();
+            while (HeadIsAnswered)
+            {
+                ReadOnlySpan<byte> kept = _queue.Peek().BufferedReply;
+                BufferedReplyBytes -= kept.Length;
+                Output.Write(kept);
+                LeaveQueue();
+            }
         }
+        while (_scheduler.TryAdvancePipeline());
         if (_scheduler.IsWaiting)
             _scheduler.StartIfFirst();
         if (_queue.Count > 0)

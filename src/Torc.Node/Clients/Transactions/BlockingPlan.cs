@@ -56,9 +56,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
             if (!_keys.Exists(other => other.Key.AsSpan().SequenceEqual(key)))
                 _keys.Add(new Awaited(place, key));
         }
-        _transaction = new Transaction(context, this);
-        foreach (int place in context.Call.Spec.Keys.Of(context.Arguments))
-            _transaction.Add(context.Call.Keyspace, context.Arguments[place]);
+        _transaction = new Transaction(context, this) { UsesKeysOfCall = true };
         _transaction.Begin();
     }
 

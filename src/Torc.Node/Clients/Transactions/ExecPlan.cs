@@ -110,7 +110,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         _isAborted = false;
         foreach (WatchedKey watched in _watched)
-            _isAborted |= unit.Find(watched.Keyspace, watched.Key).HasChangedSince(watched);
+            _isAborted |= watched.HasChangedIn(unit.Find(watched.Keyspace, watched.Key));
         if (_isAborted && !unit.IsIncomplete)
             return TransactionOutcome.Done;
         _context.Reply.Truncate(_start);

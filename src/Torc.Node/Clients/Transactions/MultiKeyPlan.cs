@@ -10,13 +10,10 @@ internal sealed class MultiKeyPlan : CommandPlan, ITransactionBody
 {
     private Transaction _transaction = null!;
 
-    public override void Start(PlanContext context)
-    {
-        _transaction = new Transaction(context, this);
-        foreach (int place in context.Call.Spec.Keys.Of(context.Arguments))
-            _transaction.Add(context.Call.Keyspace, context.Arguments[place]);
-        _transaction.Begin();
-    }
+    public override void Start(PlanContext context) => Prepare(context).Begin();
+
+    internal override Transaction Prepare(PlanContext context) =>
+        _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => _transaction.OnReply(part, reply);
 

@@ -1,26 +1,26 @@
 // Runs commands as one: MULTI … EXEC, a script, or a command on several keys. See docs/internals/transactions.md.
 //
-// 1. Each key's coordinator locks the key and returns its row. All transactions lock keys in the same order. A key that
-//    is needed out of order is locked only if it is free; otherwise all locks are released and taken again in order.
-//    Transactions therefore cannot deadlock.
-// 2. The commands run on this node, on those rows (TransactionExecutor). If a command needs another key, that key is
-//    locked too and all commands run again, which is safe because nothing has been sent yet. Commands on a large row
-//    are sent to its coordinator in the same way (RemoteCommands).
-// 3. The changed rows are written back, based on the versions that were read. That ends their locks, and the other keys
-//    are released.
+// If one shard of this node has all keys, the transaction runs there, on local rows (OptimisticRun). Otherwise, or if
+// that fails, it holds its keys before it runs:
 //
-// Locks expire. If that time is near, all locks are extended before the commit, so that no key is released while
-// another is still being written.
-//
-// All keys are locked before the first is written, so other transactions see all of the changes or none.
-// TransactionCommit describes what happens if a node dies between two writes.
+//   1. Each key's coordinator holds the key and returns its row. All transactions take holds in the same order. A key
+//      that is needed out of order is taken only if it is free; otherwise all holds are released and taken again in
+//      order. Transactions therefore cannot deadlock.
+//   2. The commands run on this node, on those rows (TransactionExecutor). If a command needs another key, that key is
+//      held too and all commands run again, which is safe because nothing has been sent yet. Commands on a large row
+//      are sent to its coordinator in the same way (RemoteCommands).
+//   3. All keys are committed as one write batch (HeldCommit), and the holds are released.
 
 using System.Text;
 using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Clients.Transactions;
@@ -28,9 +28,12 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class Transaction(PlanContext context, ITransactionBody body)
 {
     /// <summary>Keys that one unit may use.</summary>
-    public const int KeysMax = 100_000;
+    public const int KeysMax = TransactionRow.CountMax;
 
     private const int AttemptsMax = 20;
+
+    /// <summary>Further retries after a conflict wait for a random time of up to so long.</summary>
+    private const int ImmediateRetriesMax = 2, BackoffMsMax = 60;
 
     /// <summary>More parts than these travel while others may use the keys, and the unit runs again behind them.</summary>
     private const int LockedChunksMax = 64;
@@ -49,7 +52,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private TransactionCommit? _commit; // while they are written
     private TransactionChunks? _chunks;
     private byte[]? _error;
-    private int _turnPart;
+    private OptimisticRun? _optimistic;
+    private HeldCommit? _heldCommit;
+    private int _slowAttempts, _backoffPart = -1;
     private bool _awaitsLog;
     private bool _isConfirmed; // since the last key was held
     private Transaction? _afterFlush; // writes what was made after a flush
@@ -64,7 +69,23 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public PlanContext Context => context;
 
     /// <summary>It runs in a turn of a shard: the session is not to be touched, and nothing can be waited for.</summary>
-    public bool IsInTurn { get; private set; }
+    public bool IsInTurn => Workspace is not null;
+
+    /// <summary>The rows that it runs on during a turn of a shard.</summary>
+    public Workspace? Workspace { get; private set; }
+
+    /// <summary>The keys in the call's arguments are declared, in addition to those from <see cref="Add"/>.</summary>
+    public bool UsesKeysOfCall { get; init; }
+
+    /// <summary>How an <see cref="OptimisticRun"/> ended for this transaction; null if none has tried it.</summary>
+    public BatchOutcome? OptimisticOutcome { get; set; }
+
+    public ConsistencyLevel WriteLevel => Levels.AtLeastQuorumOfAll(context.Call.WriteLevel);
+
+    public bool Publishes => _messages.Count > 0 || _events is { Length: > 0 };
+
+    private KeyPositions.Places KeysOfCall =>
+        (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
 
     /// <summary>One time for all that it runs.</summary>
     public Instant Now { get; private set; }
@@ -92,7 +113,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>The row of a key, to be run on.</summary>
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
-        TransactionRow row = _rows.FindOrAdd(keyspace, key);
+        TransactionRow row = Workspace?.Find(context.Databases.PlaceOf(keyspace), key) ?? _rows.FindOrAdd(keyspace, key);
         IsIncomplete |= !row.IsLocked;
         return row;
     }
@@ -102,54 +123,76 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public void Begin()
     {
-        int partition = context.Session.Broker.Reads is null ? _rows.PartitionOfTurn : -1;
-        if (partition < 0)
+        if (OptimisticOutcome == BatchOutcome.Committed)
         {
-            LockNext();
-            return;
+            End();
         }
-        Request request = NewRequest(LockCommands.Turn, partition);
-        request.Attempt.LocalTransaction = new LocalTransaction(this, _rows);
-        context.IsShared = true;
-        _turnPart = context.Send(request);
-        context.LogPart = context.Send(NewRequest(LockCommands.Logged, partition));
+        else if (OptimisticOutcome == BatchOutcome.Unknown)
+        {
+            body.OnFailed(this, Encoding.ASCII.GetBytes(BatchResult.Unknown.Error!));
+        }
+        else if (OptimisticOutcome is not null || (_optimistic = OptimisticRun.TryBegin(this, UsesKeysOfCall)) is null)
+        {
+            foreach (int place in KeysOfCall)
+                Add(context.Call.Keyspace, context.Arguments[place]);
+            LockNext();
+        }
     }
 
-    private Request NewRequest(string command, int partition)
+    /// <summary>The shard of this node that has all known keys, or -1 if there is none or a key is already held.</summary>
+    public int CommonShard()
     {
-        Request request = context.NewRequest(command);
-        request.Kind = request.Spec.Kind;
-        request.RouteToPartition((ushort)partition, keyIndex: 0);
-        return request;
+        TorcNode node = context.Session.Node;
+        int shard = -1;
+        for (int index = 0; index < _rows.Count; index++)
+        {
+            if (_rows[index].IsLocked || !IsInCommonShard(_rows[index].Partition))
+                return -1;
+        }
+        foreach (int place in KeysOfCall)
+        {
+            if (node.Shards.Count == 1)
+                return 0; // the shard checks which keys it has
+            if (!IsInCommonShard(node.View.Map!.PartitionOf(Slots.Of(context.Arguments[place]))))
+                return -1;
+        }
+        return shard;
+
+        bool IsInCommonShard(int partition)
+        {
+            shard = shard < 0 ? node.ShardOf(partition) : shard;
+            return shard == node.ShardOf(partition) && node.IsCompleteHere(partition);
+        }
     }
 
-    /// <summary>Runs on rows that were read in this turn. False: it has to wait for something, or to look at its session.</summary>
-    public bool TryRunInTurn(Instant now)
+    public void DeclareKeys(Workspace workspace)
+    {
+        for (int index = 0; index < _rows.Count; index++)
+            workspace.Declare(_rows[index].Place, _rows[index].Key);
+        foreach (int place in KeysOfCall)
+            workspace.Declare(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
+    }
+
+    /// <summary>Runs in a turn of a shard. Returns false if it has to wait for something, or needs its session.</summary>
+    public bool TryRunIn(Workspace workspace)
     {
         Forget();
         IsIncomplete = false;
-        Now = now;
-        IsInTurn = true;
+        Now = workspace.Shard.Now;
+        Workspace = workspace;
         TransactionOutcome outcome = body.Run(this);
-        IsInTurn = false;
+        Workspace = null;
         return outcome == TransactionOutcome.Done;
     }
 
-    private void OnTurnEnded(ReadOnlySpan<byte> reply)
+    private void EndOptimistic(OptimisticRun run)
     {
-        context.IsShared = false;
-        if (reply.SequenceEqual("+OK\r\n"u8))
-        {
-            _rows.AddExpiredEvents(this);
-            // What others are told must be in the log, as what the client is told.
-            if (context.LogPart < 0 || (_messages.Count == 0 && _events is null or { Length: 0 }))
-                End();
-            else
-                _awaitsLog = true;
-            return;
-        }
-        _rows.Drop();
-        LockNext();
+        _optimistic = null;
+        run.Finish();
+        // Like the client, subscribers must not hear of a change before it is in the log.
+        _awaitsLog = context.LogPart >= 0 && run.Publishes;
+        if (!_awaitsLog)
+            Begin();
     }
 
     /// <summary>Begins with a key that is held already.</summary>
@@ -164,7 +207,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Whether a key is held, and the version of its row.</summary>
     public bool IsLocked(byte keyspace, ReadOnlySpan<byte> key, out Version version)
     {
-        TransactionRow? row = _rows.Find(keyspace, key);
+        TransactionRow? row = IsInTurn ? Find(keyspace, key) : _rows.Find(keyspace, key);
         version = row?.Version ?? Version.None;
         return row is { IsLocked: true };
     }
@@ -172,13 +215,14 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public TransactionRows Rows => _rows;
 
     /// <summary>See <see cref="TransactionRow.HeaderOf"/>.</summary>
-    public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) => _rows.Find(keyspace, key) is { } row ? row.HeaderOf(kind) : default;
+    public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) =>
+        (IsInTurn ? Find(keyspace, key) : _rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
 
     /// <summary>The client is gone: whatever was asked for and not changed yet is let go.</summary>
     public void Close()
     {
         _afterFlush?.Close();
-        _commit?.Close();
+        _optimistic?.Abandon();
         if (_commit is not null || context.IsShared)
             return;
         foreach (TransactionRow row in _asked)
@@ -197,10 +241,14 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             _afterFlush.OnReply(part, reply);
             return;
         }
-        if (context.IsShared)
+        if (_optimistic is not null || _heldCommit is not null || _backoffPart >= 0)
         {
-            if (part == _turnPart)
-                OnTurnEnded(reply);
+            if (part == _optimistic?.Part)
+                EndOptimistic(_optimistic);
+            else if (part == _heldCommit?.Part)
+                EndCommit(_heldCommit, reply);
+            else if (part == _backoffPart)
+                LockNext();
             return;
         }
         if (_awaitsLog)
@@ -266,9 +314,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         }
         _isConfirmed = false;
+        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Locked.Any() ? HoldClaim.HoldsOthers : 0);
         foreach (TransactionRow row in _asked.ToArray())
         {
-            row.LockId = context.Session.NextLockId();
+            row.LockId = context.Session.NextLockId() | flags;
             row.AskedMicros = context.Session.Now.MonotonicMicros;
             Request request = NewRequest(row, LockCommands.Lock);
             if (!mayWait)
@@ -307,7 +356,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Goes on after a run, or a part of one.</summary>
     public void Continue(TransactionOutcome outcome)
     {
-        if (outcome == TransactionOutcome.Done && IsIncomplete)
+        if (outcome == TransactionOutcome.Done && IsIncomplete && context.Issued == 0)
+            Begin(); // a script that declared no keys has now shown which shard it needs
+        else if (outcome == TransactionOutcome.Done && IsIncomplete)
             LockNext();
         else if (outcome == TransactionOutcome.Done && !EvaluateRemotely())
             Commit();
@@ -358,11 +409,18 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             rows.Begin(_afterFlush);
             return;
         }
-        if (TrySendChunks() || TryExtend())
+        if (TrySendChunks())
+            return;
+        if (_rows.ToBeWritten.Any() && _rows.Locked.All(static row => row.Base is not null))
+        {
+            _heldCommit = new HeldCommit(this, _attempts, _slowAttempts);
+            return;
+        }
+        if (TryExtend())
             return;
         ReleaseLocks(exceptChanged: true);
         _commit = new TransactionCommit(context, Now);
-        _commit.Begin(_rows.ToBeWritten, isRetry: _attempts > 0);
+        _commit.Begin(_rows.ToBeWritten);
         EndCommit(_commit);
     }
 
@@ -441,6 +499,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         if (++_attempts >= AttemptsMax)
             body.OnFailed(this,
                 "BUSY the transaction kept losing its locks because coordinators were too slow; try again later"u8);
+        else if (_attempts > ImmediateRetriesMax)
+            BackOff();
         else
             LockNext();
     }
@@ -457,6 +517,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private void Expect(Asking asking = Asking.ToHold)
     {
         _commit = null;
+        _backoffPart = -1;
         _asking = asking;
         _firstPart = context.Issued;
         _answered = _stillLocked = 0;
@@ -475,6 +536,44 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             body.OnFailed(this, Encoding.ASCII.GetBytes(ErrorKinds.KeyLockedForClients));
         else
             LockNext();
+    }
+
+    private void EndCommit(HeldCommit commit, ReadOnlySpan<byte> reply)
+    {
+        _heldCommit = null;
+        ReleaseLocks();
+        switch (commit.Result)
+        {
+            case null:
+                body.OnFailed(this, ReplyReader.ErrorText(reply));
+                break;
+            case { Outcome: BatchOutcome.Committed }:
+                _rows.AddExpiredEvents(this);
+                End();
+                break;
+            case { Error: { } error }:
+                body.OnFailed(this, Encoding.ASCII.GetBytes(error));
+                break;
+            case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax:
+                body.OnFailed(
+                    this,
+                    "UNAVAILABLE too few replicas accepted the transaction, so it changed nothing; wait for nodes to "u8
+                    + "come back (torc status lists them)"u8);
+                break;
+            default:
+                _slowAttempts += commit.Result.Outcome == BatchOutcome.TooSlow ? 1 : 0;
+                commit.RewriteLaggingRows(context);
+                RunAgain();
+                break;
+        }
+    }
+
+    /// <summary>Waits for a random time, so that coordinators that keep preempting each other get out of step.</summary>
+    private void BackOff()
+    {
+        Request pause = context.NewRequest(InternalCommands.Tick);
+        NumberArgument.Add(pause.Arguments, (ulong)context.Session.Random.Below(BackoffMsMax));
+        _backoffPart = context.IssueToPartition(pause, 0);
     }
 
     private void EndCommit(TransactionCommit changes)

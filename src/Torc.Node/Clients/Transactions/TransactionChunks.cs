@@ -3,6 +3,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
 

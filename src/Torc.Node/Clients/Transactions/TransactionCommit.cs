@@ -4,14 +4,14 @@ using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Transactions;
 using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>Commits a transaction: sends its changed keys to their coordinators, one batch per partition.</summary>
 /// <remarks>
-/// A write cannot be undone. So a transaction with several batches first reserves space for all of them
-/// (<see cref="CommitBatchCommand.Reserve"/>): if one is refused nothing has changed, and afterwards none can be refused.
+/// It is used below cluster level 7, and is not atomic across partitions.
 /// A lock is lost when its coordinator dies before the write. If no key was changed, the transaction can run again.
 /// Otherwise the batch is sent once more, and the next coordinator writes it if its keys are still as they were read.
 /// </remarks>
@@ -24,16 +24,11 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
     private readonly Dictionary<int, Batch> _inFlight = []; // by the number of the request
     private Batch[] _afterManifests = [];
     private Phase _phase;
-    private long _reservingSinceMicros;
     private int _keys, _keysWritten;
     private byte[]? _error;
 
     private enum Phase
     {
-        Reserving,
-
-        /// <summary>The first round took so long that some locks may be about to time out.</summary>
-        ReservingAgain,
         Writing,
 
         /// <summary>Some batches were written, and those that had lost their locks are sent once more.</summary>
@@ -60,39 +55,19 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         }
     }
 
-    private bool IsReserving => _phase is Phase.Reserving or Phase.ReservingAgain;
-
-    /// <summary>
-    /// A single batch is written or refused as a whole, so it needs no reservation. It still gets one when a replica
-    /// may be full, because only a reservation shows for certain whether the batch fits.
-    /// </summary>
-    public void Begin(IEnumerable<TransactionRow> changed, bool isRetry)
+    public void Begin(IEnumerable<TransactionRow> changed)
     {
         TransactionRow[] rows = [.. changed];
         _keys = rows.Length;
         Group(rows);
-        bool isAtRisk = _batches.Count > 1 || isRetry || context.Session.View.HasFullPeer;
-        if (isAtRisk && context.Session.View.Map!.Level >= ClusterLevel.Reservations)
-            Reserve(Phase.Reserving);
-        else
-            WriteManifestsFirst();
+        WriteManifestsFirst();
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
         if (!_inFlight.Remove(part, out Batch? batch))
             return; // of a key that was released
-        if (IsReserving)
-            OnReserved(batch, reply);
-        else
-            OnWritten(batch, reply);
-    }
-
-    /// <summary>The client is gone. Writes that were sent complete without it.</summary>
-    public void Close()
-    {
-        if (IsReserving)
-            Release(_batches);
+        OnWritten(batch, reply);
     }
 
     private void Group(TransactionRow[] changed)
@@ -109,34 +84,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         }
     }
 
-    private void Reserve(Phase phase)
-    {
-        _phase = phase;
-        _reservingSinceMicros = context.Session.Now.MonotonicMicros;
-        foreach (Batch batch in _batches)
-            Issue(batch, BatchRequest(CommitBatchCommand.Reserve, batch.Rows));
-    }
-
-    private void OnReserved(Batch batch, ReadOnlySpan<byte> reply)
-    {
-        if (reply.StartsWith(":"u8))
-            batch.Coordinator = (int)ReplyReader.IntegerOf(reply);
-        else if (ReplyReader.IsNull(reply) || reply.StartsWith("-TIMEOUT"u8))
-            _lockLost.Add(batch);
-        else
-            _error ??= ReplyReader.ErrorText(reply).ToArray();
-        if (!IsOver)
-            return;
-        long tookMs = (context.Session.Now.MonotonicMicros - _reservingSinceMicros) / Instant.MicrosPerMs;
-        if (_error is not null || _lockLost.Count > 0)
-            Release(_batches);
-        else if (_phase == Phase.Reserving && tookMs > context.Session.Node.Options.OperationTimeoutMs / 2)
-            Reserve(Phase.ReservingAgain);
-        else
-            Write(Phase.Writing, _batches);
-    }
-
-    /// <summary>Without a reservation a stub is refused if its parts are gone, so it precedes any delete.</summary>
+    /// <summary>A stub is refused if its parts are gone, so it precedes any delete.</summary>
     private void WriteManifestsFirst()
     {
         List<Batch> stubs = _batches.FindAll(static batch => batch.IsStub);
@@ -172,28 +120,17 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         {
             Request request = batch.Rows is [var row] ? KeyRequest(row) : BatchRequest(CommitBatchCommand.Name, batch.Rows);
             request.MayBeApplied = phase == Phase.WritingAgain;
-            Issue(batch, request);
+            _inFlight.Add(context.Issue(request), batch);
         }
     }
 
-    private void Issue(Batch batch, Request request)
-    {
-        if (_phase != Phase.WritingAgain)
-            request.PinnedCoordinator = batch.Coordinator;
-        _inFlight.Add(context.Issue(request), batch);
-    }
-
-    /// <summary>Ends locks and reservations. Nobody waits for the replies.</summary>
+    /// <summary>Ends locks. Nobody waits for the replies.</summary>
     private void Release(IEnumerable<Batch> batches)
     {
         foreach (Batch batch in batches)
         {
             foreach (TransactionRow row in batch.Rows)
-            {
-                Request request = LockRequest(LockCommands.Release, row);
-                request.PinnedCoordinator = batch.Coordinator;
-                context.Issue(request);
-            }
+                context.Issue(LockRequest(LockCommands.Release, row));
         }
     }
 
@@ -219,9 +156,5 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
     }
 
     /// <summary>Keys of one partition, of which all are written or none.</summary>
-    private sealed record Batch(TransactionRow[] Rows, bool IsStub)
-    {
-        /// <summary>The node that has reserved space for the batch.</summary>
-        public int Coordinator { get; set; } = Router.None;
-    }
+    private sealed record Batch(TransactionRow[] Rows, bool IsStub);
 }

@@ -3,6 +3,7 @@ using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
@@ -13,9 +14,9 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
 {
-    private readonly Queue<Request> _parts = new();
-    private readonly ByteWriter _partReply = new();
     private int _commands;
+
+    private Queue<Request> Parts => field ??= new();
 
     public Transaction Transaction => unit;
 
@@ -44,7 +45,7 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
                 NeedsSession = true;
                 break;
             case CommandKind.Session:
-                request.Spec.OnSession!(new SessionContext(Session, request, unit.HasRemoteRows ? unit.Now : Session.Now, reply));
+                request.Spec.OnSession!(new SessionContext(Session, request, unit.HasRemoteRows || IsInTurn ? unit.Now : Session.Now, reply));
                 break;
             case CommandKind.Broker when request.Spec.Has(CommandTraits.FailsInTransaction):
                 reply.Error($"ERR {request.Spec.Name.ToUpperInvariant()} isn't allowed for a DENY BLOCKING client");
@@ -85,7 +86,7 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
             ? reconcile(unit, request, reply)
             : reply;
 
-    public void Take(Request part) => _parts.Enqueue(part);
+    public void Take(Request part) => Parts.Enqueue(part);
 
     private void RunOnRow(Request request, ByteWriter reply)
     {
@@ -93,7 +94,10 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
         row.LastCommand = ++_commands;
         if (request.Kind == CommandKind.Read)
             Session.Broker.Reads?.OnReadInTransaction(request, unit.Context.Call);
-        KeyEventList events = row.Run(request, unit.Now, Session.Node.Shards[0], reply);
+        KeyEventList events =
+            unit.Workspace?.Run(row, request, reply) ?? row.Run(request, unit.Now, Session.Node.Shards[0], reply);
+        if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
+            KeyEventRecord.Write(unit.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         BytesWorkedOn += row.Bytes;
         unit.IsIncomplete |= row.Remote is { IsIncomplete: true };
         while (!events.IsEmpty)
@@ -108,18 +112,19 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
     public void RunPlan(Request request, ByteWriter reply)
     {
         var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), this) { IsOwnTransaction = request == unit.Context.Call };
-        _parts.Clear();
+        using var partReply = new ByteWriter();
+        Parts.Clear();
         plan.Plan.Start(plan);
-        while (!plan.Finished && _parts.TryDequeue(out Request? part))
+        while (!plan.Finished && Parts.TryDequeue(out Request? part))
         {
             Check.That(!part.IsPartitionRequest);
-            _partReply.Clear();
-            RunOnRow(part, _partReply);
+            partReply.Clear();
+            RunOnRow(part, partReply);
             plan.Answered();
-            plan.Plan.OnReply(plan, part.Part, _partReply.Written);
+            plan.Plan.OnReply(plan, part.Part, partReply.Written);
             Session.Return(part);
         }
-        while (_parts.TryDequeue(out Request? left))
+        while (Parts.TryDequeue(out Request? left))
             Session.Return(left);
         PlanEvents.Publish(plan, unit.Events);
         reply.Write(plan.Reply.Written);

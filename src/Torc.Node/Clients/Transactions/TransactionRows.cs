@@ -5,6 +5,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Storage;
 
 namespace Torc.Node.Clients.Transactions;
@@ -21,11 +22,12 @@ internal sealed class TransactionRows(PlanContext context)
     private const int LookedThroughMax = 16;
 
     private readonly List<(Place Place, TransactionRow Row)> _all = [];
-    private readonly List<TransactionRow> _changed = [];
     private Dictionary<ulong, List<TransactionRow>>? _byGate;
     private bool _isSorted = true;
 
     public int Count => _all.Count;
+
+    public TransactionRow this[int index] => _all[index].Row;
 
     public IEnumerable<TransactionRow> Locked => _all.Where(static row => row.Row.IsLocked).Select(static row => row.Row);
 
@@ -33,20 +35,6 @@ internal sealed class TransactionRows(PlanContext context)
 
     /// <summary>In the order of their commands: who waits for several of them is served from the first.</summary>
     public IEnumerable<TransactionRow> ToBeWritten => _all.Where(static row => row.Row.IsToBeWritten).Select(static row => row.Row).OrderBy(static row => row.LastCommand);
-
-    /// <summary>The same in a list that is used again.</summary>
-    public List<TransactionRow> TakeChanged()
-    {
-        _changed.Clear();
-        foreach ((_, TransactionRow row) in _all)
-        {
-            if (row.IsToBeWritten)
-                _changed.Add(row);
-        }
-        if (_changed.Count > 1)
-            _changed.Sort(static (left, right) => left.LastCommand.CompareTo(right.LastCommand));
-        return _changed;
-    }
 
     /// <summary>The unit is over, and nobody looks at its rows any more.</summary>
     public void Return()
@@ -132,42 +120,6 @@ internal sealed class TransactionRows(PlanContext context)
         }
     }
 
-    /// <summary>A partition of the shard of this node that has the only copy of all keys; -1 when there is none.</summary>
-    public int PartitionOfTurn
-    {
-        get
-        {
-            ClusterMap map = context.Session.View.Map!;
-            bool isAlone = map.ReplicasPerPartition == 1 && _all.Count > 0
-                && _all.TrueForAll(row => !row.Row.IsLocked && row.Place.Coordinator == context.Session.View.Self && row.Place.Shard == _all[0].Place.Shard && !map.IsPending(row.Row.Partition));
-            return isAlone ? _all[0].Row.Partition : -1;
-        }
-    }
-
-    /// <summary>Reads all keys in a turn of their shard. False: one is not there, or somebody holds it.</summary>
-    public bool TryReadIn(Shard shard)
-    {
-        foreach ((_, TransactionRow row) in _all)
-        {
-            var partition = (ushort)row.Partition;
-            bool isHere = shard.IsReplicaOf(partition) && shard.View.Map!.MembersOf(partition).Length == 1 && shard.IsInSync(partition);
-            if (!isHere || shard.View.Map!.IsFenced(row.Place))
-                return false;
-            var key = new RecordKey(row.Place, partition, row.Key);
-            ulong gateKey = Request.GateKeyOf(row.Place, key.Hash);
-            bool isFree = shard.Gate.HolderOf(gateKey) is null && !shard.Batches.BlocksPromise(gateKey, default);
-            if (!isFree || shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _) is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
-                return false;
-            if (shard.View.Map!.PolicyAt(row.Place) is var policy && (policy == KeyspacePolicy.Siblings || (policy == KeyspacePolicy.Linearizable && Expirations.MayCome(found))))
-                return false;
-            if (found.HasValue)
-                shard.Store.Cache.CountUse(key.Hash);
-            var absence = Absence.Of(shard, row.Place, partition, found);
-            row.Read(found, found.IsLive(shard.Now.WallMs), shard.Clock.Stamp(shard.Now, found.MaxVersion), absence);
-        }
-        return true;
-    }
-
     /// <summary>After the commit: puts "expired" before the other events for each replaced expired key.</summary>
     public void AddExpiredEvents(Transaction unit)
     {
@@ -188,9 +140,6 @@ internal sealed class TransactionRows(PlanContext context)
         if (later is not null)
             unit.Events.Write(later);
     }
-
-    /// <summary>See <see cref="TransactionRow.EndDraft"/>.</summary>
-    public void EndDrafts() => _all.ForEach(static row => row.Row.EndDraft());
 
     /// <summary>All are as they were read.</summary>
     public void Undo() => _all.ForEach(static row => row.Row.Undo());

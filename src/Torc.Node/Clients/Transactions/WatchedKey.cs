@@ -2,6 +2,7 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
 
@@ -66,8 +67,12 @@ internal sealed class WatchedKey
         _isRegistered = false;
     }
 
+    /// <summary>Whether the key was written after WATCH, also by an earlier transaction that shares the row.</summary>
+    public bool HasChangedIn(TransactionRow row) =>
+        row.IsChanged || row.Version != Version || (Version.IsNone && MayHaveExisted(row.Place, row.Absence));
+
     /// <summary>For a key that was missing and is missing now. A shard's thread may call this.</summary>
-    public bool MayHaveExisted(byte place, Absence now)
+    private bool MayHaveExisted(byte place, Absence now)
     {
         if (_absence is not { } then)
             return false;

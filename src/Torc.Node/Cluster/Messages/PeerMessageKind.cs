@@ -55,4 +55,15 @@ public enum PeerMessageKind : byte
     Interest = 48,
     InterestHeard = 49,
     Publication = 50,
+
+    Prepare = 51,
+    Vote = 52,
+    Resolve = 53,
+    Resolved = 54,
+    Ballot = 55,
+    BallotReply = 56,
+    Claim = 57,
+
+    /// <summary>An empty message that a shard sends to itself to get another turn.</summary>
+    Wake = 58,
 }

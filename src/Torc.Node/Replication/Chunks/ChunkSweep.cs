@@ -85,7 +85,7 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
         FindOutcome found = Shard.Store.Find(owner.Key, Finished, out RecordView record, out cold);
         if (found is FindOutcome.Cold or FindOutcome.Damaged || owner.IsGathering || Shard.Batches.BlocksPromise(Promises.GateOf(owner.Key), RequestId.None))
             return false;
-        if (Shard.Rows.Reservations.Has(Promises.GateOf(owner.Key)))
+        if (Shard.Locks.HolderOf(Promises.GateOf(owner.Key)) is not null)
             return false; // a transaction is about to write a row with these parts
         LocalRows.TryDecode(record, out RowView view);
         var row = view.Large as LargeRow;

@@ -1,5 +1,4 @@
 using Torc.Core.Cells;
-using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Operations;
 
 namespace Torc.Node.Replication.Contracts;
@@ -47,11 +46,8 @@ internal sealed class AttemptState
 
     public List<ulong> Repeated { get; } = [];
 
-    /// <summary>A whole unit of commands that the shard is to run at once.</summary>
-    public LocalTransaction? LocalTransaction { get; set; }
-
-    /// <summary>The node that reserved space for this write. It is asked first, even if it is full now.</summary>
-    public int PinnedCoordinator { get; set; } = Router.None;
+    /// <summary>Work for a shard of this node, in place of a command.</summary>
+    public IShardWork? Work { get; set; }
 
     public void Reset()
     {
@@ -59,8 +55,7 @@ internal sealed class AttemptState
         SupersededVersion = Version.None;
         SupersededReply = [];
         MayBeApplied = IsUpgraded = IsSupersededLocally = WasForwarded = false;
-        LocalTransaction = null;
-        PinnedCoordinator = Router.None;
+        Work = null;
         FirstUnsettled = InProgressNumber = 0;
         Repeated.Clear();
     }

@@ -145,12 +145,8 @@ public sealed class Request
         set => Attempt.MayBeApplied = value;
     }
 
-    /// <summary>See <see cref="AttemptState.PinnedCoordinator"/>.</summary>
-    internal int PinnedCoordinator
-    {
-        get => _hasAttempt ? _attempt!.PinnedCoordinator : Router.None;
-        set => Attempt.PinnedCoordinator = value;
-    }
+    /// <summary>See <see cref="AttemptState.Work"/>.</summary>
+    internal IShardWork? Work => _hasAttempt ? _attempt!.Work : null;
 
     /// <summary>The retry state, which is created on first use.</summary>
     internal AttemptState Attempt

@@ -284,7 +284,12 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             return;
         }
         Shard.Park(this, cold);
+        if (Shard.Locks.HolderOf(GateKey) is not null)
+            ClaimKey();
     }
+
+    /// <summary>Asks for the next turn on a key that a write batch has locked.</summary>
+    protected virtual void ClaimKey() => Shard.Commits.Writes.OnParked(Request);
 
     /// <summary>
     /// Reads the local row. Returns false if the operation was parked, or has ended because the record is corrupt.

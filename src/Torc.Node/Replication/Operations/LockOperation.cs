@@ -1,10 +1,12 @@
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 using Torc.Storage;
@@ -20,6 +22,7 @@ namespace Torc.Node.Replication.Operations;
 internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shard)
 {
     private readonly ByteWriter _row = new();
+    private readonly HoldClaim _claim = new(shard);
     private Version _version, _stamp;
     private AwaitedRow _awaited;
     private ushort _origin;
@@ -124,7 +127,6 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         LockOperation? held = Find(shard, request) ?? shard.BlockedClients.Find(request.GateKey, LockCommands.LockIdOf(request));
         if (held is not null)
         {
-            ReserveOperation.Cancel(shard, held.RecordKey, held._stamp);
             held.GiveUp();
             shard.Pool.Return(held);
         }
@@ -152,12 +154,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         if (QuorumErrorOf(set) is { } error)
             return error;
-        bool isFull = Shard.View.HasFullPeer && !Shard.Rows.Reservations.Has(GateKey) && !CanBeStored();
+        bool isFull = Shard.View.HasFullPeer && !CanBeStored();
         return isFull ? ErrorOf(Shard.IsPersistent ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
     }
-
-    /// <summary>Restarts the timeout of the lock.</summary>
-    public void RenewTimeout() => DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
 
     /// <summary>
     /// What the copies are to have of the key when a unit has made something of it. From now on a set of changes has
@@ -209,6 +208,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         _state = State.Acquiring;
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        _claim.Make(Request); // or a client that has not waited could take the element on another replica
         if (entry == KeyGate.Entry.Entered)
             Start();
     }
@@ -235,8 +235,21 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             _isAwaiting = true;
             Shard.Awaited.Add(GateKey); // what comes from now on is heard of
         }
-        RunToRead();
+        if (_claim.MustYield(Request, LockId))
+            Park(null);
+        else
+            RunToRead();
     }
+
+    protected override void OnResume(ColdRead? finished)
+    {
+        if (_state == State.Acquiring && finished is null)
+            OnStart();
+        else
+            base.OnResume(finished);
+    }
+
+    protected override void ClaimKey() => _claim.Make(Request);
 
     protected override void OnReady(in RowView row, Version stamp)
     {
@@ -271,7 +284,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             byte[] absence = Absence.Of(Shard, Request.Keyspace, Request.Partition, row).Encode();
             value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
         }
-        LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed);
+        Version promised = Replicas.Length > 1 ? stamp : Version.None;
+        byte[]? rowBase = Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, row, promised) : null;
+        LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed, rowBase);
         Shard.Replies.End(asked);
         RememberObserved();
     }
@@ -280,6 +295,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private void Wait()
     {
         _state = State.Waiting;
+        _claim.Withdraw();
         Register();
         Shard.Operations.Renew(this);
         DeadlineMicros = Shard.Deadline(_awaited.ForMs);
@@ -314,6 +330,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public override void OnTick()
     {
+        if (HoldsKey)
+            _claim.Make(Request);
         if (_state is State.Acquiring or State.Committing || _confirming is not null)
             base.OnTick();
     }
@@ -328,21 +346,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             Refuse($"{ErrorKinds.KeyLocked}, or its replicas do not respond; try again later");
     }
 
-    protected override void OnAnswering()
-    {
-        base.OnAnswering();
-        CancelUnusedReservation();
-    }
-
-    /// <summary>A commit may write nothing, for example when the transaction has created and deleted the key.</summary>
-    private void CancelUnusedReservation()
-    {
-        if (Shard.Rows.Reservations.Has(GateKey))
-            ReserveOperation.Cancel(Shard, RecordKey, _stamp);
-    }
-
     protected override void OnEnded()
     {
+        _claim.Withdraw();
         if (_isAwaiting)
             Shard.Awaited.Remove(GateKey);
     }
@@ -350,6 +356,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     /// <summary>Ends without a change. What is there is for the next one who waits for it.</summary>
     private void GiveUp()
     {
+        _claim.Withdraw();
         if (_state == State.Waiting)
             Shard.BlockedClients.Remove(this);
         else if (_awaited.Kind != RowKind.None)
@@ -369,19 +376,16 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         _confirming = request;
-        if (Replicas.Length == 1)
-        {
-            EndConfirming(isHeld: true);
-            return;
-        }
 
         // The read renews the promise on the other replicas. The local one must not lapse during a long script.
-        bool isPromised = Shard.Promises.Give(RecordKey, _stamp, CompletedRead, Shard.Outbox, out _) == PromiseOutcome.Given;
+        bool isPromised = Replicas.Length == 1
+            ? Shard.Locks.HolderOf(GateKey) is null
+            : Shard.Promises.Give(RecordKey, _stamp, CompletedRead, Shard.Outbox, out _) == PromiseOutcome.Given;
         bool isHere = Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _) is FindOutcome.Found or FindOutcome.NotFound
             && row.MaxVersion <= _version && isPromised && !Shard.Batches.BlocksPromise(GateKey, RequestId.None);
-        if (!isHere)
+        if (!isHere || Replicas.Length == 1)
         {
-            EndConfirming(isHeld: false);
+            EndConfirming(isHere);
             return;
         }
         Phase = UpdatePhase.Reading;
@@ -437,7 +441,6 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         if (Replicas.Length == 1 && TryApply(Shard, request))
         {
-            Shard.Rows.Reservations.Release(GateKey, _stamp); // unless the write has used it
             End();
             return;
         }

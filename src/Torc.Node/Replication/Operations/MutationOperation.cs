@@ -388,8 +388,6 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         if (_wasSent || !Shard.View.HasFullPeer || !NeedsRoom(delta, row) || CanBeStored())
             return true;
-        if (Shard.Rows.Reservations.Covers(RecordKey, delta))
-            return true;
         Refuse(Shard.IsPersistent ? DiskFullError : MemoryFullError);
         return false;
     }

@@ -183,6 +183,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         if (RowChanges.TryFind(reply.Row.Changes, _requestId, out ReadOnlySpan<byte> answer))
             _answer = answer.ToArray();
         bool counts = operation.Counts(replica, reply.Complete);
+        if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
+            return;
         bool isCovered = _isHeaderOnly && reply.MaxVersion < _localVersion; // a large row covers all its older versions
         _hasUncovered |= _isHeaderOnly && !isCovered && reply.Digest != View(_localVersion, _local).Digest;
         _quorum.Answer(replica, reply.Digest, reply.MaxVersion, counts, reply.HasData || isCovered);
@@ -240,6 +242,22 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// </summary>
     private bool MayLack(Version newer) =>
         View(_mergedVersion, _merged).NamesChanges && (newer.Stamp != _mergedVersion.Stamp || newer.Actor.NodeId != _mergedVersion.Actor.NodeId);
+
+    /// <summary>
+    /// Ends the read of a large row that has changed since the read began, if the peer has the new row too. A busy
+    /// queue would otherwise never be the same on two replicas for a whole round trip.
+    /// </summary>
+    private bool TryEndWithCurrentRow(int replica, ulong digest)
+    {
+        bool isQuorum = _rule.IsMetBy(ReplicaSet.Single(replica).With(operation.LocalIndex));
+        if (!isQuorum || owner is not ReadOperation || digest == View(_localVersion, _local).Digest)
+            return false;
+        Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, Shard.Outbox, out RowView row, out _);
+        if (row.Large is null || row.Digest != digest)
+            return false;
+        End(row);
+        return true;
+    }
 
     public void OnPeerDown(ushort node)
     {

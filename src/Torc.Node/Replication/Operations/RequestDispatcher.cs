@@ -34,6 +34,8 @@ internal sealed class RequestDispatcher(Shard shard)
         bool isOfHold = LockCommands.IsForLockedKey(request.Spec) || CommitBatchCommand.Is(request.Spec) || LockOperation.IsLockedFor(shard, request);
         if (!shard.Batches.IsEmpty && !request.IsPartitionRequest && !isOfHold && request.Kind != CommandKind.Chunk && shard.Batches.TryDefer(request))
             return;
+        if (!shard.Commits.IsIdle && !isOfHold && shard.Commits.TryDefer(request))
+            return;
         switch (request.Kind)
         {
             case CommandKind.Read:
@@ -43,10 +45,6 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.Write or CommandKind.PartitionFlush:
                 if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
                     Begin(shard.Pool.TakeWrite(), request);
-                break;
-            case CommandKind.Lock when ReferenceEquals(request.Spec.Name, LockCommands.Turn):
-                bool isDone = request.Attempt.LocalTransaction is { } turn && turn.TryRun(shard);
-                shard.Replies.SendReady(request, isDone ? "+OK\r\n"u8 : "$-1\r\n"u8);
                 break;
             case CommandKind.Lock when ReferenceEquals(request.Spec.Name, LockCommands.Logged):
                 shard.Outbox.Observe(shard.Store.AppendedOffset);
@@ -97,8 +95,6 @@ internal sealed class RequestDispatcher(Shard shard)
             LockOperation.Extend(shard, request);
         else if (RemoteRunCommand.Is(request.Spec))
             LockOperation.Try(shard, request);
-        else if (CommitBatchCommand.IsReserve(request.Spec))
-            ReserveOperation.Run(shard, request);
         else if (request.Policy == KeyspacePolicy.Siblings)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
         else if (LockCommands.IsNoWait(request) && shard.Gate.IsWantedByTransactions(request.GateKey))

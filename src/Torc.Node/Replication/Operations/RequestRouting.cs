@@ -81,6 +81,12 @@ internal sealed class RequestRouting(Shard shard)
             shard.Replies.Error(request, refusal, refused: true);
             return;
         }
+        if (request.Work is { } work)
+        {
+            work.Start(shard, request);
+            shard.WakeWaiting();
+            return;
+        }
         if (request.Kind == CommandKind.ShardTask)
         {
             _tasks.Take(request);
@@ -88,13 +94,10 @@ internal sealed class RequestRouting(Shard shard)
         }
         request.ApplyPolicy(shard.View.Map!);
         bool forwarded = request.Session is null && request.Owner is null;
-        if (request.PinnedCoordinator != Router.None)
-        {
-            chosen = shard.View.IsUp((ushort)request.PinnedCoordinator) ? request.PinnedCoordinator : chosen;
-            request.PinnedCoordinator = Router.None;
-        }
         int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.IsInSync(request.Partition), request.IsLocal);
-        bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
+        bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
+            || ReferenceEquals(request.Spec.Name, LockCommands.Logged)
+            || (forwarded && (request.Kind == CommandKind.Chunk || CanRunForwarded(request)));
         bool mustWait = chosen == Router.None && shard.RefusedForwards.CouldOvertake(request, coordinator);
         if (here && !mustWait)
             shard.RunHere(request);

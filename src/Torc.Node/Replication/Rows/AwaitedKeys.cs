@@ -18,6 +18,8 @@ internal sealed class AwaitedKeys
     /// <param name="key">The hash by which changes of one key wait for each other.</param>
     public void Add(ulong key) => _keys[key] = _keys.GetValueOrDefault(key) + 1;
 
+    public bool Has(ulong key) => _keys.ContainsKey(key);
+
     public void Remove(ulong key)
     {
         int left = _keys[key] - 1;

@@ -19,15 +19,15 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Repair;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
 
 internal sealed class LocalRows(
     ShardStore store, FlushWatermarks floors, RowTrees trees, GcWatermarks garbage, SyncState completeness, Promises promises, ReplacedRequests replaced, AwaitedKeys awaited, ChunkedRows parted,
-    SpaceReservations reservations)
+    KeyLocks locks)
 {
     private bool _isReplicated; // the write being applied is already on other nodes
     private bool _isOnlyReplica; // the key being evicted has no other replica
@@ -47,8 +47,6 @@ internal sealed class LocalRows(
     public required RowObservers Observers { get; init; }
 
     public required WatchedWrites Watched { get; init; }
-
-    public SpaceReservations Reservations => reservations;
 
     /// <summary>The ID of the local client whose write is being stored, or 0.</summary>
     public long Author { get; set; }
@@ -411,7 +409,9 @@ internal sealed class LocalRows(
     /// read before the flush.
     /// </summary>
     private Version NewestIn(byte keyspace, ushort partition) =>
-        IsUserDatabase(keyspace) ? Version.Max(Version.FromUInt128(store.Counts(keyspace, partition).VersionMax), promises.Newest) : Version.None;
+        !IsUserDatabase(keyspace) ? Version.None : Version.Max(
+            Version.FromUInt128(store.Counts(keyspace, partition).VersionMax),
+            Version.Max(promises.Newest, locks.Newest));
 
     /// <summary>Merges a row with its flush watermark. The result may point into a buffer of this object.</summary>
     public void JoinFlushWatermark(byte keyspace, ushort partition, ref RowView row, Outbox outbox)
@@ -488,6 +488,8 @@ internal sealed class LocalRows(
 
     private ApplyOutcome Store(in RecordKey key, in RecordPlace place, in RowView current, in RowView row, Outbox outbox)
     {
+        if (locks.Blocks(key))
+            return ApplyOutcome.Stalled;
         (ulong before, ulong after) = trees.HashesOf(key, current, row);
         bool isOfUsers = IsUserDatabase(key.Keyspace), isTombstone = IsTombstone(row);
         bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
@@ -497,10 +499,7 @@ internal sealed class LocalRows(
             replaced.Add(key, current.Changes);
         if (forgets)
             replaced.Add(key, row.Changes);
-        bool isReserved = reservations.TryBeginWrite(key, row);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, row);
-        if (isReserved)
-            reservations.EndWrite(key, outcome);
         outbox.Observe(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
         {

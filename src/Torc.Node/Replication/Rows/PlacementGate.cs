@@ -54,6 +54,17 @@ internal sealed class PlacementGate(Shard shard)
         return isStale;
     }
 
+    /// <summary>Whether both sides have the same epoch. If not, one side hears of the newer map.</summary>
+    public bool Agrees(ushort from, ushort partition, ulong epoch)
+    {
+        ulong own = EpochOf(partition);
+        if (epoch < own && from != shard.View.Self)
+            SendMap(from);
+        else if (epoch > own && from != shard.View.Self)
+            AskForMap(from);
+        return epoch == own;
+    }
+
     private ulong EpochOf(ushort partition) =>
         shard.View.Map is { } map && partition < map.PartitionCount ? map.EpochOf(partition) : 0;
 

@@ -18,6 +18,7 @@
 
 using System.Buffers.Binary;
 using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -33,7 +34,7 @@ internal enum PromiseOutcome
     /// <summary>A newer timestamp has been promised.</summary>
     Preempted,
 
-    /// <summary>The reservation record must be read from disk first, or the log accepts no writes now.</summary>
+    /// <summary>The key is locked, or the record that bounds all promises has to wait for storage.</summary>
     Waits,
 }
 
@@ -45,6 +46,7 @@ internal sealed class Promises : IResumable
     private static readonly byte[] RecordName = "promised"u8.ToArray();
 
     private readonly ShardStore _store;
+    private readonly KeyLocks _locks;
     private readonly long _lifeMicros;
     private Dictionary<ulong, Version> _recent = [], _older = []; // by gate key; colliding keys share a promise
     private readonly Dictionary<ulong, Version> _pinned = [];
@@ -60,9 +62,11 @@ internal sealed class Promises : IResumable
     /// <param name="store">The shard's store.</param>
     /// <param name="disk">The shard's disk, which is read synchronously.</param>
     /// <param name="options">The node's options.</param>
-    public Promises(ShardStore store, IDisk disk, NodeOptions options)
+    /// <param name="locks">A locked key cannot be promised.</param>
+    public Promises(ShardStore store, IDisk disk, NodeOptions options, KeyLocks locks)
     {
         _store = store;
+        _locks = locks;
         _lifeMicros = (2L * options.OperationTimeoutMs + options.ForwardTimeoutMs + options.PeerSilenceMs) * Instant.MicrosPerMs;
         _restartBoundUntilMicros = long.MaxValue;
         if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
@@ -142,7 +146,7 @@ internal sealed class Promises : IResumable
         cold = null;
         if (MinUpdateVersion(key) > stamp)
             return PromiseOutcome.Preempted;
-        if (stamp.Stamp >= _reserved && !TryReserve(stamp.Stamp, finished, out cold))
+        if (_locks.Blocks(key) || (stamp.Stamp >= _reserved && !TryReserve(stamp.Stamp, finished, out cold)))
             return PromiseOutcome.Waits;
         outbox.Observe(EndOffset);
         ulong gate = GateOf(key);

@@ -3,6 +3,8 @@ using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.WriteBatches;
@@ -41,7 +43,9 @@ internal sealed class ReplicaRequests(Shard shard)
 
     public void Handle(ushort from, in PeerMessage message, ColdRead? finished)
     {
-        if (!shard.Placement.Admits(from, message))
+        if (IsCatchUp(message))
+            shard.Commits.CatchUps.Add(message.Partition, from);
+        if (!shard.Placement.Admits(from, message) || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
             return;
         bool valid = message.Kind switch
         {
@@ -78,6 +82,41 @@ internal sealed class ReplicaRequests(Shard shard)
         else
             shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: isValid ? "a write passed on for no member" : "malformed PassedWrite"));
     }
+
+    /// <summary>Defers a message until the write batches that have locked its keys are resolved.</summary>
+    private bool TryWaitForLocks(ushort from, in PeerMessage message, ColdRead? finished)
+    {
+        PreparedPart? holder = LockHolderOf(message);
+        bool needsPartition = (message.Kind == PeerMessageKind.Scan && finished is null) || IsCatchUp(message);
+        if (holder is null && !(needsPartition && shard.Commits.Parts.MustWaitForLocks(message.Partition)))
+            return false;
+        if (Parked >= shard.Options.ParkedMessagesMax)
+            return true; // the sender asks another replica, or times out
+        Parked++;
+        if (holder is not null)
+            holder.AddWaiter(new ParkedMessage(shard, from, message));
+        else
+            shard.Commits.Parts.WaitForLocks(message.Partition, new ParkedMessage(shard, from, message));
+        return true;
+    }
+
+    private PreparedPart? LockHolderOf(in PeerMessage message)
+    {
+        if (message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
+            return shard.Locks.HolderOf(Request.GateKeyOf(promise.Read.Keyspace, StableHash.Hash64(promise.Read.Key)));
+        if (!TryKeyOf(message, out RecordKey key, out _))
+            return null;
+        bool isRead = message.Kind == PeerMessageKind.Read;
+        PreparedPart? holder = shard.Locks.HolderOf(Promises.GateOf(key), onlyWrites: isRead);
+        // The sender of a request for the data has already waited for the digest, or is repairing a replica.
+        return holder is not null && isRead && ReadMessage.TryRead(message.Body, out ReadMessage read) && read.WantsData
+            ? null
+            : holder;
+    }
+
+    /// <summary>Whether a replica begins to catch up. It inherits no locks, so it has to wait them out.</summary>
+    private static bool IsCatchUp(in PeerMessage message) => message.Kind == PeerMessageKind.TreeRoots
+        && TreeRootsMessage.TryRead(message.Body, out TreeRootsMessage roots) && roots.WantsPromises;
 
     /// <summary>Extracts the key of a write or read message.</summary>
     public static bool TryKeyOf(in PeerMessage message, out RecordKey key, out RecordUse use)
@@ -200,9 +239,25 @@ internal sealed class ReplicaRequests(Shard shard)
         if (!edit.IsLarge || shard.Now.MonotonicMicros < _wantsFromMicros || shard.Chunks.IsFetching(new RecordKey(edit.Keyspace, message.Partition, edit.Key)))
             return;
         _wantsFromMicros = shard.Deadline(WantedApartMs);
-        PeerBuffer to = shard.Outbox.Immediate(from);
-        ReadMessage.WriteBody(to.Begin(PeerMessageKind.RowWanted, message.Partition), HintMessage.NoOperation, edit.Keyspace, wantsData: true, edit.Key);
+        RequestRow(from, new RecordKey(edit.Keyspace, message.Partition, edit.Key), onlyIfChunked: true);
+    }
+
+    /// <summary>Asks a peer to send its row as an ordinary write. Older versions send only chunked rows.</summary>
+    public void RequestRow(ushort node, in RecordKey key, bool onlyIfChunked)
+    {
+        PeerBuffer to = shard.Outbox.Immediate(node);
+        ByteWriter body = to.Begin(PeerMessageKind.RowWanted, key.Partition);
+        ReadMessage.WriteBody(body, HintMessage.NoOperation, key.Keyspace, wantsData: onlyIfChunked, key.Key);
         to.End();
+    }
+
+    /// <summary>Sends a local row to a peer that lacks it. No answer is expected.</summary>
+    public void SendRow(ushort node, in RecordKey key, in RowView row)
+    {
+        if (row.IsAbsent || !shard.IsInSync(key.Partition))
+            return;
+        PeerBuffer to = shard.Outbox.Immediate(node);
+        WriteMessage.Write(to, key.Partition, HintMessage.NoOperation, key.Keyspace, key.Key, row.MaxVersion, row.Encoded);
     }
 
     /// <summary>Sends a chunked row on the same channel as its edits, so that the next edit builds on it.</summary>
@@ -210,9 +265,10 @@ internal sealed class ReplicaRequests(Shard shard)
     {
         if (!ReadMessage.TryRead(message.Body, out ReadMessage read) || !IsReplicated(read.Keyspace))
             return false;
-        shard.Rows.Read(new RecordKey(read.Keyspace, message.Partition, read.Key), null, shard.Outbox, out RowView row, out _);
-        if (row.IsChunked)
-            WriteMessage.Write(shard.Outbox.Immediate(from), message.Partition, HintMessage.NoOperation, read.Keyspace, read.Key, row.MaxVersion, row.Encoded);
+        var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
+        FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _);
+        if (found == FindOutcome.Found && (row.IsChunked || !read.WantsData))
+            SendRow(from, key, row);
         return true;
     }
 
@@ -289,8 +345,6 @@ internal sealed class ReplicaRequests(Shard shard)
         if (!Batches.IsEmpty && Batches.BlocksPromise(Promises.GateOf(key), promise.Change) && TryDefer(from, message, key))
             return true;
         if (TryWaitForChunks(from, message, key))
-            return true;
-        if (shard.Rows.Reservations.Excludes(Promises.GateOf(key), from) && TryPark(from, message, null))
             return true;
         switch (shard.Promises.Give(key, promise.Stamp, finished, shard.Outbox, out ColdRead? cold))
         {

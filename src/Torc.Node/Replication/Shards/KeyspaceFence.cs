@@ -29,7 +29,8 @@ internal static class KeyspaceFence
     /// <summary>Whether a request from before the fence may still write to the database.</summary>
     public static bool IsDraining(Shard shard, byte keyspace) =>
         shard.View.Map!.IsFenced(keyspace)
-        && (shard.Operations.HasKeyOperationIn(keyspace) || shard.Batches.HasAnyIn(keyspace));
+        && (shard.Operations.HasKeyOperationIn(keyspace) || shard.Batches.HasAnyIn(keyspace)
+            || shard.Commits.Parts.HasLock(key => key.Entry.Keyspace == keyspace));
 
     /// <summary>Reads are delayed like writes, so that the commands of a pipeline keep their order.</summary>
     private static bool IsNewWork(Shard shard, Request request) => request.Owner is null && request.Kind switch

@@ -25,6 +25,9 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
             case PeerMessageKind.Forward or PeerMessageKind.NamedForward:
                 routing.OnForward(from, message);
                 break;
+            case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake:
+                shard.Commits.Handle(from, message);
+                break;
             default:
                 _replies.Handle(from, message);
                 break;

@@ -1,4 +1,5 @@
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Rows;
@@ -61,6 +62,18 @@ public sealed class Prefetcher
         _shard.Operations.FinishPrefetch();
         _shard.Rows.Observers.FinishPrefetch();
         return count;
+    }
+
+    /// <summary>Call this before each key of a write batch. Every so often it prefetches the next keys.</summary>
+    internal void Prefetch(BatchKey[] keys, int next)
+    {
+        int count = Math.Min(keys.Length - next, BatchMax);
+        if (next % BatchMax != 0 || count <= 1)
+            return;
+        for (int index = 0; index < count; index++)
+            Begin(keys[next + index].RecordKey, RecordUse.Change, ref _prefetches[index]);
+        _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
+        _shard.Rows.Observers.FinishPrefetch();
     }
 
     private void Begin(in PeerMessage message, ref RecordPrefetch approach)

@@ -57,6 +57,7 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Eviction;
 using Torc.Node.Replication.Hints;
@@ -67,6 +68,7 @@ using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions;
 using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 using Torc.Storage.Disk;
@@ -104,12 +106,12 @@ public sealed class Shard
         _behind = new bool[node.PartitionCount];
         GcWatermarks = GcWatermarks.Open(store, disk, Clock, _syncState);
         Tombstones = new Tombstones(this);
-        Promises = new Promises(store, disk, node.Options);
+        Promises = new Promises(store, disk, node.Options, Locks);
         Clock.Observe(Promises.RestartBound);
         ReplacedRequests = new ReplacedRequests(node.Options.UpdateLifetimeMs * Instant.MicrosPerMs, InDoubtRequests.ClientsLifeMs * Instant.MicrosPerMs);
         IEnumerable<IRowObserver> observers =
             node.Commands.Families.Select(family => family.CreateObserver?.Invoke(this)).OfType<IRowObserver>();
-        Rows = new LocalRows(store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited, new ChunkedRows(this), new SpaceReservations(this))
+        Rows = new LocalRows(store, FlushWatermarks, Trees, GcWatermarks, _syncState, Promises, ReplacedRequests, Awaited, new ChunkedRows(this), Locks)
         {
             Young = Tombstones.Young,
             Watched = node.WatchedWrites,
@@ -139,6 +141,8 @@ public sealed class Shard
         HintReplay = new HintReplay(this);
         Relays = new Relays(this);
         Prefetcher = new Prefetcher(this);
+        Commits = new ShardCommits(this);
+        Transactions = new TransactionGroups(this);
         _repair = new ShardRepair(this);
         _expiry = new ExpirySweep(this);
         _flushSweep = new FlushSweep(this);
@@ -146,6 +150,9 @@ public sealed class Shard
         ShardRecovery.Run(store, disk, this, _syncState, node.PartitionCount);
         Hints.Load(disk, node.PartitionCount);
         Batches.Load(disk);
+        bool hasAllLocks = Commits.Parts.TryLoad(disk);
+        for (ushort partition = 0; !hasAllLocks && partition < node.PartitionCount; partition++)
+            _syncState.Set(partition, false);
     }
 
     internal TorcNode Node { get; }
@@ -291,6 +298,15 @@ public sealed class Shard
 
     internal PendingBatches Batches => Replicas.Batches;
 
+    internal KeyLocks Locks { get; } = new();
+
+    internal ShardCommits Commits { get; }
+
+    internal TransactionGroups Transactions { get; }
+
+    /// <summary>Replies wait until the log is synced, and not only until it is written.</summary>
+    internal bool WaitsForSync => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
+
     internal ReplacedRequests ReplacedRequests { get; }
 
     internal InDoubtRequests InDoubt { get; }
@@ -333,12 +349,36 @@ public sealed class Shard
 
     public void EndTurn()
     {
-        Coalescing.OnTurnEnding();
+        RunWaitingWork();
         Eviction.OnTurnEnded();
         // Eviction may have let waiting writes finish, and coalesced requests need their replies in this turn.
-        Coalescing.OnTurnEnding();
+        RunWaitingWork();
         _syncState.Save(this);
         ReadsThisTurn.Clear();
+    }
+
+    /// <summary>Runs the work that is gathered until the end of a turn, so that it can travel in batches.</summary>
+    private void RunWaitingWork()
+    {
+        do
+        {
+            Commits.Drain();
+            if (Locks.HasReleased)
+                OnKeysReleased();
+            WakeWaiting();
+            Commits.Writes.Advance();
+            Coalescing.OnTurnEnding();
+        }
+        while (Locks.HasReleased || Transactions.Advance() || Commits.HasWork);
+    }
+
+    private void OnKeysReleased()
+    {
+        bool hasParked = Locks.HasParked;
+        Locks.HasReleased = Locks.HasParked = false;
+        if (hasParked)
+            OnStorageProgress();
+        Transactions.Rescan();
     }
 
     /// <summary>Prefetches the memory that upcoming inputs will touch.</summary>
@@ -449,6 +489,9 @@ public sealed class Shard
         _syncState.OnTick(View);
         Promises.OnTick(Now);
         ReplacedRequests.OnTick(Now);
+        if (View.IsFormed)
+            Commits.OnTick();
+        Transactions.OnTick();
         if (View.Map?.Level >= ClusterLevel.Collections)
             Store.AllowEdits();
         if (View.Refusal is not null)
@@ -588,7 +631,7 @@ public sealed class Shard
     }
 
     /// <summary>Wakes the clients that are blocked on a key that has just been written.</summary>
-    private void WakeWaiting()
+    internal void WakeWaiting()
     {
         if (Awaited.HasChanged)
             BlockedClients.Wake();
@@ -628,6 +671,7 @@ public sealed class Shard
         Relays.OnPeerDown(node);
         InDoubt.OnPeerDown(node);
         Rows.Watched.OnInterrupted();
+        Commits.OnPeerDown(node);
         Operations.PeerDown(node, Pool);
     }
 

@@ -15,6 +15,7 @@
 // preserved that row.
 
 using Torc.Core.Cells;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;

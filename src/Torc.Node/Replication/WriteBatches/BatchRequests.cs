@@ -1,4 +1,5 @@
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -23,14 +24,6 @@ internal sealed class BatchRequests(Shard shard)
                 foreach (BatchEntry part in step.Batch!.Entries)
                     shard.Clock.Observe(part.Stamp);
                 Answer(from, message, step, sets.Take(step.Batch, from, isHere: false, finished));
-                break;
-            case BatchStep.Reserve:
-                foreach (BatchEntry part in step.Batch!.Entries)
-                    shard.Clock.Observe(part.Stamp);
-                Answer(from, message, step, sets.Reserve(step.Batch, isHere: false, from, finished));
-                break;
-            case BatchStep.Release:
-                shard.Rows.Reservations.Release(step.Batch!);
                 break;
             case BatchStep.Apply or BatchStep.ApplyFull:
                 if ((step.Batch ?? sets.Find(step.Name)) is { } set)

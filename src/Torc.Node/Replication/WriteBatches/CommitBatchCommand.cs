@@ -13,12 +13,6 @@ internal static class CommitBatchCommand
 {
     public const string Name = "torc.keepset";
 
-    /// <summary>
-    /// <c>torc.reserve</c>, with the same arguments, from cluster level 6: reserves space for the write on a quorum,
-    /// and extends the locks. The reply is the coordinator's node ID, a refusal, or null when a lock is lost.
-    /// </summary>
-    public const string Reserve = "torc.reserve";
-
     private const int First = 1, Arguments = 7;
 
     public static CommandSpec Spec => new()
@@ -31,18 +25,6 @@ internal static class CommitBatchCommand
         Summary = "Changes several held keys, and lets them go.",
         OnWrite = static (ref context) => throw new InvariantException("a set of changes was run on one row"),
     };
-
-    public static CommandSpec ReserveSpec => new()
-    {
-        Name = Reserve,
-        Arity = -First - Arguments,
-        Kind = CommandKind.Lock,
-        Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
-        Keys = KeyPositions.One,
-        Summary = "Reserves space for the writes of locked keys.",
-    };
-
-    public static bool IsReserve(CommandSpec spec) => ReferenceEquals(spec.Name, Reserve);
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 

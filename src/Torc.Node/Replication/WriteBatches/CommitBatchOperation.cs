@@ -8,6 +8,7 @@
 // If the operation cannot continue, the batch stays on the replicas that have it, and BatchRecovery finishes it.
 
 using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Rows;

@@ -1,4 +1,5 @@
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -10,7 +11,12 @@ namespace Torc.Node.Replication.WriteBatches;
 /// </summary>
 internal sealed class DeferredRequest(Shard shard, Request request) : IBatchWaiter
 {
-    public void Resume(ColdRead? finished) => shard.Route(Leave());
+    /// <summary>Stays with this coordinator if possible, so that later requests on the key cannot overtake it.</summary>
+    public void Resume(ColdRead? finished)
+    {
+        bool isStillHere = shard.IsReplicaOf(request.Partition) && shard.IsInSync(request.Partition);
+        shard.Route(Leave(), isStillHere ? shard.View.Self : Router.None);
+    }
 
     public void GiveUp() => shard.Replies.Error(
         Leave(),

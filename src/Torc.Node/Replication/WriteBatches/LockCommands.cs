@@ -4,6 +4,7 @@ using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.WriteBatches;
@@ -41,14 +42,14 @@ internal static class LockCommands
     /// </summary>
     public const string Commit = "torc.keep";
 
-    /// <summary>
-    /// <c>torc.turn</c>: runs a whole unit in one turn of the shard (<see cref="LocalTransaction"/>). Null: its keys
-    /// have to be held.
-    /// </summary>
-    public const string Turn = "torc.turn";
-
     /// <summary><c>torc.logged</c>: answers when the log has all that it was given before.</summary>
     public const string Logged = "torc.logged";
+
+    /// <summary><c>torc.turn</c>: carries an <see cref="IShardWork"/>, and never leaves its node.</summary>
+    public const string Turn = "torc.turn";
+
+    /// <summary><c>torc.rewrite key 0</c>, from cluster level 7: brings a quorum up to date by writing the row again.</summary>
+    public const string Rewrite = "torc.rewrite";
 
     /// <summary>What was awaited did not come yet.</summary>
     public static ReadOnlySpan<byte> Nothing => "+NOTHING\r\n"u8;
@@ -90,7 +91,18 @@ internal static class LockCommands
             Keys = KeyPositions.One, Summary = "Changes a held key, and lets it go.", OnWrite = OnCommit,
         },
         RemoteRunCommand.Spec,
-        CommitBatchCommand.ReserveSpec,
+        new()
+        {
+            Name = Rewrite, Arity = 3, Kind = CommandKind.ReadModifyWrite, Keys = KeyPositions.One,
+            Flags = CommandFlags.Internal | CommandFlags.Write, Traits = CommandTraits.MetadataOnly,
+            Summary = "Writes a row again under a new version.",
+            OnWrite = static (ref context) =>
+            {
+                if (context.IsLive)
+                    context.SetDeadline(context.Row.DeadlineMs);
+                context.Reply.Ok();
+            },
+        },
     ];
 
     public static bool IsRelease(CommandSpec spec) => ReferenceEquals(spec.Name, Release);
@@ -99,7 +111,7 @@ internal static class LockCommands
 
     /// <summary>It is about a key that is held already, and never waits for it.</summary>
     public static bool IsForLockedKey(CommandSpec spec) =>
-        IsRelease(spec) || IsExtend(spec) || RemoteRunCommand.Is(spec) || CommitBatchCommand.IsReserve(spec);
+        IsRelease(spec) || IsExtend(spec) || RemoteRunCommand.Is(spec);
 
     public static bool IsCommit(CommandSpec spec) => ReferenceEquals(spec.Name, Commit);
 
@@ -120,14 +132,18 @@ internal static class LockCommands
         return request;
     }
 
-    public static void Answer(ByteWriter reply, in RowView row, in LockedValue value, Version change, bool isAgreed)
+    /// <summary>The reply to a hold. From cluster level 7 it ends with the encoded <see cref="RowBase"/>.</summary>
+    public static void Answer(
+        ByteWriter reply, in RowView row, in LockedValue value, Version change, bool isAgreed, byte[]? rowBase)
     {
-        reply.ArrayHeader(8);
+        reply.ArrayHeader(rowBase is null ? 8 : 9);
         reply.BulkInteger(row.Length);
         value.Answer(reply);
         Answer(reply, value.Kind == RowKind.None ? Version.None : row.MaxVersion);
         Answer(reply, change);
         reply.BulkInteger(isAgreed ? 1 : 0);
+        if (rowBase is not null)
+            reply.Bulk(rowBase);
     }
 
     private static void Answer(ByteWriter reply, Version version)

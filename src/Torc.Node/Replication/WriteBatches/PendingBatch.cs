@@ -1,3 +1,4 @@
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.WriteBatches;

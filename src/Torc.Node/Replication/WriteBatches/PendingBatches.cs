@@ -14,6 +14,7 @@
 using System.Buffers.Binary;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -44,8 +45,6 @@ internal sealed class PendingBatches(Shard shard)
 
     /// <summary>What is changed here alone.</summary>
     public TurnLog Turns => field ??= new TurnLog(shard, this);
-
-    private SpaceReservations Reservations => shard.Rows.Reservations;
 
     /// <summary>What an earlier run left. The disk is read while nothing else runs yet.</summary>
     public void Load(IDisk disk)
@@ -108,18 +107,17 @@ internal sealed class PendingBatches(Shard shard)
     public ApplyResult Take(WriteBatch set, ushort from, bool isHere, ColdRead? finished)
     {
         ForgetOlder(set);
-        ApplyResult reserved = Reserve(set, isHere, coordinator: null, finished);
+        ApplyResult reserved = Admit(set, isHere, finished);
         return reserved.Outcome == ApplyOutcome.Applied ? Store(set, from, isHere, finished) : reserved;
     }
 
-    /// <summary>Makes every check that could refuse a batch, and reserves its space. Nothing is written.</summary>
+    /// <summary>Makes every check that could refuse a batch. Nothing is written.</summary>
     /// <param name="set">The batch.</param>
     /// <param name="isHere">This node coordinates it, and so has promised its versions already.</param>
-    /// <param name="coordinator">See <see cref="SpaceReservations.Reserve"/>.</param>
     /// <param name="finished">The disk read that the caller waited for.</param>
-    public ApplyResult Reserve(WriteBatch set, bool isHere, ushort? coordinator, ColdRead? finished)
+    private ApplyResult Admit(WriteBatch set, bool isHere, ColdRead? finished)
     {
-        var needs = new List<SpaceNeed>(set.Entries.Length);
+        SpaceNeed needs = default;
         long recordBytes = 2 * RecordBytes;
         foreach (BatchEntry part in set.Entries)
         {
@@ -140,14 +138,14 @@ internal sealed class PendingBatches(Shard shard)
                 int loggedBytes = isLogged ? WriteBatch.BytesOfEntry(part.Key.Length, part.Row.Length) : 0;
                 recordBytes += loggedBytes;
                 if (row.MaxVersion < part.Stamp)
-                    needs.Add(need with { Bytes = need.Bytes + loggedBytes });
+                    needs += need with { Bytes = need.Bytes + loggedBytes };
             }
             if (promised > part.Stamp)
                 return new ApplyResult(ApplyOutcome.Promised, false, promised, false, null);
         }
         if (recordBytes > shard.RecordBytesMax)
             return ResultOf(ApplyOutcome.TooLarge);
-        ApplyOutcome room = Reservations.Reserve(needs, coordinator);
+        ApplyOutcome room = ApplyOutcomes.Of(shard.Store.Space.Admit(needs.Bytes, needs.Grows, needs.AddsKey));
         if (room != ApplyOutcome.Applied)
             return ResultOf(room);
         foreach (BatchEntry part in set.Entries)
@@ -170,7 +168,9 @@ internal sealed class PendingBatches(Shard shard)
         PendingBatch kept = _batches.GetValueOrDefault(set.Name) ?? new PendingBatch(set, slot: -1);
         while (kept.Next is { } part)
         {
+            shard.Store.Space.IsSpending = true;
             ApplyResult applied = part.Apply(shard, kept.Batch.Partition, finished);
+            shard.Store.Space.IsSpending = false;
             if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.LacksBase)
                 return applied;
             if (applied.Outcome is ApplyOutcome.Stalled or ApplyOutcome.DiskFull or ApplyOutcome.MemoryFull)
@@ -188,7 +188,6 @@ internal sealed class PendingBatches(Shard shard)
     public void TrackUntilApplied(WriteBatch set)
     {
         var kept = new PendingBatch(set, slot: -1) { IsBeingFinished = true };
-        Reserve(set, isHere: true, coordinator: null, finished: null); // its turn has checked that it fits
         Track(kept);
         shard.Park(new BatchApplier(shard, set), null);
     }
@@ -208,7 +207,6 @@ internal sealed class PendingBatches(Shard shard)
         if (!_batches.Remove(name, out PendingBatch? kept))
             return;
         Unlink(kept);
-        Reservations.Release(kept.Batch);
         if (!TryForget(kept.Slot))
             _toForget.Add(kept.Slot);
         foreach (IResumable waiter in kept.TakeWaiting())
@@ -228,7 +226,6 @@ internal sealed class PendingBatches(Shard shard)
     /// <summary>Finishes what its coordinator left, and gives up those who have waited for too long.</summary>
     public void OnTick()
     {
-        Reservations.OnTick();
         _toForget.RemoveAll(TryForget);
         if (IsEmpty)
             return;
@@ -273,7 +270,7 @@ internal sealed class PendingBatches(Shard shard)
             // The store wants a key found before it is put.
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
-            shard.Store.Space.IsSpending = Array.Exists(set.Entries, part => Reservations.Has(part.GateKey));
+            shard.Store.Space.IsSpending = true;
             PutOutcome put = shard.Store.Put(KeyOf(slot), RecordFlags.None, UInt128.One, _record.Written);
             shard.Store.Space.IsSpending = false;
             if (put != PutOutcome.Done)

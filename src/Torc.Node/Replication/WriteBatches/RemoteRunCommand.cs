@@ -5,6 +5,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.WriteBatches;

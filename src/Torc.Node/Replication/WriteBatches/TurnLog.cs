@@ -8,6 +8,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -36,7 +37,6 @@ internal sealed class TurnLog(Shard shard, PendingBatches pending)
         int written = 0;
         for (; isBegun && written < rows.Count; written++)
         {
-            space.IsSpending = true; // the write of a key that had a reservation resets it
             if (!TryWrite(rows[written]))
                 break;
         }

@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.WriteBatches;

@@ -22,16 +22,10 @@ internal enum BatchStep : byte
 
     /// <summary>It never counted, or was over long ago: forget it.</summary>
     Drop = 5,
-
-    /// <summary>From cluster level 6: check the batch as for <see cref="Store"/>, but only reserve its space.</summary>
-    Reserve = 6,
-
-    /// <summary>From cluster level 6: end the reservations of these keys and versions. There is no reply.</summary>
-    Release = 7,
 }
 
 /// <summary>
-/// The peer message for one step of a <see cref="WriteBatch"/>. <see cref="BatchStep.Reserve"/> and the first three
+/// The peer message for one step of a <see cref="WriteBatch"/>. The first three
 /// steps are answered with a <see cref="WriteReply"/>.
 /// </summary>
 /// <remarks>
@@ -67,9 +61,9 @@ internal readonly record struct WriteBatchMessage(ulong Operation, BatchStep Ste
         WriteBatch? set = HasEntries(step) ? WriteBatch.Read(ref reader, message.Partition) : null;
         RequestId name = set?.Name ?? new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         read = new WriteBatchMessage(operation, step, name, set);
-        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Release && !name.IsNone && HasEntries(step) == set is not null;
+        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Drop && !name.IsNone && HasEntries(step) == set is not null;
     }
 
     private static bool HasEntries(BatchStep step) =>
-        step is BatchStep.Store or BatchStep.ApplyFull or BatchStep.Reserve or BatchStep.Release;
+        step is BatchStep.Store or BatchStep.ApplyFull;
 }

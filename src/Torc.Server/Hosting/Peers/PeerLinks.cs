@@ -18,6 +18,9 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
     /// <summary>Links with members and with those that are to be.</summary>
     internal int Open => All().Count(static link => !GuestLinks.IsGuest(link.Node));
 
+    /// <summary>Gets the frames for nodes without a link, which include those between this node's own shards.</summary>
+    internal Action<ushort, ReadOnlySpan<byte>>? Loopback { get; set; }
+
     internal PeerLink? Of(ushort node)
     {
         PeerLink?[] links = Volatile.Read(ref _links);
@@ -50,8 +53,16 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         for (int i = 0; i < outbox.ImmediateNodes.Count; i++)
         {
             ushort node = outbox.ImmediateNodes[i];
-            Of(node)?.Send(outbox.ImmediateFrames(node));
+            Send(node, outbox.ImmediateFrames(node));
         }
+    }
+
+    private void Send(ushort node, ReadOnlySpan<byte> frames)
+    {
+        if (Of(node) is { } link)
+            link.Send(frames);
+        else
+            Loopback?.Invoke(node, frames);
     }
 
     internal void SendGated(Outbox outbox)
@@ -59,7 +70,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         for (int i = 0; i < outbox.GatedNodes.Count; i++)
         {
             ushort node = outbox.GatedNodes[i];
-            Of(node)?.Send(outbox.GatedFrames(node));
+            Send(node, outbox.GatedFrames(node));
         }
     }
 

@@ -6,16 +6,17 @@ namespace Torc.Server.Hosting.Peers;
 /// The messages of one frame from a peer, on their way to the shards they address. Each addressee releases it once;
 /// the last one returns the memory and lets the link read on.
 /// </summary>
-internal sealed class ReceivedFrame(PeerLink link, ByteWriter messages, int messageCount, int addressees)
+internal sealed class ReceivedFrame(PeerLink? link, ByteWriter messages, int messageCount, int addressees)
 {
     private int _addressees = addressees;
 
     internal int MessageCount => messageCount;
 
-    internal ushort From => link.Node;
+    /// <summary>The sender. A frame without a link comes from another shard of this node.</summary>
+    internal ushort From { get; init; } = link?.Node ?? 0;
 
     /// <summary>False once a newer connection of the same peer has taken over: what the older one still carried is of the past.</summary>
-    internal bool IsCurrent(PeerLinks links) => links.Of(link.Node) == link;
+    internal bool IsCurrent(PeerLinks links) => links.Of(From) == link;
 
     internal ReadOnlySpan<byte> Messages => messages.Written;
 
@@ -25,6 +26,6 @@ internal sealed class ReceivedFrame(PeerLink link, ByteWriter messages, int mess
             return;
         int bytes = messages.Length;
         messages.Dispose();
-        link.OnFrameDone(bytes);
+        link?.OnFrameDone(bytes);
     }
 }

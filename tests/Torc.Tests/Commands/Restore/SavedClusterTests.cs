@@ -5,6 +5,7 @@ using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.WriteBatches;

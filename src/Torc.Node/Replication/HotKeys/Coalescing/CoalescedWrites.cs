@@ -3,7 +3,7 @@
 //   plain writes      Only the last one is sent. The others count as applied just before it, and share its outcome.
 //   increments        Their sum is sent as one SumCommand. Each gets the number that it would have produced alone.
 //   a GET in between  It gets the value of the write before it, once that write has met the GET's consistency level.
-//   other commands    They are sent individually, all at once.
+//   other commands    They commit as one write batch (CommandSeries), or else are sent individually, all at once.
 //
 // All of them arrived before the batch left, and none is answered before it has committed. So they take effect at one
 // instant, in their order of arrival.
@@ -80,8 +80,17 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             Send(_leader = last.Kind == CommandKind.Write ? last : SumOfAll(last), coordinator);
             return;
         }
-        foreach (Waiter member in _members)
-            Send(member.Request, coordinator);
+        if (!_isMerged && _members.TrueForAll(member => !member.IsAlone && CommandSeries.MayRun(Shard, member.Request)))
+        {
+            Request[] requests = [.. _members.Select(static member => member.Request)];
+            Array.ForEach(requests, lane.Await);
+            Shard.Transactions.Add(new CommandSeries(key, requests));
+        }
+        else
+        {
+            foreach (Waiter member in _members)
+                Send(member.Request, coordinator);
+        }
         _members.Clear();
     }
 

@@ -66,7 +66,9 @@ internal sealed class HotKeySampler(Shard shard)
         CommandBuffer arguments = request.Arguments;
         Add(sample, new KeyLoad(IsCall(request) ? 1 : 0, CommandFrameBytes + arguments.ArgumentBytes + (arguments.Count * ArgumentFrameBytes), 0));
         request.SampleWeight = (ushort)sample.Weight;
-        heat = Sketch.Warm(place, SharedReads.MayShare(request) ? Heat.Reads : CoalescedWrites.MayMerge(request) ? Heat.Changes : Heat.None, sample.Weight);
+        bool isBatched = CoalescedWrites.MayMerge(request) || CommandSeries.MayRun(shard, request);
+        Heat kind = SharedReads.MayShare(request) ? Heat.Reads : isBatched ? Heat.Changes : Heat.None;
+        heat = Sketch.Warm(place, kind, sample.Weight);
         return Timed(sample);
     }
 

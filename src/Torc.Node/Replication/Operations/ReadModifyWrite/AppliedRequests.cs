@@ -32,10 +32,7 @@ internal static class AppliedRequests
             if (change.Name == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
                 RowChanges.Write(to, change);
         }
-        // Its coordinator may be told that something newer was promised or is there, and not know that it was counted
-        // on.
-        if (!row.NamesChanges && row.Kind == RowKind.String && shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs)
-            RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8));
+        WritePlainWrite(shard, row, to);
         shard.InDoubt.RecordUnwritten(request, to);
         if (answer is not null)
             WriteOwn(shard, request, answer, to);
@@ -68,6 +65,17 @@ internal static class AppliedRequests
             return;
         answer.Clear();
         answer.Write(protocol == RespProtocol.Resp2 ? "$-1\r\n"u8 : "_\r\n"u8);
+    }
+
+    /// <summary>
+    /// Records the plain write that made the row, if it is recent. Its coordinator may find it superseded and retry it,
+    /// without knowing that the new row was built on it.
+    /// </summary>
+    public static void WritePlainWrite(Shard shard, in RowView row, ByteWriter to)
+    {
+        bool isRecent = shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs;
+        if (isRecent && row.Kind == RowKind.String && !row.NamesChanges)
+            RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8));
     }
 
     public static void WriteOwn(Shard shard, Request request, ByteWriter answer, ByteWriter to) =>

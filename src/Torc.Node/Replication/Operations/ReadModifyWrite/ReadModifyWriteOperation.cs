@@ -287,9 +287,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         // Promises expire, which is safe only because no operation continues past its deadline (see Promises).
         bool isLate = IsRegistered && Shard.Now.MonotonicMicros > DeadlineMicros;
-        if (isLate || Shard.Rows.Reservations.Excludes(GateKey, Shard.View.Self))
+        if (isLate || Shard.Locks.Blocks(RecordKey))
         {
-            Park(null); // until the next tick times it out, or the other coordinator is done
+            Park(null); // until the next tick times it out, or the write batch is resolved
             return;
         }
         if (!IsRead && !Request.MayBeApplied && !MayStamp())

@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Node;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Shards;
@@ -20,7 +21,7 @@ public sealed class PromisesTests
     public void A_promise_holds_until_something_as_new_is_there()
     {
         using ShardStore store = _onDisk.OpenStore();
-        var promises = new Promises(store, _onDisk.Disk, _options);
+        var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
         Give(promises, 10).ShouldBe(PromiseOutcome.Given);
         Give(promises, 9).ShouldBe(PromiseOutcome.Preempted);
         promises.Of(Key).ShouldBe(At(10));
@@ -37,7 +38,7 @@ public sealed class PromisesTests
     public void A_flush_comes_above_every_promise_that_is_not_over()
     {
         using ShardStore store = _onDisk.OpenStore();
-        var promises = new Promises(store, _onDisk.Disk, _options);
+        var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
         promises.Newest.ShouldBe(Version.None);
         Give(promises, 10);
         promises.Newest.ShouldBe(At(10));
@@ -49,7 +50,7 @@ public sealed class PromisesTests
     public void A_promise_whose_change_never_came_is_forgotten_after_all_operations_of_its_time()
     {
         using ShardStore store = _onDisk.OpenStore();
-        var promises = new Promises(store, _onDisk.Disk, _options);
+        var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
         promises.OnTick(DiskShard.Now);
         Give(promises, 10);
         long lifeMs = (2 * _options.OperationTimeoutMs) + _options.ForwardTimeoutMs;
@@ -64,14 +65,14 @@ public sealed class PromisesTests
     public void After_a_restart_nothing_is_taken_that_is_older_than_what_was_promised()
     {
         ShardStore store = _onDisk.OpenStore();
-        var promises = new Promises(store, _onDisk.Disk, _options);
+        var promises = new Promises(store, _onDisk.Disk, _options, new KeyLocks());
         promises.RestartBound.ShouldBe(Version.None);
         Give(promises, 10);
         _outbox.Barrier.ShouldBe(store.AppendedOffset, "whoever is told waits for the log");
         _onDisk.Stop(store, clean: false);
 
         using ShardStore again = _onDisk.OpenStore();
-        promises = new Promises(again, _onDisk.Disk, _options);
+        promises = new Promises(again, _onDisk.Disk, _options, new KeyLocks());
         promises.RestartBound.ShouldBeGreaterThan(At(10));
         promises.RestartBound.WallMs.ShouldBeLessThan(1_000);
         promises.MinUpdateVersion(Key).ShouldBe(promises.RestartBound);

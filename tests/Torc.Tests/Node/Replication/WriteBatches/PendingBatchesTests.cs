@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Core.Cells;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.WriteBatches;

@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.WriteBatches;
 using Version = Torc.Core.Clocks.Version;
 

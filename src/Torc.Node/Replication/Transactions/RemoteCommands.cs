@@ -5,7 +5,7 @@ using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Clients.Transactions;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>A transaction's commands on a large row, which stays at its coordinator instead of being fetched.</summary>
 /// <remarks>

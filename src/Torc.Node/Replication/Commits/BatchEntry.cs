@@ -3,9 +3,10 @@ using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Commits;
 
 /// <summary>One key of a <see cref="WriteBatch"/>, and its new row.</summary>
 /// <param name="Stamp">
@@ -20,7 +21,9 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
     /// <summary>The log takes the whole row instead of an edit that is above this fraction of it.</summary>
     private const int EditOneIn = 4;
 
-    public ulong GateKey { get; } = Request.GateKeyOf(Keyspace, StableHash.Hash64(Key));
+    public ulong GateKey => Request.GateKeyOf(Keyspace, KeyHash);
+
+    private ulong KeyHash { get; } = StableHash.Hash64(Key);
 
     public bool IsPatch => !Base.IsNone;
 
@@ -31,7 +34,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         return new BatchEntry(keyspace, key.ToArray(), stamp, row.Written.ToArray(), value.Base);
     }
 
-    public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, Key);
+    public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, KeyHash, Key);
 
     public LockedValue ValueAt(long wallMs) => IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
 
@@ -83,8 +86,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         RowView made = IsFor(row) ? ResultOn(row) : View();
         bool addsKey = made.HasValue && !row.HasValue;
         bool grows = addsKey || (made.HasValue && (shard.IsPersistent || made.ValueLength > row.ValueLength));
-        int valueBytes = Math.Max(made.ValueLength, row.ValueLength);
-        need = new SpaceNeed(GateKey, Stamp, valueBytes, BytesOf(shard, row, made), grows, addsKey);
+        need = new SpaceNeed(BytesOf(shard, row, made), grows, addsKey);
         return made.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),

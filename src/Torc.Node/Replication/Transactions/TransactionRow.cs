@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
@@ -9,10 +10,10 @@ using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Clients.Transactions;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
-/// One key of a <see cref="Transaction"/>: the row that was read, and the transaction's changes so far, which nobody
+/// One key of a transaction: the row that was read, and the transaction's changes so far, which nobody
 /// else sees before the commit.
 /// </summary>
 /// <remarks>
@@ -27,6 +28,9 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Buffers that grew beyond it are given up before a row is used again.</summary>
     private const int RetainedBytesMax = 4096;
 
+    /// <summary>The most keys that one transaction may use.</summary>
+    public const int CountMax = 100_000;
+
     private readonly ByteWriter _key = new(32);
     private ByteWriter _bytes = new(64), _delta = new(64);
     private Version _version, _change;
@@ -36,7 +40,6 @@ internal sealed class TransactionRow : ITurnRow
     private ItemAttributes _attributes;
     private bool _isAgreed, _isChanged;
     private bool _wasExpired; // when it was read
-    private Absence _absence; // if the key was missing then
     private int _readBytes;
     private LargeDraft? _draft;
     private LargeRow? _fetched; // a large row that came after all, for this unit alone
@@ -54,6 +57,14 @@ internal sealed class TransactionRow : ITurnRow
     public bool IsRegister { get; set; }
 
     public ReadOnlySpan<byte> Key => _key.Written;
+
+    /// <summary>What a write batch validates. Null below cluster level 7, and on a key's only replica.</summary>
+    public RowBase? Base { get; set; }
+
+    /// <summary>The row's position in its <see cref="Workspace"/>.</summary>
+    public int Number { get; set; }
+
+    public bool IsManifest => ChunkManifest.IsStub(_bytes.Written);
 
     byte ITurnRow.Keyspace => Place;
 
@@ -112,6 +123,7 @@ internal sealed class TransactionRow : ITurnRow
         (_version, _change, Version) = (Version.None, Version.None, Version.None);
         (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
+        Base = null;
         IsLocked = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
         FreeList<TransactionRow>.Return(this);
     }
@@ -120,12 +132,13 @@ internal sealed class TransactionRow : ITurnRow
     public void Take(ReadOnlySpan<byte> reply)
     {
         var reader = new ReplyReader(reply);
-        Check.That(reader.ArrayHeader() == 8);
+        bool hasBase = reader.ArrayHeader() > 8;
         _readBytes = (int)reader.BulkNumber();
         Take(LockedValue.Read(reader.Bulk(), reader.Bulk()));
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _change = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isAgreed = reader.BulkNumber() != 0;
+        Base = hasBase ? RowBase.Decode(reader.Bulk(), _change) : null;
         IsLocked = true;
         Undo();
     }
@@ -151,7 +164,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The row from the only copy of the key. Nobody changes that before the turn ends, and nothing is undone: it is read again. <see cref="EndDraft"/> has to follow.</summary>
     public void Read(in RowView row, bool isLive, Version change, Absence absence)
     {
-        _absence = absence;
+        Absence = absence;
         Version = isLive ? row.MaxVersion : Version.None;
         _change = change;
         _bytes.Clear();
@@ -174,10 +187,6 @@ internal sealed class TransactionRow : ITurnRow
         draft.End();
         (_draft, _isPatch) = (null, true);
     }
-
-    /// <summary>Whether the key was written after WATCH, also by an earlier transaction that shares this row.</summary>
-    public bool HasChangedSince(WatchedKey watched) =>
-        _isChanged || Version != watched.Version || (Version.IsNone && watched.MayHaveExisted(Place, _absence));
 
     /// <summary>The key is held no more.</summary>
     public void Drop() => IsLocked = false;
@@ -219,7 +228,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>What parts are cut from: the value behind its header.</summary>
     public ReadOnlySpan<byte> Content => Head.Value[ValuePatch.HeaderBytesOf(Head.Kind, Head.Value)..];
 
-    /// <summary>One record is not all that its change takes (<see cref="TransactionChunks"/>).</summary>
+    /// <summary>One record is not all that its change takes .</summary>
     public bool NeedsChunks(Shard limits) => ChunkManifest.IsStub(_bytes.Written) || IsBeyondRecord(limits);
 
     /// <summary>The log would refuse it, in parts too, while other keys of the unit are changed.</summary>
@@ -233,6 +242,38 @@ internal sealed class TransactionRow : ITurnRow
         _delta.Clear();
         new ChunkManifest().With(Head.Value[..^Content.Length].ToArray(), parts, journalBytes: 0).WriteStub(_delta, _bytes.Written[..^Content.Length], Content.Length);
         (_bytes, _delta) = (_delta, _bytes);
+    }
+
+    /// <summary>A command has written the row, possibly in an earlier transaction of the same group.</summary>
+    public bool IsChanged => _isChanged;
+
+    /// <summary>What is known about a key that was missing when it was read.</summary>
+    public Absence Absence { get; private set; }
+
+    public bool Is(byte place, ReadOnlySpan<byte> key) => Place == place && Key.SequenceEqual(key);
+
+    /// <summary>Returns true once, after the first command that replaces an expired value.</summary>
+    public bool TakeExpiry()
+    {
+        bool removes = _wasExpired && _isChanged;
+        _wasExpired &= !removes;
+        return removes;
+    }
+
+    /// <summary>The key's entry in a write batch. The draft must have ended.</summary>
+    public BatchKey ToBatchKey(long wallMs, ByteWriter scratch)
+    {
+        RowBase read = Base!.Value;
+        if (!IsToBeWritten)
+            return new((ushort)Partition, 0, read.ReadBelow, read.Digest, new(Place, Key.ToArray(), read.ReadVersion, []));
+        LockedValue value = ValueAt(wallMs);
+        _delta.Clear();
+        bool isRow = RowView.TryDecode(value.WriteRow(_delta, _change), _delta.Written, out RowView row);
+        Check.That(isRow);
+        scratch.Clear();
+        RowWriter.WithChanges(scratch, row, read.RequestIds);
+        var entry = new BatchEntry(Place, Key.ToArray(), _change, scratch.Written.ToArray(), value.Base);
+        return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry);
     }
 
     public LockedValue ValueAt(long wallMs) => _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
@@ -343,7 +384,7 @@ internal sealed class TransactionRow : ITurnRow
     {
         (_kind, _value, _deadlineMs, _attributes) = (value.Kind, value.Value.ToArray(), value.DeadlineMs, value.Attributes);
         _wasExpired = value.IsExpired;
-        _absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
+        Absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
         _fetched = null;
         Remote = value.IsPatch ? new RemoteCommands(_readBytes) : null;
     }

@@ -1,0 +1,72 @@
+using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>
+/// Commits a <see cref="Transaction"/> that ran on held rows, as a write batch that a shard of this node coordinates.
+/// The batch validates every key, so it does not matter if a hold was lost in the meantime.
+/// </summary>
+internal sealed class HeldCommit : IShardWork
+{
+    private readonly BatchProposal _proposal;
+    private Shard _shard = null!;
+    private Request _request = null!;
+
+    public HeldCommit(Transaction transaction, int attempts, int slowAttempts)
+    {
+        using var scratch = new ByteWriter();
+        BatchKey[] keys =
+        [
+            .. transaction.Rows.Locked
+                .OrderBy(static row => row.LastCommand)
+                .Select(row => row.ToBatchKey(transaction.Now.WallMs, scratch)),
+        ];
+        _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
+        {
+            Attempt = attempts,
+            SlowAttempts = slowAttempts,
+            Author = transaction.Context.Session.Id,
+        };
+        Part = transaction.Context.SendWork(this, keys[0].Partition);
+    }
+
+    /// <summary>The number of the request that is answered when the batch has ended.</summary>
+    public int Part { get; }
+
+    /// <summary>Null if the shard refused the request, whose reply then has the error.</summary>
+    public BatchResult? Result { get; private set; }
+
+    public void Start(Shard shard, Request request)
+    {
+        _shard = shard;
+        _request = request;
+        shard.Commits.Commit(_proposal);
+    }
+
+    /// <summary>
+    /// Rewrites the large rows that some replicas lacked, which sends them in full. Repair could not copy them, because
+    /// they are older than the promises of the holds.
+    /// </summary>
+    public void RewriteLaggingRows(PlanContext context)
+    {
+        IEnumerable<BatchEntry> lagging = Result!.Refusals
+            .Where(static refusal => refusal is { Vote: KeyVote.Behind, Key.Entry.IsPatch: true })
+            .Select(static refusal => refusal.Key.Entry)
+            .DistinctBy(static entry => entry.GateKey);
+        foreach (BatchEntry entry in lagging)
+        {
+            byte database = context.Databases.NameOf(entry.Keyspace);
+            context.Issue(LockCommands.NewRequest(context, LockCommands.Rewrite, database, entry.Key, hold: 0));
+        }
+    }
+
+    private void OnEnded(BatchResult result)
+    {
+        Result = result;
+        _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _shard.WaitsForSync);
+    }
+}

@@ -1,0 +1,110 @@
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Sessions;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
+using Torc.Node.Replication.WriteBatches;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>
+/// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to the shard that has
+/// their keys (<see cref="TransactionGroups"/>).
+/// </summary>
+/// <remarks>
+/// They run on the shard's thread while the session waits, with nothing else in flight. If the session closes during
+/// that time, it must not free the buffers that they write to (<see cref="PlanContext.IsShared"/>).
+/// </remarks>
+internal sealed class OptimisticRun : TransactionSeries, IShardWork
+{
+    private readonly List<Transaction> _transactions;
+    private readonly bool _isOnlyReplica;
+    private Shard _shard = null!;
+    private Request _request = null!;
+    private int _unknown;
+    private volatile bool _isAbandoned;
+
+    private OptimisticRun(List<Transaction> transactions, bool isOnlyReplica)
+    {
+        _transactions = transactions;
+        _isOnlyReplica = isOnlyReplica;
+        Count = transactions.Count;
+    }
+
+    /// <summary>The number of the request that is answered when the run has ended.</summary>
+    public int Part { get; private set; }
+
+    public override bool IsAbandoned => _isAbandoned;
+
+    /// <summary>Whether a committed transaction has messages or notifications to publish.</summary>
+    public bool Publishes => _transactions.Take(Committed).Any(static transaction => transaction.Publishes);
+
+    /// <summary>Returns null if the transaction needs holds.</summary>
+    public static OptimisticRun? TryBegin(Transaction first, bool takesPipeline)
+    {
+        PlanContext context = first.Context;
+        Session session = context.Session;
+        ClusterMap map = session.View.Map!;
+        bool isOnlyReplica = map.ReplicasPerPartition == 1;
+        int shard = ShardOf(first, isOnlyReplica);
+        if (shard < 0 || session.Broker.Reads is not null || (!isOnlyReplica && map.Level < ClusterLevel.AtomicCommits))
+            return null;
+        List<Transaction> transactions = [first];
+        foreach (PlanContext next in session.PipelinedPlans)
+        {
+            next.RefreshMapping();
+            if (!takesPipeline || next.Plan.Prepare(next) is not { } later || ShardOf(later, isOnlyReplica) != shard)
+                break;
+            transactions.Add(later);
+        }
+        transactions.ForEach(static transaction => transaction.Context.IsShared = true);
+        var run = new OptimisticRun(transactions, isOnlyReplica);
+        run.Part = context.SendWork(run, shard);
+        // The next command may start before the log has the changes, but the client's reply has to wait for that.
+        if (isOnlyReplica)
+            context.LogPart = context.IssueToPartition(context.NewRequest(LockCommands.Logged), shard);
+        return run;
+    }
+
+    public void Abandon() => _isAbandoned = true;
+
+    /// <summary>Records each transaction's outcome. The session calls this when the request is answered.</summary>
+    public void Finish()
+    {
+        for (int index = 0; index < _transactions.Count; index++)
+        {
+            Transaction transaction = _transactions[index];
+            transaction.Context.IsShared = false;
+            if (index < Committed + _unknown)
+                transaction.OptimisticOutcome = index < Committed ? BatchOutcome.Committed : BatchOutcome.Unknown;
+            else if (index == 0 || (index == Committed && !_isOnlyReplica))
+                transaction.OptimisticOutcome = BatchOutcome.Rejected;
+        }
+    }
+
+    public void Start(Shard shard, Request request)
+    {
+        _shard = shard;
+        _request = request;
+        if (_isOnlyReplica)
+            shard.Transactions.RunOnOnlyReplica(this);
+        else
+            shard.Transactions.Add(this);
+    }
+
+    public override void DeclareKeys(int index, Workspace workspace) => _transactions[index].DeclareKeys(workspace);
+
+    public override bool TryRun(int index, Workspace workspace) => _transactions[index].TryRunIn(workspace);
+
+    public override void OnEnded(int unknown)
+    {
+        _unknown = unknown;
+        _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _isOnlyReplica || _shard.WaitsForSync);
+    }
+
+    private static int ShardOf(Transaction transaction, bool isOnlyReplica) =>
+        isOnlyReplica || transaction.WriteLevel == ConsistencyLevel.Quorum ? transaction.CommonShard() : -1;
+}

@@ -1,0 +1,298 @@
+// The coordinator of one write batch. docs/internals/transactions.md explains the protocol.
+//
+// 1. Prepare: every replica of every key validates, locks and logs its part (PreparedPart).
+// 2. Commit: when a quorum has prepared each key, the commit record decides the outcome (CommitDecision).
+// 3. Resolve: the replicas apply or discard their parts. When a quorum has applied each key, the record is reused.
+//
+// A read-only batch has only the first step, without locks. With several keys that step runs twice: the first round
+// shows that each row was current, and the second that none had changed by the time the first one ended.
+
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Commits;
+
+internal sealed class BatchCommit
+{
+    private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 4;
+
+    /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
+    private const int ConflictWaitMs = 60;
+
+    /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
+    private const int ResendMs = 1_000, ResolveMsMax = 60_000;
+
+    private readonly Shard _shard;
+    private readonly ClusterMap _map;
+    private readonly BatchVotes _votes;
+    private readonly long _startedMicros, _author;
+    private readonly bool _isLastRound;
+    private BatchProposal? _proposal; // null once its owner has the result
+    private PrepareMode _mode;
+    private Phase _phase;
+    private long _deadlineMicros;
+
+    public BatchCommit(Shard shard, BatchProposal proposal, bool isSecondRound)
+    {
+        _shard = shard;
+        _map = shard.View.Map!;
+        _proposal = proposal;
+        _author = proposal.Author;
+        _startedMicros = shard.Now.MonotonicMicros;
+        _votes = new BatchVotes(shard, proposal.Keys, proposal.Level);
+        _deadlineMicros = shard.Deadline(shard.Options.OperationTimeoutMs + TransferMs);
+        _isLastRound = isSecondRound || proposal.Keys.Length == 1;
+        _mode = Array.Exists(proposal.Keys, static key => key.IsWrite) ? PrepareMode.Lock : PrepareMode.Validate;
+        Id = shard.Commits.Ids.Next(proposal.Keys[0].Partition, needsRecord: _mode == PrepareMode.Lock);
+    }
+
+    private enum Phase
+    {
+        /// <summary>Only this shard's part has been sent, so that peers can commit early.</summary>
+        PreparingHere,
+        Preparing,
+        Committing,
+
+        /// <summary>The batch has failed, but a peer may have accepted its commit.</summary>
+        Aborting,
+        Resolving,
+        Ended,
+    }
+
+    public BatchId Id { get; }
+
+    public bool IsUndecided => _phase < Phase.Resolving;
+
+    private bool IsPreparing => _phase <= Phase.Preparing;
+
+    private bool IsLate => _shard.Now.MonotonicMicros >= _deadlineMicros;
+
+    private int TransferMs => (int)(_votes.Parts.Sum(static part => (long)part.Bytes) / BytesPerPatienceMs);
+
+    public void Begin()
+    {
+        BatchPart? own = _votes.Parts.Find(IsHere);
+        // An early commit would put three syncs in sequence, where two rounds need only two.
+        bool commitsEarly = _mode == PrepareMode.Lock && !_shard.WaitsForSync && own is not null
+            && _votes is { IsUniform: true, Parts.Count: 2 or 3 };
+        _phase = commitsEarly ? Phase.PreparingHere : Phase.Preparing;
+        if (_votes.FirstRefusedKey >= 0)
+            Abort();
+        else
+            Prepare(commitsEarly ? [own!] : _votes.Parts);
+    }
+
+    public void OnVote(ushort from, VoteMessage vote)
+    {
+        BatchPart? part = _votes.Parts.ElementAtOrDefault(vote.Part);
+        if (part is not { Vote: null } || part.Node != from || vote.Votes.Length != part.Keys.Count)
+            return;
+        part.Vote = vote;
+        foreach (ServedCatchUp served in vote.CatchUps)
+        {
+            if (_shard.Commits.CatchUps.Invalidates(served, _startedMicros))
+                Lose(served.Node);
+        }
+        if (_phase == Phase.PreparingHere)
+            OnOwnVote(vote);
+        else if (_phase == Phase.Preparing)
+            CountVotes(hasConflict: !BatchVotes.IsInFavor(vote) && Array.Exists(vote.Votes, IsConflict));
+    }
+
+    public void OnDecided(bool isCommitted)
+    {
+        if (!IsUndecided)
+            return;
+        if (!isCommitted)
+        {
+            EndAborted(_phase == Phase.Aborting ? Failure() : new BatchResult(BatchOutcome.TooSlow, []));
+            return;
+        }
+        _phase = Phase.Resolving;
+        _shard.Keys.Change(_proposal!.Keys.Count(static key => key.IsWrite));
+        Resolve(isCommitted: true);
+        Report(BatchResult.Committed);
+    }
+
+    public void OnResolved(ushort from, ushort number)
+    {
+        if (_phase != Phase.Resolving || _votes.Parts.ElementAtOrDefault(number) is not { } part || part.Node != from)
+            return;
+        part.IsResolved = true;
+        if (_votes.IsApplied)
+            End(reusesRecord: true);
+    }
+
+    public void OnPeerDown(ushort node)
+    {
+        Lose(node);
+        if (_phase == Phase.Preparing)
+            CountVotes(hasConflict: false);
+    }
+
+    public void OnTick()
+    {
+        if (!IsLate || _phase == Phase.Ended)
+            return;
+        if (IsPreparing)
+        {
+            Abort();
+        }
+        else if (IsUndecided)
+        {
+            Report(BatchResult.Unknown);
+            End(reusesRecord: false);
+        }
+        else if (_shard.Now.MonotonicMicros - _startedMicros < ResolveMsMax * Instant.MicrosPerMs)
+        {
+            Resolve(isCommitted: true);
+        }
+        else
+        {
+            End(reusesRecord: false);
+        }
+    }
+
+    private static bool IsConflict(KeyVote vote) => vote is >= KeyVote.Conflict and <= KeyVote.Misdirected;
+
+    private bool IsHere(BatchPart part) => _shard.Commits.Links.IsLocal(part.Node, part.Partition);
+
+    private void Lose(ushort node) => _votes.Parts.ForEach(part => part.IsLost |= part.Node == node);
+
+    private void Prepare(List<BatchPart> parts)
+    {
+        BatchProposal proposal = _proposal!;
+        foreach (ref BatchKey key in proposal.Keys.AsSpan())
+            key = key with { Epoch = _map.EpochOf(key.Partition) };
+        int patienceMs = (PatienceMs + TransferMs) << Math.Min(proposal.SlowAttempts, BackoffShiftMax);
+        foreach (BatchPart part in parts)
+        {
+            if (part.IsSent || part.IsLost)
+                continue;
+            part.IsSent = true;
+            BatchKey[] keys = _votes.IsUniform ? proposal.Keys : [.. part.Keys.Select(key => proposal.Keys[key])];
+            var message = new PrepareMessage(
+                Id, part.Number, _mode, byte.CreateSaturating(proposal.Attempt), (uint)patienceMs,
+                _map.EpochOf(Id.Home), proposal.Priority, keys);
+            if (IsHere(part))
+            {
+                _shard.Commits.Parts.Prepare(message);
+                continue;
+            }
+            message.Write(_shard.Commits.Links.BeginRequest(part.Node, PeerMessageKind.Prepare, part.Partition));
+            _shard.Commits.Links.End();
+        }
+    }
+
+    private void OnOwnVote(VoteMessage vote)
+    {
+        _phase = Phase.Preparing;
+        if (BatchVotes.IsInFavor(vote))
+            _mode = PrepareMode.LockAndCommit;
+        Prepare(_votes.Parts);
+        CountVotes(hasConflict: false);
+    }
+
+    private void CountVotes(bool hasConflict)
+    {
+        if (_votes.FirstRefusedKey >= 0 || _shard.Commits.CatchUps.IsTooOld(_startedMicros))
+        {
+            Abort();
+        }
+        else if (_votes.IsPrepared)
+        {
+            Commit();
+        }
+        else if (hasConflict)
+        {
+            // The batch now depends on replicas that may be frozen, and a retry would not.
+            bool isWorthWaiting = _votes.Parts.Exists(
+                part => part is { Vote: null, IsLost: false } && _shard.View.ReluctanceOf(part.Node) == 0);
+            int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, 2 * BackoffShiftMax);
+            long roundMicros = _shard.Now.MonotonicMicros - _startedMicros;
+            _deadlineMicros = Math.Min(_deadlineMicros, _shard.Deadline(waitMs + TransferMs) + roundMicros);
+        }
+    }
+
+    private void Commit()
+    {
+        if (_mode == PrepareMode.Validate)
+        {
+            End(reusesRecord: false);
+            if (_isLastRound)
+                Report(BatchResult.Committed);
+            else
+                _shard.Commits.Commit(_proposal!, isSecondRound: true);
+            return;
+        }
+        ushort? acceptor = _votes.Parts.Find(static part => part is { IsLost: false, Vote.HasCommitted: true })?.Node;
+        BeginDecision(Phase.Committing)?.Commit(_map, acceptor);
+    }
+
+    private void Abort()
+    {
+        bool mayBeAccepted = _mode == PrepareMode.LockAndCommit
+            && _votes.Parts.Exists(part => part is { IsSent: true, Vote: null or { HasCommitted: true } });
+        if (mayBeAccepted)
+            BeginDecision(Phase.Aborting)?.Recover();
+        else
+            EndAborted(Failure());
+    }
+
+    private CommitDecision? BeginDecision(Phase phase)
+    {
+        _phase = phase;
+        _deadlineMicros = _shard.Deadline(_shard.Options.OperationTimeoutMs + TransferMs);
+        return _shard.Commits.TryAddDecision(Id);
+    }
+
+    private BatchResult Failure()
+    {
+        (int Key, KeyVote Vote)[] votes = [.. _votes.Refusals()];
+        (BatchKey, KeyVote)[] refusals = Array.ConvertAll(votes, vote => (_proposal!.Keys[vote.Key], vote.Vote));
+        int refused = _votes.FirstRefusedKey;
+        KeyVote[] reasons = [.. votes.Where(vote => refused < 0 || vote.Key == refused).Select(vote => vote.Vote)];
+        if (Array.Exists(reasons, IsConflict))
+            return new BatchResult(BatchOutcome.Conflict, refusals);
+        if (KeyValidation.OutcomeOf(reasons.DefaultIfEmpty().Max()) is { } rejection)
+            return new BatchResult(BatchOutcome.Rejected, refusals, MutationOperation.ErrorOf(rejection, _shard));
+        return new BatchResult(BatchOutcome.Unavailable, refusals);
+    }
+
+    private void EndAborted(BatchResult result)
+    {
+        if (_mode != PrepareMode.Validate)
+            Resolve(isCommitted: false);
+        End(reusesRecord: _mode != PrepareMode.Validate);
+        Report(result);
+    }
+
+    private void Resolve(bool isCommitted)
+    {
+        _deadlineMicros = _shard.Deadline(ResendMs);
+        foreach (BatchPart part in _votes.Parts)
+        {
+            if (!part.IsSent || part.IsResolved || !_shard.View.IsUp(part.Node))
+                continue;
+            new ResolveMessage(Id, part.Number, isCommitted, part.Node == _shard.View.Self ? _author : 0)
+                .Write(_shard.Commits.Links.BeginRequest(part.Node, PeerMessageKind.Resolve, part.Partition));
+            _shard.Commits.Links.End();
+        }
+    }
+
+    private void Report(BatchResult result)
+    {
+        _shard.Commits.Report(_proposal!, result);
+        _proposal = null;
+    }
+
+    private void End(bool reusesRecord)
+    {
+        _phase = Phase.Ended;
+        _shard.Commits.Remove(this);
+        if (reusesRecord)
+            _shard.Commits.Ids.Release(Id);
+    }
+}

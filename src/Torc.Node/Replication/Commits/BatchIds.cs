@@ -1,0 +1,43 @@
+using Torc.Core.Maps;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>
+/// Issues batch IDs, and reuses their commit records so that batches leave no rows behind. A new run of the node
+/// starts with new records, because it cannot know whether replicas still need the old ones.
+/// </summary>
+internal sealed class BatchIds(Shard shard)
+{
+    private readonly List<BatchId> _free = [];
+    private ulong _sequence;
+    private uint _records;
+
+    /// <summary>The record has the replicas of the given partition, so it is available whenever that key is.</summary>
+    public BatchId Next(ushort partition, bool needsRecord)
+    {
+        _sequence++;
+        for (int index = _free.Count - 1; needsRecord && index >= 0; index--)
+        {
+            BatchId free = _free[index];
+            if (!AreTogether(free.Home, partition))
+                continue;
+            _free.RemoveAt(index);
+            return free with { Sequence = _sequence };
+        }
+        uint number = needsRecord ? ++_records : 0;
+        Check.That(number >> BatchId.ShardShift == 0);
+        uint record = ((uint)shard.Index << BatchId.ShardShift) | number;
+        return new BatchId(shard.Clock.Actor.Value, record, partition, _sequence);
+    }
+
+    public void Release(BatchId batch) => _free.Add(batch);
+
+    private bool AreTogether(ushort home, ushort partition)
+    {
+        ClusterMap map = shard.View.Map!;
+        ReadOnlySpan<ushort> homeNodes = map.MembersOf(home), keyNodes = map.MembersOf(partition);
+        return home == partition || (homeNodes.Length == keyNodes.Length && !homeNodes.ContainsAnyExcept(keyNodes)
+            && !map.IsPending(home) && !map.IsPending(partition));
+    }
+}

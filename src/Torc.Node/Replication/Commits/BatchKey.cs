@@ -1,0 +1,62 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Messages;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>
+/// One key of a write batch: the rows that a replica may have for the batch to be valid, and the new row, if any.
+/// <code>
+/// partition u16 | epoch u64 | below 16 | digest u64 | keyspace u8 | version 16 | patched version 16
+///     | key blob | row blob
+/// </code>
+/// </summary>
+/// <param name="Partition">The key's partition.</param>
+/// <param name="Epoch">The epoch at which the partition last changed in the coordinator's map.</param>
+/// <param name="Below">Any row older than this version is valid.</param>
+/// <param name="Digest">The digest of the row that the transactions read, which is valid too.</param>
+/// <param name="Entry">The key and its new row. The row is empty if the key was only read.</param>
+internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version Below, ulong Digest, BatchEntry Entry)
+{
+    public const int HeaderBytes = 75;
+
+    public bool IsWrite => Entry.Row.Length > 0;
+
+    /// <summary>A quorum promised the entry's version when the key was read.</summary>
+    public bool IsPromised => Below == Entry.Stamp;
+
+    public ulong GateKey => Entry.GateKey;
+
+    public RecordKey RecordKey => Entry.KeyIn(Partition);
+
+    public int Bytes => HeaderBytes + Entry.Key.Length + Entry.Row.Length;
+
+    public static bool TryRead(ref ByteReader from, out BatchKey key)
+    {
+        ushort partition = from.ReadUInt16();
+        ulong epoch = from.ReadUInt64();
+        Version below = from.ReadVersion();
+        ulong digest = from.ReadUInt64();
+        byte keyspace = from.ReadByte();
+        Version stamp = from.ReadVersion();
+        Version patched = from.ReadVersion();
+        var entry = new BatchEntry(keyspace, from.ReadBlob().ToArray(), stamp, from.ReadBlob().ToArray(), patched);
+        key = new BatchKey(partition, epoch, below, digest, entry);
+        return !from.Failed && stamp.IsValid && keyspace < KeyspaceSettings.UserKeyspacesMax
+            && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone);
+    }
+
+    public void Write(ByteWriter to)
+    {
+        to.WriteUInt16(Partition);
+        to.WriteUInt64(Epoch);
+        to.WriteVersion(Below);
+        to.WriteUInt64(Digest);
+        to.WriteByte(Entry.Keyspace);
+        to.WriteVersion(Entry.Stamp);
+        to.WriteVersion(Entry.Base);
+        to.WriteBlob(Entry.Key);
+        to.WriteBlob(Entry.Row);
+    }
+}

@@ -1,0 +1,208 @@
+// Claims make nodes take turns on a contended key. Without them, optimistic batches on different nodes would keep
+// aborting each other, and a busy node would lock the key again before anybody else saw it free.
+//
+// Work that had to wait, or was aborted, claims its keys on all their replicas, with its age as its priority. Younger
+// work waits for older claims, so the oldest always proceeds. Claims only affect the order of attempts, never safety,
+// so they are not logged, may be lost, and expire quickly unless their node renews them.
+//
+//   message  | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
+
+using System.Runtime.InteropServices;
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>Who claims a key. A node has at most one claim of each kind on a key. These numbers are sent.</summary>
+[Flags]
+internal enum Claimants : byte
+{
+    None = 0,
+
+    /// <summary>Optimistic transactions.</summary>
+    Group = 1,
+
+    /// <summary>A transaction that holds the key at its coordinator (<see cref="LockOperation"/>).</summary>
+    Hold = 2,
+
+    /// <summary>Commands on the single key (<see cref="WaitingWrites"/>).</summary>
+    Writes = 4,
+    All = Group | Hold | Writes,
+}
+
+/// <summary>Identifies a key for a claim.</summary>
+internal readonly record struct ClaimedKey(ushort Partition, ulong GateKey);
+
+internal sealed class KeyClaims(Shard shard)
+{
+    private const int LifetimeMs = 150, RenewalMs = 50;
+
+    /// <summary>Bounds the cost of renewals when a transaction has very many keys.</summary>
+    private const int KeysMax = 1024;
+
+    /// <summary>By this time a claim has reached every replica that has a link to its node.</summary>
+    private const int PropagationMs = 10;
+
+    private readonly Dictionary<ulong, List<Claim>> _byKey = [];
+
+    public bool IsEmpty => _byKey.Count == 0;
+
+    public bool IsClaimed(ulong gateKey) => _byKey.ContainsKey(gateKey);
+
+    /// <summary>Whether the key has a claim that is older than the priority.</summary>
+    /// <param name="gateKey">The key.</param>
+    /// <param name="priority">The priority of the work that wants the key.</param>
+    /// <param name="own">The kinds of this node's claims that count.</param>
+    /// <param name="others">The kinds of other nodes' claims that count.</param>
+    public bool HasOlder(ulong gateKey, Version priority, Claimants own, Claimants others = Claimants.All)
+    {
+        foreach (Claim claim in Of(gateKey))
+        {
+            if (claim.Priority < priority && (claim.Claimant & (claim.Node == shard.View.Self ? own : others)) != 0)
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>Enforces a claim that the batch's coordinator has not seen, because their link is cut.</summary>
+    public bool Refuses(PrepareMessage prepare, in BatchKey key)
+    {
+        foreach (Claim claim in Of(key.GateKey))
+        {
+            if (claim.Priority < prepare.Priority && claim.Node != prepare.Batch.Node && claim.Node != shard.View.Self
+                && claim.SinceMicros < shard.Deadline(-PropagationMs))
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>Claims a key, or renews the claim. An older claim of the same kind stays in place.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="claimant">One kind.</param>
+    /// <param name="priority">A timestamp from when the work arrived.</param>
+    /// <param name="isShared">False if only work in this shard competes for the key, so no peer needs to know.</param>
+    /// <returns>Whether the claim is new, so that the caller has to withdraw it later.</returns>
+    public bool Add(ClaimedKey key, Claimants claimant, Version priority, bool isShared = true)
+    {
+        Claim? claim = Find(key.GateKey, shard.View.Self, claimant);
+        bool isFull = claim is null && claimant != Claimants.Writes && _byKey.Count >= KeysMax;
+        if (isFull || claim?.Priority < priority)
+            return false;
+        claim ??= Insert(key.GateKey, shard.View.Self, claimant);
+        bool isNew = claim.Priority != priority;
+        claim.Priority = priority;
+        if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-RenewalMs) : isShared)
+        {
+            claim.SentMicros = shard.Now.MonotonicMicros;
+            Send(key, claimant, priority);
+        }
+        return isNew;
+    }
+
+    /// <summary>Withdraws this node's claim, if it has that priority.</summary>
+    public void Remove(ClaimedKey key, Claimants claimant, Version priority)
+    {
+        if (Find(key.GateKey, shard.View.Self, claimant) is not { } claim || claim.Priority != priority)
+            return;
+        Delete(key.GateKey, claim);
+        if (claim.SentMicros is not null)
+            Send(key, claimant, Version.None);
+    }
+
+    /// <summary>Handles a peer's message. Returns false if it is malformed.</summary>
+    public bool TryHandle(ushort from, ReadOnlySpan<byte> body)
+    {
+        var reader = new ByteReader(body);
+        ulong gateKey = reader.ReadUInt64();
+        var claimant = (Claimants)reader.ReadByte();
+        Version priority = reader.ReadVersion();
+        if (!reader.Complete)
+            return false;
+        Claim? claim = Find(gateKey, from, claimant);
+        if (claim is not null && claim.Priority != priority)
+        {
+            Delete(gateKey, claim);
+            claim = null;
+        }
+        if (priority.IsNone)
+            return true;
+        if (priority.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax)
+            shard.Clock.Observe(priority);
+        claim ??= Insert(gateKey, from, claimant);
+        claim.Priority = priority;
+        claim.SentMicros = shard.Now.MonotonicMicros;
+        return true;
+    }
+
+    public void OnTick()
+    {
+        long expiredMicros = shard.Deadline(-LifetimeMs);
+        foreach ((ulong gateKey, List<Claim> claims) in _byKey)
+        {
+            for (int index = claims.Count - 1; index >= 0; index--)
+            {
+                if (claims[index].Node != shard.View.Self && claims[index].SentMicros < expiredMicros)
+                    Delete(gateKey, claims[index]);
+            }
+        }
+    }
+
+    private Span<Claim> Of(ulong gateKey) =>
+        !IsEmpty && _byKey.TryGetValue(gateKey, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;
+
+    private Claim? Find(ulong gateKey, ushort node, Claimants claimant)
+    {
+        foreach (Claim claim in Of(gateKey))
+        {
+            if (claim.Node == node && claim.Claimant == claimant)
+                return claim;
+        }
+        return null;
+    }
+
+    private Claim Insert(ulong gateKey, ushort node, Claimants claimant)
+    {
+        var claim = new Claim(node, claimant, shard.Now.MonotonicMicros);
+        (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, gateKey, out _) ??= []).Add(claim);
+        return claim;
+    }
+
+    private void Delete(ulong gateKey, Claim claim)
+    {
+        List<Claim> claims = _byKey[gateKey];
+        claims.Remove(claim);
+        if (claims.Count == 0)
+            _byKey.Remove(gateKey);
+        shard.Locks.HasReleased = true;
+    }
+
+    private void Send(ClaimedKey key, Claimants claimant, Version priority)
+    {
+        foreach (ushort node in shard.View.Map!.ReplicasOf(key.Partition))
+        {
+            if (node == shard.View.Self || !shard.View.IsUp(node) || shard.View.Map.Level < ClusterLevel.AtomicCommits)
+                continue;
+            ByteWriter body = shard.Commits.Links.BeginRequest(node, PeerMessageKind.Claim, key.Partition);
+            body.WriteUInt64(key.GateKey);
+            body.WriteByte((byte)claimant);
+            body.WriteVersion(priority);
+            shard.Commits.Links.End();
+        }
+    }
+
+    private sealed class Claim(ushort node, Claimants claimant, long sinceMicros)
+    {
+        public ushort Node => node;
+
+        public Claimants Claimant => claimant;
+
+        public long SinceMicros => sinceMicros;
+
+        public Version Priority { get; set; }
+
+        /// <summary>When the claim was last sent or received. Null if it has never left this node.</summary>
+        public long? SentMicros { get; set; }
+    }
+}

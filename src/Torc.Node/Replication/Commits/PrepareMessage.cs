@@ -1,0 +1,79 @@
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>What a <see cref="PrepareMessage"/> asks of a replica. These numbers are sent and logged.</summary>
+internal enum PrepareMode : byte
+{
+    /// <summary>Validate the keys of a read-only batch, without locking or logging.</summary>
+    Validate = 1,
+
+    /// <summary>Validate, lock and log the keys.</summary>
+    Lock = 2,
+
+    /// <summary>
+    /// The same, and accept the commit if all keys are valid. The coordinator has prepared every key itself, so one
+    /// more replica completes the majority.
+    /// </summary>
+    LockAndCommit = 3,
+}
+
+/// <summary>
+/// A part of a write batch: keys that one shard of one node stores. The answer is a <see cref="VoteMessage"/>.
+/// <code>
+/// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16 | count u32 | keys
+/// </code>
+/// </summary>
+/// <param name="Batch">The batch.</param>
+/// <param name="Part">The number of this part within the batch.</param>
+/// <param name="Mode">What the replica does with the keys.</param>
+/// <param name="Attempt">How often the batch's transactions have been aborted.</param>
+/// <param name="PatienceMs">How long other requests wait for the locks before the replica starts a recovery.</param>
+/// <param name="HomeEpoch">The epoch of the commit record's partition in the coordinator's map.</param>
+/// <param name="Priority">The batch yields to older claims. None if it yields to no claim.</param>
+/// <param name="Keys">At least one.</param>
+internal sealed record PrepareMessage(
+    BatchId Batch,
+    ushort Part,
+    PrepareMode Mode,
+    byte Attempt,
+    uint PatienceMs,
+    ulong HomeEpoch,
+    Version Priority,
+    BatchKey[] Keys)
+{
+    public const int HeaderBytes = 58;
+
+    /// <summary>Returns null if the bytes are malformed.</summary>
+    public static PrepareMessage? Read(ReadOnlySpan<byte> body)
+    {
+        var from = new ByteReader(body);
+        var header = new PrepareMessage(
+            BatchId.Read(ref from), from.ReadUInt16(), (PrepareMode)from.ReadByte(), from.ReadByte(),
+            from.ReadUInt32(), from.ReadUInt64(), from.ReadVersion(), []);
+        uint count = from.ReadUInt32();
+        if (count == 0 || count > from.Remaining / BatchKey.HeaderBytes || !Enum.IsDefined(header.Mode))
+            return null;
+        var keys = new BatchKey[count];
+        for (int index = 0; index < keys.Length; index++)
+        {
+            if (!BatchKey.TryRead(ref from, out keys[index]))
+                return null;
+        }
+        return from.Complete ? header with { Keys = keys } : null;
+    }
+
+    public void Write(ByteWriter to)
+    {
+        Batch.Write(to);
+        to.WriteUInt16(Part);
+        to.WriteByte((byte)Mode);
+        to.WriteByte(Attempt);
+        to.WriteUInt32(PatienceMs);
+        to.WriteUInt64(HomeEpoch);
+        to.WriteVersion(Priority);
+        to.WriteUInt32((uint)Keys.Length);
+        foreach (ref readonly BatchKey key in Keys.AsSpan())
+            key.Write(to);
+    }
+}

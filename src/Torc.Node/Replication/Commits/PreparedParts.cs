@@ -1,0 +1,163 @@
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
+using Torc.Storage;
+using Torc.Storage.Disk;
+
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>
+/// The unresolved parts of write batches on this replica (<see cref="PreparedPart"/>). It starts the recovery of a
+/// batch whose coordinator has failed or is too slow. Recovery is always safe, so it can start early.
+/// </summary>
+internal sealed class PreparedParts(Shard shard)
+{
+    /// <summary>A commit takes two round trips and two syncs, and one more of each is allowed for variance.</summary>
+    private const int RoundsAllowed = 3;
+
+    private readonly Dictionary<(BatchId Batch, ushort Part), PreparedPart> _parts = [];
+    private readonly List<ResolveMessage> _confirmations = [];
+    private bool _isResumingAfterLocks;
+
+    public PreparedLog Log { get; } = new(shard);
+
+    public bool IsEmpty => _parts.Count == 0;
+
+    /// <summary>Restores the locks of an earlier run. Returns false if some of them are unreadable.</summary>
+    public bool TryLoad(IDisk disk)
+    {
+        List<(int Slot, PrepareMessage? Part)> logged = PreparedLog.Read(shard.Store, disk);
+        foreach ((int slot, PrepareMessage? message) in logged)
+        {
+            if (message is null)
+                continue;
+            Log.Occupy(slot);
+            var part = new PreparedPart(shard, message);
+            _parts[(message.Batch, message.Part)] = part;
+            part.Restore(slot);
+        }
+        return logged.TrueForAll(static one => one.Part is not null);
+    }
+
+    public void Prepare(PrepareMessage message)
+    {
+        var part = new PreparedPart(shard, message);
+        if (message.Mode == PrepareMode.Validate || _parts.TryAdd((message.Batch, message.Part), part))
+            part.Resume(null);
+    }
+
+    public void Resolve(in ResolveMessage message)
+    {
+        if (_parts.TryGetValue((message.Batch, message.Part), out PreparedPart? part))
+            part.Resolve(message.IsCommitted, message.IsCommitted ? message : null);
+        else if (message.IsCommitted)
+            _confirmations.Add(message);
+    }
+
+    /// <summary>Resolves the parts of a batch whose outcome a recovery has found.</summary>
+    public void OnDecided(BatchId batch, bool isCommitted)
+    {
+        foreach (PreparedPart part in _parts.Values.Where(part => part.Batch == batch).ToArray())
+            part.Resolve(isCommitted, confirmation: null);
+    }
+
+    public bool IsWaitingFor(BatchId batch) => _parts.Values.Any(part => part.Batch == batch && part.IsUndecided);
+
+    /// <summary>Whether any locked key matches.</summary>
+    public bool HasLock(Func<BatchKey, bool> matches) => _parts.Values.Any(part => part.LockedKeys.Any(matches));
+
+    public void Remove(PreparedPart part, ResolveMessage? confirmation)
+    {
+        _parts.Remove((part.Batch, part.Message.Part));
+        if (confirmation is { } message)
+            _confirmations.Add(message);
+    }
+
+    public void Send(VoteMessage vote)
+    {
+        SendConfirmations();
+        vote.Write(shard.Commits.Links.BeginReply(vote.Batch.Node, PeerMessageKind.Vote, vote.Batch.Shard));
+        shard.Commits.Links.End();
+    }
+
+    /// <summary>
+    /// Whether work that looks at many keys has to call <see cref="WaitForLocks"/> first, because a committed batch
+    /// may not have been applied here yet.
+    /// </summary>
+    /// <param name="partition">The partition that it looks at, or null for all.</param>
+    public bool MustWaitForLocks(ushort? partition) => !IsEmpty && !_isResumingAfterLocks && Holders(partition).Any();
+
+    /// <summary>Resumes the waiter when the current locks are released. Later locks do not extend the wait.</summary>
+    public void WaitForLocks(ushort? partition, IBatchWaiter waiter)
+    {
+        var holders = new Queue<PreparedPart>(Holders(partition));
+        foreach (PreparedPart holder in holders)
+            holder.IsContended = true;
+        new LockBarrier(this, holders, waiter).Resume(null);
+    }
+
+    public void OnTick()
+    {
+        SendConfirmations();
+        if (IsEmpty)
+            return;
+        foreach (PreparedPart part in _parts.Values.ToArray())
+        {
+            part.ExpireWaiters(shard.Deadline(-shard.Options.OperationTimeoutMs));
+            if (part.IsUndecided && IsOverdue(part) && !shard.Commits.Coordinates(part.Batch))
+                shard.Commits.TryAddDecision(part.Batch)?.Recover();
+        }
+    }
+
+    private IEnumerable<PreparedPart> Holders(ushort? partition) =>
+        _parts.Values.Where(part => part.LockedKeys.Any(key => partition is null || key.Partition == partition));
+
+    private bool IsOverdue(PreparedPart part)
+    {
+        ushort coordinator = part.Batch.Node;
+        if (!shard.View.IsUp(coordinator) || part.SinceMicros == 0)
+            return true;
+        bool isUrgent = part.IsContended && coordinator != shard.View.Self;
+        long patienceMs = part.Message.PatienceMs + (isUrgent ? 0 : shard.Options.OperationTimeoutMs);
+        long roundMicros = shard.Syncs.MeanMicros;
+        foreach (PeerState peer in shard.View.Peers)
+        {
+            if (peer.IsUp && shard.IsRemote(shard.View.Map!, peer.Node.Id))
+                roundMicros = Math.Max(roundMicros, shard.Syncs.MeanMicros + peer.LatencyMicros);
+        }
+        long ageMicros = shard.Now.MonotonicMicros - part.SinceMicros;
+        return ageMicros > (patienceMs * Instant.MicrosPerMs) + (RoundsAllowed * roundMicros);
+    }
+
+    /// <summary>No client waits for confirmations, so they travel with the next vote or on the next tick.</summary>
+    private void SendConfirmations()
+    {
+        foreach (ResolveMessage done in _confirmations)
+        {
+            done.Write(shard.Commits.Links.BeginReply(done.Batch.Node, PeerMessageKind.Resolved, done.Batch.Shard));
+            shard.Commits.Links.End();
+        }
+        _confirmations.Clear();
+    }
+
+    private sealed class LockBarrier(PreparedParts parts, Queue<PreparedPart> holders, IBatchWaiter waiter)
+        : IBatchWaiter
+    {
+        public void GiveUp() => waiter.GiveUp();
+
+        public void Resume(ColdRead? finished)
+        {
+            while (holders.TryDequeue(out PreparedPart? holder))
+            {
+                if (!holder.HoldsLocks)
+                    continue;
+                holder.AddWaiter(this);
+                return;
+            }
+            parts._isResumingAfterLocks = true;
+            waiter.Resume(null);
+            parts._isResumingAfterLocks = false;
+        }
+    }
+}

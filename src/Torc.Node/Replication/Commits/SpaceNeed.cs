@@ -1,0 +1,11 @@
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>The memory or disk space that some writes need on this replica.</summary>
+/// <param name="Bytes">The space that they take.</param>
+/// <param name="Grows">False if they may use the space that is kept for deletes.</param>
+/// <param name="AddsKey">Some key does not exist yet.</param>
+internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
+{
+    public static SpaceNeed operator +(SpaceNeed left, SpaceNeed right) =>
+        new(left.Bytes + right.Bytes, left.Grows || right.Grows, left.AddsKey || right.AddsKey);
+}

@@ -1,0 +1,130 @@
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
+
+namespace Torc.Node.Replication.Commits;
+
+/// <summary>
+/// Commands on a single key that wait, at their coordinator, for transactions that have locked or claimed the key.
+/// They claim the key in turn (<see cref="KeyClaims"/>), and keep the claim while they run, so that a stream of
+/// transactions cannot starve them.
+/// </summary>
+internal sealed class WaitingWrites(Shard shard)
+{
+    /// <summary>How long the commands may keep the claim after they have started.</summary>
+    private const int TurnMsMax = 100;
+
+    private static readonly Version Youngest = new(ulong.MaxValue, 0);
+
+    private readonly Dictionary<ulong, KeyQueue> _queues = [];
+    private KeyQueue? _starting;
+
+    public bool IsEmpty => _queues.Count == 0;
+
+    /// <summary>Queues a write if transactions or other queued writes are ahead of it.</summary>
+    public bool TryDefer(Request request)
+    {
+        KeyQueue? queue = IsEmpty ? null : _queues.GetValueOrDefault(request.GateKey);
+        if ((queue is not null && queue == _starting) || !(queue?.Waiting.Count > 0 || IsTaken(request.GateKey, Youngest)))
+            return false;
+        queue ??= Add(request);
+        if (queue.Waiting.Count >= shard.Options.WaitersPerKeyMax)
+            shard.Replies.Error(request, CommandErrors.KeyBusy, refused: true);
+        else
+            queue.Waiting.Enqueue((DeferredRequest.Of(shard, request), shard.Now.MonotonicMicros));
+        return true;
+    }
+
+    /// <summary>Claims the key for an operation that was already running when a batch locked it.</summary>
+    public void OnParked(Request request)
+    {
+        if (!_queues.ContainsKey(request.GateKey))
+            Add(request);
+    }
+
+    /// <summary>Starts the commands whose turn has come, and withdraws the claims of those that are done.</summary>
+    public void Advance()
+    {
+        if (IsEmpty)
+            return;
+        foreach (KeyQueue queue in _queues.Values.ToArray())
+        {
+            if (queue.StartedMicros is null && !IsTaken(queue.Key.GateKey, queue.Priority))
+                Start(queue);
+            bool isRunning = shard.Gate.HolderOf(queue.Key.GateKey) is not (null or LockOperation);
+            if (queue.StartedMicros is { } started && (!isRunning || started < shard.Deadline(-TurnMsMax)))
+                EndTurn(queue);
+        }
+    }
+
+    public void OnTick()
+    {
+        if (IsEmpty)
+            return;
+        long lateMicros = shard.Deadline(-shard.Options.OperationTimeoutMs);
+        foreach (KeyQueue queue in _queues.Values.ToArray())
+        {
+            while (queue.Waiting.Count > 0 && queue.Waiting.Peek().SinceMicros < lateMicros)
+                queue.Waiting.Dequeue().Request.GiveUp();
+            if (queue.Waiting.Count == 0 && shard.Gate.HolderOf(queue.Key.GateKey) is null)
+                EndTurn(queue);
+            else
+                shard.Commits.Claims.Add(queue.Key, Claimants.Writes, queue.Priority);
+        }
+    }
+
+    /// <summary>A hold on this node does not count, because commands queue behind it in the key's gate.</summary>
+    private bool IsTaken(ulong gateKey, Version priority)
+    {
+        if (shard.Locks.HolderOf(gateKey) is not { } holder)
+            return shard.Commits.Claims.HasOlder(gateKey, priority, Claimants.Group, Claimants.Group | Claimants.Hold);
+        holder.IsContended = true;
+        return true;
+    }
+
+    private KeyQueue Add(Request request)
+    {
+        var queue = new KeyQueue(new ClaimedKey(request.Partition, request.GateKey));
+        _queues.Add(request.GateKey, queue);
+        Claim(queue);
+        return queue;
+    }
+
+    private void Claim(KeyQueue queue)
+    {
+        queue.StartedMicros = null;
+        queue.Priority = shard.Clock.Stamp(shard.Now, Version.None);
+        shard.Commits.Claims.Add(queue.Key, Claimants.Writes, queue.Priority);
+    }
+
+    private void Start(KeyQueue queue)
+    {
+        queue.StartedMicros = shard.Now.MonotonicMicros;
+        _starting = queue;
+        while (queue.Waiting.Count > 0)
+            queue.Waiting.Dequeue().Request.Resume(null);
+        _starting = null;
+    }
+
+    private void EndTurn(KeyQueue queue)
+    {
+        shard.Commits.Claims.Remove(queue.Key, Claimants.Writes, queue.Priority);
+        if (queue.Waiting.Count > 0)
+            Claim(queue);
+        else
+            _queues.Remove(queue.Key.GateKey);
+    }
+
+    private sealed class KeyQueue(ClaimedKey key)
+    {
+        public ClaimedKey Key => key;
+
+        public Queue<(DeferredRequest Request, long SinceMicros)> Waiting { get; } = new();
+
+        public Version Priority { get; set; }
+
+        /// <summary>When the commands that made the current claim started, or null while they wait.</summary>
+        public long? StartedMicros { get; set; }
+    }
+}

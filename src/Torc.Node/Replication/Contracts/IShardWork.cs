@@ -1,0 +1,13 @@
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Contracts;
+
+/// <summary>
+/// Work that a connection hands to a shard of its own node by reference, instead of as a command. The connection must
+/// not touch the work's state until the request is answered, because the shard may run on another thread.
+/// </summary>
+internal interface IShardWork
+{
+    /// <summary>Starts the work, which answers the request when it has ended.</summary>
+    void Start(Shard shard, Request request);
+}

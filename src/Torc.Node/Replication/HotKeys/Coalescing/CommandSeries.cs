@@ -1,0 +1,75 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
+
+namespace Torc.Node.Replication.HotKeys.Coalescing;
+
+/// <summary>
+/// Commands on a hot key, such as LPUSH or XADD, that run as optimistic transactions. They then reach the replicas as
+/// one patch, and need no request IDs. Commands that cannot be committed this way are routed as usual.
+/// </summary>
+internal sealed class CommandSeries : TransactionSeries
+{
+    private readonly CoalescedKey _key;
+    private readonly Request[] _requests;
+    private readonly (int End, KeyEventList Events, bool RemovesExpired)[] _results;
+    private readonly ByteWriter _replies = new();
+
+    public CommandSeries(CoalescedKey key, Request[] requests)
+    {
+        _key = key;
+        _requests = requests;
+        _results = new (int, KeyEventList, bool)[requests.Length];
+        Count = requests.Length;
+    }
+
+    public static bool MayRun(Shard shard, Request request) =>
+        request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
+        && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
+        && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
+        && shard.IsInSync(request.Partition);
+
+    public override void DeclareKeys(int index, Workspace workspace)
+    {
+        if (index == Committed)
+            workspace.Declare(_requests[index].Keyspace, _requests[index].Key);
+    }
+
+    public override bool TryRun(int index, Workspace workspace)
+    {
+        Request request = _requests[index];
+        _replies.Truncate(StartOf(index));
+        if (_replies.Length > _key.All.SharedBytesMax)
+            return false;
+        TransactionRow row = workspace.Find(request.Keyspace, request.Key);
+        KeyEventList events = workspace.Run(row, request, _replies);
+        _results[index] = (_replies.Length, events, row.TakeExpiry());
+        return true;
+    }
+
+    public override void OnEnded(int unknown)
+    {
+        Shard shard = _key.Shard;
+        for (int index = 0; index < Committed; index++)
+        {
+            Request request = _requests[index];
+            if (_results[index].RemovesExpired)
+                shard.Notify(request, KeyEvents.Gone(true));
+            shard.Notify(request, _results[index].Events);
+            ReadOnlySpan<byte> reply = _replies.Written[StartOf(index).._results[index].End];
+            shard.Replies.Send(request, reply, refused: false, isReady: shard.WaitsForSync);
+        }
+        _replies.Dispose();
+        foreach (Request request in _requests.AsSpan(Committed, unknown))
+            shard.Replies.Error(request, BatchResult.Unknown.Error!, refused: false);
+        foreach (Request request in _requests.AsSpan(Committed + unknown))
+            shard.Route(request);
+    }
+
+    private int StartOf(int index) => index == 0 ? 0 : _results[index - 1].End;
+}

@@ -1,0 +1,55 @@
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Transactions;
+
+/// <summary>
+/// The claim of a <see cref="LockOperation"/>. A hold keeps out only what passes through the key's coordinator, so
+/// under contention it also claims the key, to stop optimistic transactions and plain writes on the other replicas.
+/// </summary>
+internal sealed class HoldClaim(Shard shard)
+{
+    /// <summary>Flags in the low bits of a lock ID: the transaction was aborted before, or it holds other keys.</summary>
+    public const ulong IsRetry = 1, HoldsOthers = 2, Flags = IsRetry | HoldsOthers;
+
+    /// <summary>Bounds the wait for older claims, because their owners may be waiting for this transaction.</summary>
+    private const int YieldMsMax = 60;
+
+    private ClaimedKey _key;
+    private Version _priority;
+    private long _yieldsUntilMicros;
+
+    /// <summary>Claims the request's key, or renews the claim.</summary>
+    public void Make(Request request)
+    {
+        if (_priority.IsNone)
+        {
+            _key = new ClaimedKey(request.Partition, request.GateKey);
+            _priority = shard.Clock.Stamp(shard.Now, Version.None);
+            _yieldsUntilMicros = shard.Deadline(YieldMsMax);
+        }
+        shard.Commits.Claims.Add(_key, Claimants.Hold, _priority);
+    }
+
+    /// <summary>Claims the key if it is contended, and returns whether the hold should let older work go first.</summary>
+    public bool MustYield(Request request, ulong lockId)
+    {
+        KeyClaims claims = shard.Commits.Claims;
+        if ((lockId & IsRetry) == 0 && !claims.IsClaimed(request.GateKey))
+            return false;
+        Make(request);
+        bool yields = (lockId & HoldsOthers) == 0 && shard.Now.MonotonicMicros < _yieldsUntilMicros
+            && claims.HasOlder(_key.GateKey, _priority, own: Claimants.Group);
+        shard.Locks.HasParked |= yields;
+        return yields;
+    }
+
+    public void Withdraw()
+    {
+        if (!_priority.IsNone)
+            shard.Commits.Claims.Remove(_key, Claimants.Hold, _priority);
+        _priority = Version.None;
+    }
+}

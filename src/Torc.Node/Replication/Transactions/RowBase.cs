@@ -1,0 +1,74 @@
+using Torc.Core.Cells;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Transactions;
+
+/// <summary>
+/// What a write batch needs to know about the row that a transaction read. In the reply to a hold it is
+/// <c>below 16 | digest u64 | request IDs</c>.
+/// </summary>
+/// <param name="WriteBelow">The key's <see cref="BatchKey.Below"/> if it is written.</param>
+/// <param name="ReadBelow">The same if it is only read.</param>
+/// <param name="ReadVersion">The entry's version if the key is only read.</param>
+/// <param name="Digest">The digest of the row.</param>
+/// <param name="RequestIds">
+/// The commands in the row that may still be retried. A new row keeps them, or a retry would run twice.
+/// </param>
+internal readonly record struct RowBase(
+    Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
+{
+    /// <summary>
+    /// For a local row that no other replica has confirmed. A write is valid on any row that this one covers. A read
+    /// is valid only on the same row, because otherwise this one may be an incomplete write.
+    /// </summary>
+    public static RowBase OfLocal(Shard shard, ushort partition, in RowView row, bool isLive)
+    {
+        Version watermark = shard.Commits.Validation.WatermarkOf(partition);
+        Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
+        return new RowBase(
+            row.IsDeleted || (!isLive && row.IsWhole) ? version.Next : row.BaseVersion,
+            row.IsDeleted && version == watermark ? version.Next : Version.None,
+            version,
+            row.Digest,
+            RequestIdsOf(shard, row));
+    }
+
+    /// <summary>Encodes the base of a held row.</summary>
+    /// <param name="shard">The key's coordinator.</param>
+    /// <param name="row">The merged row of a quorum.</param>
+    /// <param name="promised">The version that the quorum has promised. None for a single replica.</param>
+    public static byte[] Encode(Shard shard, in RowView row, Version promised)
+    {
+        using var bytes = new ByteWriter();
+        bytes.WriteVersion(promised);
+        bytes.WriteUInt64(row.Digest);
+        bytes.Write(RequestIdsOf(shard, row));
+        return bytes.Written.ToArray();
+    }
+
+    /// <summary>Decodes the base of a row whose hold has the given version.</summary>
+    public static RowBase Decode(ReadOnlySpan<byte> bytes, Version stamp)
+    {
+        var from = new ByteReader(bytes);
+        Version promised = from.ReadVersion();
+        return new RowBase(promised, promised, stamp, from.ReadUInt64(), from.TakeRest().ToArray());
+    }
+
+    private static byte[] RequestIdsOf(Shard shard, in RowView row)
+    {
+        ByteWriter kept = shard.Delta;
+        kept.Clear();
+        for (ReadOnlySpan<byte> rest = row.Changes; RowChanges.TryRead(ref rest, out RowChange change);)
+        {
+            bool isByClient = change.Name.Node == RequestId.ByClient;
+            long lifetimeMs = isByClient ? InDoubtRequests.ClientsLifeMs : shard.Options.UpdateLifetimeMs;
+            if (shard.Now.WallMs - change.WrittenMs < lifetimeMs)
+                RowChanges.Write(kept, change);
+        }
+        AppliedRequests.WritePlainWrite(shard, row, kept);
+        return kept.Written.ToArray();
+    }
+}

@@ -1,0 +1,78 @@
+namespace Torc.Node.Replication.Transactions;
+
+/// <summary>
+/// Builds one group: runs transactions on a <see cref="Workspace"/>, and remembers which of them its rows contain.
+/// </summary>
+/// <remarks>
+/// There is no undo log, because a transaction rarely stops halfway. When one does, after changing a row that others
+/// use, the earlier transactions run again on fresh rows, and the group accepts no more.
+/// </remarks>
+internal sealed class TransactionGroup(Workspace workspace)
+{
+    private readonly List<(TransactionSeries Series, int Count)> _members = [];
+    private bool _isSpoiled;
+
+    public IReadOnlyList<(TransactionSeries Series, int Count)> Members => _members;
+
+    public int Size { get; private set; }
+
+    public int SizeMax { get; set; } = int.MaxValue;
+
+    public bool IsFull => _isSpoiled || Size >= SizeMax || workspace.IsFull;
+
+    /// <summary>Runs the series' next transactions. Returns what stopped it if not even the first could run.</summary>
+    public Obstacle Add(TransactionSeries series, int countMax = int.MaxValue)
+    {
+        int count = 0;
+        Obstacle obstacle;
+        do
+        {
+            obstacle = Run(series, series.Committed + count);
+            count += obstacle == Obstacle.None ? 1 : 0;
+        }
+        while (obstacle == Obstacle.None && !IsFull && count < countMax && series.Committed + count < series.Count);
+        if (count == 0)
+            return obstacle;
+        _members.Add((series, count));
+        return Obstacle.None;
+    }
+
+    /// <summary>Completes the rows, which may drop trailing members. Returns false if the members need holds.</summary>
+    public bool TrySeal()
+    {
+        while (_isSpoiled)
+        {
+            (TransactionSeries Series, int Count)[] earlier = [.. _members];
+            Clear();
+            foreach ((TransactionSeries series, int count) in earlier)
+            {
+                if (!_isSpoiled)
+                    Add(series, count);
+            }
+        }
+        return workspace.TryEndDrafts();
+    }
+
+    public void Clear()
+    {
+        workspace.Clear();
+        _members.Clear();
+        _isSpoiled = false;
+        Size = 0;
+    }
+
+    private Obstacle Run(TransactionSeries series, int index)
+    {
+        workspace.BeginTransaction();
+        if (!workspace.Shard.Commits.IsIdle)
+            series.DeclareKeys(index, workspace);
+        if (workspace.Obstacle == Obstacle.None && series.TryRun(index, workspace) && workspace.Obstacle == Obstacle.None)
+        {
+            Size++;
+            return Obstacle.None;
+        }
+        _isSpoiled = workspace.HasChangedSharedRow;
+        workspace.DiscardTransaction();
+        return workspace.Obstacle == Obstacle.None ? Obstacle.NeedsHolds : workspace.Obstacle;
+    }
+}

@@ -1,0 +1,260 @@
+// Optimistic execution and group commit. At the end of a turn, the shard runs its waiting transactions on its local
+// rows, oldest first, and commits them as one write batch (BatchCommit), which also validates what they read.
+// Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger its groups get.
+//
+// A transaction that waits or was aborted claims its keys (KeyClaims), so that nodes take turns. After repeated aborts,
+// or when it needs something that the shard does not have, it returns to its owner, which runs it with holds.
+
+using System.Runtime.InteropServices;
+using Torc.Core.Replication;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.HotKeys.Coalescing;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
+
+namespace Torc.Node.Replication.Transactions;
+
+internal sealed class TransactionGroups
+{
+    private const int GroupSizeMax = 1024, TransactionsPerTurnMax = 2048;
+    private const int ImmediateRetriesMax = 2, AbortsMax = 8;
+
+    private readonly Shard _shard;
+    private readonly Workspace _workspace;
+    private readonly TransactionGroup _group;
+    private readonly List<Waiter> _queue = []; // oldest first
+    private readonly Dictionary<TransactionSeries, Waiter> _bySeries = [];
+    private readonly Queue<(TransactionSeries Series, int Unknown)> _ended = new();
+    private readonly List<ITurnRow> _changed = [];
+    private int _scanned, _sizeMax = GroupSizeMax, _ranInTurn;
+    private ulong _turn;
+    private bool _needsRescan;
+
+    public TransactionGroups(Shard shard)
+    {
+        _shard = shard;
+        _workspace = new Workspace(shard);
+        _group = new TransactionGroup(_workspace);
+    }
+
+    private enum State
+    {
+        Waiting,
+        Committing,
+
+        /// <summary>The series runs again after the next tick.</summary>
+        BackingOff,
+        Ended,
+    }
+
+    /// <summary>Queues a series whose keys have other replicas. It starts at the end of the turn.</summary>
+    public void Add(TransactionSeries series)
+    {
+        var waiter = new Waiter(series, _shard.Clock.Stamp(_shard.Now, Version.None)) { DeadlineMicros = Deadline };
+        _queue.Add(waiter);
+        _bySeries.Add(series, waiter);
+    }
+
+    /// <summary>Runs and commits a series at once, as far as this shard has the only replica of its keys.</summary>
+    public void RunOnOnlyReplica(TransactionSeries series)
+    {
+        _workspace.IsOnlyReplica = true;
+        _workspace.Priority = Version.None;
+        _group.SizeMax = GroupSizeMax;
+        _group.Add(series);
+        if (_group.TrySeal() && TryWriteRows())
+            series.Committed = _group.Size;
+        _group.Clear();
+        _workspace.IsOnlyReplica = false;
+        series.OnEnded(unknown: 0);
+    }
+
+    /// <summary>Makes the next <see cref="Advance"/> look at all waiting series, because a key has become free.</summary>
+    public void Rescan() => _needsRescan = true;
+
+    public void OnTick()
+    {
+        foreach (Waiter waiter in _queue)
+        {
+            if (waiter.State == State.BackingOff)
+                waiter.State = State.Waiting;
+            if (waiter.State == State.Waiting && _shard.Now.MonotonicMicros > waiter.DeadlineMicros)
+                End(waiter);
+        }
+        Rescan();
+    }
+
+    /// <summary>Forms and sends groups. Returns false if there was nothing to do.</summary>
+    public bool Advance()
+    {
+        if (_needsRescan)
+        {
+            _needsRescan = false;
+            _queue.RemoveAll(static waiter => waiter.State == State.Ended);
+            _scanned = 0;
+        }
+        _ranInTurn = _turn == _shard.Turn ? _ranInTurn : 0;
+        _turn = _shard.Turn;
+        bool hasWork = _scanned < _queue.Count && _ranInTurn < TransactionsPerTurnMax;
+        if (hasWork)
+            FormGroup();
+        hasWork |= _ended.Count > 0;
+        while (_ended.TryDequeue(out (TransactionSeries Series, int Unknown) ended))
+            ended.Series.OnEnded(ended.Unknown);
+        return hasWork;
+    }
+
+    private long Deadline => _shard.Deadline(_shard.Options.OperationTimeoutMs / 2);
+
+    private bool TryWriteRows()
+    {
+        _changed.Clear();
+        foreach (TransactionRow row in _workspace.Rows)
+        {
+            if (row.IsToBeWritten)
+                _changed.Add(row);
+        }
+        return _changed.Count == 0 || (_shard.View.ClockIsTrusted && _shard.Batches.Turns.TryWrite(_changed));
+    }
+
+    private void FormGroup()
+    {
+        _group.SizeMax = _sizeMax;
+        while (_scanned < _queue.Count && !_group.IsFull)
+        {
+            if (_queue[_scanned++] is { State: State.Waiting } waiter)
+                Run(waiter);
+        }
+        int members = _group.Members.Count;
+        bool fits = _group.TrySeal();
+        _needsRescan |= _group.Members.Count < members;
+        if (_group.Size > 0)
+            Commit([.. _group.Members.Select(member => (_bySeries[member.Series], member.Count))], fits);
+        _ranInTurn += _workspace.IsFull ? GroupSizeMax : _group.Size + 1;
+        _group.Clear();
+        if (_ranInTurn >= TransactionsPerTurnMax)
+            _shard.Commits.Links.RequestTurn();
+    }
+
+    private void Run(Waiter waiter)
+    {
+        if (_group.Size == 0)
+            _workspace.Priority = waiter.Priority;
+        bool mayRun = _shard.View is { Refusal: null, ClockIsTrusted: true };
+        Obstacle obstacle = mayRun ? _group.Add(waiter.Series) : Obstacle.NeedsHolds;
+        if (obstacle == Obstacle.NeedsHolds)
+            End(waiter);
+        else if (obstacle != Obstacle.None)
+            Claim(waiter, _workspace.WantedKeys, isShared: obstacle == Obstacle.Contended);
+    }
+
+    private void Commit((Waiter Waiter, int Count)[] members, bool fits)
+    {
+        if (!fits || _workspace.Rows.Count == 0)
+        {
+            OnEnded(members, fits ? BatchResult.Committed : new BatchResult(BatchOutcome.Rejected, []));
+            return;
+        }
+        int aborts = 0, slowAborts = 0;
+        foreach ((Waiter waiter, _) in members)
+        {
+            waiter.State = State.Committing;
+            aborts = Math.Max(aborts, waiter.Aborts);
+            slowAborts = Math.Max(slowAborts, waiter.SlowAborts);
+        }
+        BatchKey[] keys = [.. _workspace.Rows.Select(row => row.ToBatchKey(_shard.Now.WallMs, _shard.Delta))];
+        _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, result => OnEnded(members, result))
+        {
+            Priority = _workspace.Priority,
+            Attempt = aborts,
+            SlowAttempts = slowAborts,
+        });
+    }
+
+    private void OnEnded((Waiter Waiter, int Count)[] members, BatchResult result)
+    {
+        Rescan();
+        if (result.Outcome == BatchOutcome.Committed)
+        {
+            _sizeMax = Math.Min(GroupSizeMax, _sizeMax + (_sizeMax / 8) + 1);
+        }
+        else if (result.Outcome == BatchOutcome.Conflict)
+        {
+            // One conflict aborts the whole group, so groups shrink until most of them commit.
+            _sizeMax = Math.Max(1, _sizeMax / 2);
+            IEnumerable<BatchKey> refused = result.Refusals.Select(static refusal => refusal.Key);
+            Claim(members[0].Waiter, [.. refused.Select(static key => new ClaimedKey(key.Partition, key.GateKey))], true);
+        }
+        foreach ((Waiter waiter, int count) in members)
+        {
+            if (result.Outcome == BatchOutcome.Committed)
+                OnCommitted(waiter, count);
+            else if (result.Outcome is BatchOutcome.Conflict or BatchOutcome.TooSlow)
+                OnAborted(waiter, result.Outcome);
+            else
+                End(waiter, unknown: result.Outcome == BatchOutcome.Unknown ? count : 0);
+        }
+    }
+
+    private void OnCommitted(Waiter waiter, int count)
+    {
+        waiter.Series.Committed += count;
+        waiter.State = State.Waiting;
+        waiter.Aborts = 0;
+        waiter.DeadlineMicros = Deadline;
+        WithdrawClaims(waiter);
+        if (waiter.Series.Committed >= waiter.Series.Count)
+            End(waiter);
+    }
+
+    private void OnAborted(Waiter waiter, BatchOutcome outcome)
+    {
+        waiter.SlowAborts += outcome == BatchOutcome.TooSlow ? 1 : 0;
+        waiter.State = ++waiter.Aborts > ImmediateRetriesMax ? State.BackingOff : State.Waiting;
+        if (waiter.Aborts >= AbortsMax || waiter.Series.IsAbandoned)
+            End(waiter);
+    }
+
+    private void Claim(Waiter waiter, List<ClaimedKey> keys, bool isShared)
+    {
+        foreach (ClaimedKey key in keys)
+        {
+            if (_shard.Commits.Claims.Add(key, Claimants.Group, waiter.Priority, isShared))
+                (waiter.Claims ??= []).Add(key);
+        }
+    }
+
+    private void WithdrawClaims(Waiter waiter)
+    {
+        foreach (ClaimedKey key in CollectionsMarshal.AsSpan(waiter.Claims))
+            _shard.Commits.Claims.Remove(key, Claimants.Group, waiter.Priority);
+        waiter.Claims = null;
+    }
+
+    /// <summary>The owner is notified later, when no draft is open.</summary>
+    private void End(Waiter waiter, int unknown = 0)
+    {
+        waiter.State = State.Ended;
+        WithdrawClaims(waiter);
+        _bySeries.Remove(waiter.Series);
+        _ended.Enqueue((waiter.Series, unknown));
+    }
+
+    private sealed class Waiter(TransactionSeries series, Version priority)
+    {
+        public TransactionSeries Series => series;
+
+        public Version Priority => priority;
+
+        public State State { get; set; }
+
+        /// <summary>When the series stops waiting for its keys, unless it makes progress first.</summary>
+        public long DeadlineMicros { get; set; }
+
+        public int Aborts { get; set; }
+
+        public int SlowAborts { get; set; }
+
+        public List<ClaimedKey>? Claims { get; set; }
+    }
+}

@@ -1,0 +1,217 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Transactions;
+
+/// <summary>Why a transaction cannot run in a <see cref="Workspace"/>.</summary>
+internal enum Obstacle
+{
+    None,
+
+    /// <summary>Another transaction of this shard is ahead on one of its keys.</summary>
+    Queued,
+
+    /// <summary>Another node, or another kind of work, is ahead on one of its keys.</summary>
+    Contended,
+
+    /// <summary>It needs holds, for example because a key is on disk, in another shard or on other nodes.</summary>
+    NeedsHolds,
+}
+
+/// <summary>
+/// Drafts of a shard's local rows, on which a group of transactions runs one after another within a single turn.
+/// </summary>
+/// <remarks>
+/// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
+/// <see cref="Find"/> and <see cref="TryEndDrafts"/> or <see cref="Clear"/>.
+/// </remarks>
+internal sealed class Workspace(Shard shard)
+{
+    /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
+    private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16;
+
+    private readonly Dictionary<ulong, TransactionRow> _byKey = [];
+    private readonly List<TransactionRow> _rows = [];
+    private TransactionRow? _placeholder, _last;
+    private long _bytes;
+    private int _commands, _rowsBefore;
+    private bool _hasAwaitedKey;
+
+    public Shard Shard => shard;
+
+    /// <summary>This shard has the only replica of each key, so the group commits within the turn.</summary>
+    public bool IsOnlyReplica { get; set; }
+
+    /// <summary>The priority of the group's oldest transaction; see <see cref="KeyClaims"/>.</summary>
+    public Version Priority { get; set; }
+
+    /// <summary>What the current transaction has run into.</summary>
+    public Obstacle Obstacle { get; private set; }
+
+    /// <summary>The keys that the current transaction has declared, or could not get.</summary>
+    public List<ClaimedKey> WantedKeys { get; } = [];
+
+    /// <summary>The current transaction has changed a row that an earlier one uses.</summary>
+    public bool HasChangedSharedRow { get; private set; }
+
+    /// <summary>No further transaction should join. Clients that block on a key are served first, as in Redis.</summary>
+    public bool IsFull =>
+        _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey;
+
+    public List<TransactionRow> Rows => _rows;
+
+    public void BeginTransaction()
+    {
+        Obstacle = Obstacle.None;
+        HasChangedSharedRow = false;
+        WantedKeys.Clear();
+        _rowsBefore = _rows.Count;
+    }
+
+    /// <summary>Checks that a key is free, so that a transaction that has to wait does not run in vain.</summary>
+    public void Declare(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        ulong gateKey = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+        if (_byKey.ContainsKey(gateKey))
+            return;
+        ushort partition = PartitionOf(key);
+        WantedKeys.Add(new ClaimedKey(partition, gateKey));
+        Meet(shard.IsHere(partition) ? ContentionOn(gateKey) : Obstacle.NeedsHolds);
+    }
+
+    /// <summary>Returns the key's row. After an <see cref="Obstacle"/> that is an empty row, which is not locked.</summary>
+    /// <param name="keyspace">The number under which the database is stored.</param>
+    /// <param name="key">The key.</param>
+    public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        TransactionRow? row = _last?.Is(keyspace, key) == true ? _last : FindOrLoad(keyspace, key);
+        if (row is { IsManifest: false })
+            return _last = row;
+        Meet(Obstacle == Obstacle.None ? Obstacle.NeedsHolds : Obstacle);
+        _placeholder?.Return();
+        return _placeholder = TransactionRow.Rent(keyspace, keyspace, key, partition: 0);
+    }
+
+    /// <summary>Runs a command on a row from <see cref="Find"/>, and returns its keyspace notifications.</summary>
+    public KeyEventList Run(TransactionRow row, Request request, ByteWriter reply)
+    {
+        int replyStart = reply.Length;
+        KeyEventList events = row.Run(request, shard.Now, shard, reply);
+        row.LastCommand = ++_commands;
+        _bytes += request.Arguments.ArgumentBytes + reply.Length - replyStart + (row.Bytes / RowBytesPerByte);
+        HasChangedSharedRow |= request.Kind != CommandKind.Read && row.IsLocked && row.Number < _rowsBefore;
+        return events;
+    }
+
+    /// <summary>Drops the rows that only the current transaction has used.</summary>
+    public void DiscardTransaction()
+    {
+        _last = null;
+        foreach (TransactionRow row in CollectionsMarshal.AsSpan(_rows)[_rowsBefore..])
+        {
+            if (_rowsBefore > 0)
+                _byKey.Remove(Request.GateKeyOf(row.Place, StableHash.Hash64(row.Key)));
+            row.EndDraft();
+            row.Return();
+        }
+        _rows.RemoveRange(_rowsBefore, _rows.Count - _rowsBefore);
+        if (_rowsBefore == 0)
+            _byKey.Clear();
+    }
+
+    /// <summary>Turns the drafts into patches. Returns false if a value has to be split into chunks first.</summary>
+    public bool TryEndDrafts()
+    {
+        bool fits = true;
+        foreach (TransactionRow row in _rows)
+        {
+            row.EndDraft();
+            fits &= !row.NeedsChunks(shard);
+        }
+        // A client that blocks on several of the keys is served from the one that was written first.
+        if (!IsOnlyReplica || _hasAwaitedKey)
+            _rows.Sort(static (left, right) => left.LastCommand.CompareTo(right.LastCommand));
+        return fits;
+    }
+
+    public void Clear()
+    {
+        _bytes = _commands = _rowsBefore = 0;
+        _hasAwaitedKey = false;
+        DiscardTransaction();
+    }
+
+    private ushort PartitionOf(ReadOnlySpan<byte> key) => (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
+
+    private void Meet(Obstacle obstacle) => Obstacle = obstacle > Obstacle ? obstacle : Obstacle;
+
+    private TransactionRow? FindOrLoad(byte keyspace, ReadOnlySpan<byte> name)
+    {
+        ulong hash = StableHash.Hash64(name), gateKey = Request.GateKeyOf(keyspace, hash);
+        if (_byKey.TryGetValue(gateKey, out TransactionRow? row))
+            return row.Is(keyspace, name) ? row : null;
+        var key = new RecordKey(keyspace, PartitionOf(name), hash, name);
+        Meet(IsUsable(key, gateKey) ? ContentionOn(gateKey) : Obstacle.NeedsHolds);
+        if (Obstacle != Obstacle.None)
+            WantedKeys.Add(new ClaimedKey(key.Partition, gateKey));
+        if (Obstacle != Obstacle.None || Load(key) is not { } loaded)
+            return null;
+        _hasAwaitedKey |= IsOnlyReplica && shard.Awaited.Has(gateKey);
+        loaded.Number = _rows.Count;
+        _rows.Add(loaded);
+        _byKey.Add(gateKey, loaded);
+        return loaded;
+    }
+
+    private bool IsUsable(in RecordKey key, ulong gateKey)
+    {
+        ClusterMap map = shard.View.Map!;
+        if (!shard.IsReplicaOf(key.Partition) || !shard.IsInSync(key.Partition) || map.IsFenced(key.Keyspace)
+            || shard.Batches.BlocksPromise(gateKey, RequestId.None) || _rows.Count >= TransactionRow.CountMax)
+            return false;
+        KeyspacePolicy policy = map.PolicyAt(key.Keyspace);
+        if (!IsOnlyReplica)
+            return policy == KeyspacePolicy.Lww;
+        return policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
+            && shard.Gate.HolderOf(gateKey) is null;
+    }
+
+    private Obstacle ContentionOn(ulong gateKey)
+    {
+        if (shard.Commits.IsIdle)
+            return Obstacle.None;
+        KeyClaims claims = shard.Commits.Claims;
+        PreparedPart? holder = shard.Locks.HolderOf(gateKey);
+        holder?.IsContended = true;
+        if ((holder is not null && holder.Batch.Node != shard.View.Self)
+            || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))
+            return Obstacle.Contended;
+        return holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Group) ? Obstacle.Queued : Obstacle.None;
+    }
+
+    private TransactionRow? Load(in RecordKey key)
+    {
+        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
+        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
+            return null;
+        if (shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable && Expirations.MayCome(found))
+            return null;
+        if (found.HasValue)
+            shard.Store.Cache.CountUse(key.Hash);
+        bool isLive = found.IsLive(shard.Now.WallMs);
+        Version above = Version.Max(found.MaxVersion, shard.Commits.Validation.LowerBoundOf(key));
+        TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
+        var absence = Absence.Of(shard, key.Keyspace, key.Partition, found);
+        row.Read(found, isLive, shard.Clock.Stamp(shard.Now, above), absence);
+        if (!IsOnlyReplica)
+            row.Base = RowBase.OfLocal(shard, key.Partition, found, isLive);
+        return row;
+    }
+}
