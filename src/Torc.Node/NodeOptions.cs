@@ -129,6 +129,9 @@ public sealed record NodeOptions
     /// <summary>A peer whose heartbeats were steady takes no requests after a silence of this long; a broken link is known at once.</summary>
     public int PeerSilenceMs { get; init; } = 3_000;
 
+    /// <summary>Requests avoid a peer that has not answered a ping within this time plus two round trips.</summary>
+    public int PeerStallMs { get; init; } = 100;
+
     /// <summary>A command that took so many microseconds from its arrival to its reply is kept in the slow log; negative: none is.</summary>
     public long SlowLogFromMicros { get; init; } = 10_000;
 

@@ -235,6 +235,7 @@ public sealed record RunSettings
         ExpiryRecordsPerTickMax = (int)random.Between(8, 512),
         HeartbeatIntervalMs = (int)random.Between(50, 600),
         PeerSilenceMs = (int)random.Between(1_000, 4_000),
+        PeerStallMs = (int)random.Fork("stalls").Between(10, 200),
         TickIntervalMs = (int)random.Between(10, 40),
         GossipIntervalMs = (int)random.Between(200, 1_500),
         ProbeTimeoutMs = (int)random.Between(100, 1_000),

@@ -16,6 +16,9 @@ public sealed class HybridClock(Actor actor)
 
     public Actor Actor { get; private set; } = actor;
 
+    /// <summary>The greatest stamp that was issued or observed.</summary>
+    public ulong Latest => _last;
+
     /// <summary>The node became a member and was given an id: from now on it stamps under that.</summary>
     public void Assume(Actor assigned) => Actor = assigned;
 

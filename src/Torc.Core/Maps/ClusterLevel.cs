@@ -80,6 +80,9 @@ public static class ClusterLevel
     /// <summary>From this level on garbage floors rise without gone nodes: every node keeps its fence across restarts.</summary>
     public const byte FloorsWithoutGone = 6;
 
+    /// <summary>From this level on nodes ping silent peers, and hedge the requests that wait for them.</summary>
+    public const byte StallDetection = 7;
+
     /// <summary>From this level on a commit record makes a transaction atomic across partitions.</summary>
     public const byte AtomicCommits = 7;
 

@@ -235,7 +235,7 @@ public sealed class QuorumRead
     }
 
     /// <summary>One replica for every digest whose row is not here yet. Absent rows (digest 0) need no data.</summary>
-    private ReplicaSet DataNeeded()
+    public ReplicaSet DataNeeded()
     {
         ReplicaSet relevant = Relevant(), needed = ReplicaSet.Empty, seen = ReplicaSet.Empty;
         foreach (int replica in relevant)

@@ -126,10 +126,12 @@ internal sealed class ClientTopology
         {
             bool isWhole = replica == view.Self ? node.IsCompleteHere(partition) : view.IsUp(replica) && view.IsPeerComplete(replica, partition);
             isServed |= isWhole;
-            if (!isWhole || map.DataCentreOf(replica) != dataCentre || view.ReluctanceOf(replica) >= least)
+            // Nodes may disagree about a stall, and would then redirect a client to each other.
+            int reluctance = view.PeerOf(replica)?.ReportedReluctance ?? 0;
+            if (!isWhole || map.DataCentreOf(replica) != dataCentre || reluctance >= least)
                 continue;
             master = replica;
-            least = view.ReluctanceOf(replica);
+            least = reluctance;
         }
         return isServed;
     }

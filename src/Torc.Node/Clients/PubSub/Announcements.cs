@@ -65,14 +65,14 @@ internal sealed class Announcements(Topics topics)
             _listeners[node] = listener with { Heard = number };
     }
 
-    /// <summary>Everybody who is up has heard an announcement.</summary>
+    /// <summary>Every peer that is up and not stalled has acknowledged the announcement.</summary>
     public bool IsAcknowledged(ulong number, ClusterView view)
     {
         if (!IsSupported(view))
             return true;
         foreach ((ushort node, Listener listener) in _listeners)
         {
-            if (listener.Heard < number && view.IsUp(node))
+            if (listener.Heard < number && view.IsUp(node) && !view.IsStalled(node))
                 return false;
         }
         return true;

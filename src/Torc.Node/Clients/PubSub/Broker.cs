@@ -90,7 +90,10 @@ public sealed class Broker
     /// <summary>Tells other nodes what changed, and confirms subscriptions of which they know.</summary>
     public void EndTurn()
     {
+        ulong announced = _announcements.Number;
         _announcements.Send(_node.View, Outbox);
+        if (_announcements.Number != announced)
+            _node.Control.Stalls.OnTurnEnded(Outbox, Now);
         _tracker.EndTurn();
         foreach (Entry entry in _newEntries)
             _entries.Enqueue(entry with { Number = _announcements.Number, DeadlineMicros = Now.MonotonicMicros + ConfirmWithinMs * Instant.MicrosPerMs });
@@ -426,6 +429,7 @@ public sealed class Broker
             return false;
         _tracker.OnHeard(_announcements.AcknowledgedBy(from), heard.Number);
         _announcements.OnAcknowledged(from, heard.Number);
+        _node.Control.Stalls.OnAnswered(from, Now);
         return true;
     }
 }

@@ -149,7 +149,9 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         }
         long lateMicros = Session.Now.MonotonicMicros - (Session.Node.Options.SpeculativeReadMs * Instant.MicrosPerMs);
         foreach (TaskComparison share in _comparisons.FindAll(share => share.WorkedMicros <= lateMicros))
-            PassSlowWitnesses(share);
+            AvoidSlowNodes(share, static _ => true);
+        foreach (TaskComparison share in _comparisons.FindAll(WaitsForStalledNode))
+            AvoidSlowNodes(share, Session.View.IsStalled);
         if (_left.Count == 0 || IsOver)
             return;
         ushort[] left = [.. _left.Order()];
@@ -160,17 +162,23 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
     }
 
     /// <summary>Begins the share again, if that asks others.</summary>
-    private void PassSlowWitnesses(TaskComparison share)
+    private void AvoidSlowNodes(TaskComparison share, Func<ushort, bool> isSlow)
     {
         _refusals ??= new TaskErrors();
         ushort[] slow = [.. _asked.Where(asked => asked.Share == share).Select(static asked => asked.Place.Node)];
-        _refusals.Slow.UnionWith(slow);
+        _refusals.Slow.UnionWith(slow.Where(isSlow));
         var layout = new TaskLayout(Session.Node, Session.View, _level, share.Assignment.Worker.Partitions, terms, _refusals);
         if (IsOver || layout.Unmet > 0 || layout.Unassigned.Count > 0 || layout.Assignments.Exists(piece => piece.Witnesses.Append(piece.Worker).Any(place => _refusals.Slow.Contains(place.Node))))
             return;
         Abandon(share);
         Take(layout);
     }
+
+    private bool WaitsForStalledNode(TaskComparison share) => Session.View.HasStalledPeer
+        && _asked.Exists(asked => asked.Share == share && Session.View.IsStalled(asked.Place.Node));
+
+    private bool MayBeDelayed(TaskComparison share) => share.WorkedMicros is not null
+        || _asked.Exists(asked => asked.Share == share && asked.Place.Node != Session.View.Self);
 
     private void Assign(ushort[] partitions)
     {
@@ -205,7 +213,7 @@ internal sealed class ScatterGatherQuery(PlanContext context, GatherOptions term
         if (IsOver)
             return;
         _waiting.RemoveAll(TryStart);
-        if (_tickPart < 0 && (_left.Count > 0 || _comparisons.Exists(static share => share.WorkedMicros is not null)))
+        if (_tickPart < 0 && (_left.Count > 0 || _comparisons.Exists(MayBeDelayed)))
             _tickPart = context.IssueToPartition(context.NewRequest(InternalCommands.Tick), 0);
     }
 

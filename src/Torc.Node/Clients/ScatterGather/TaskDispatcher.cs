@@ -132,6 +132,8 @@ internal sealed class TaskDispatcher(Shard shard)
                 End($"UNAVAILABLE node {target} went down");
         }
 
+        public override void OnTick() => Shard.Stalls.Watch(target);
+
         public override void OnTimeout() => End($"TIMEOUT node {target} did not answer");
 
         private void End(string error)

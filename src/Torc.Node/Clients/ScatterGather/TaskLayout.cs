@@ -102,7 +102,10 @@ internal sealed class TaskLayout
                 continue;
             bool isFar = Map.DataCentreOf(node) != Map.DataCentreOf(_view.Self);
             int distance = node == _view.Self ? -1 : _view.PeerOf(node)!.Distance;
-            (bool, bool, int, int, ushort) rank = (_refusals?.Slow.Contains(node) == true, isFar, loads?.GetValueOrDefault(node) ?? 0, distance, (ushort)(node - _view.Self));
+            bool isSlow = _refusals?.Slow.Contains(node) == true
+                || _view.PeerOf(node) is { Responsiveness: not Responsiveness.Responsive };
+            (bool, bool, int, int, ushort) rank =
+                (isSlow, isFar, loads?.GetValueOrDefault(node) ?? 0, distance, (ushort)(node - _view.Self));
             if (best < 0 || rank.CompareTo(bestRank) < 0)
                 (best, bestRank) = (member, rank);
         }

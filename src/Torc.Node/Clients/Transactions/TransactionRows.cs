@@ -11,8 +11,9 @@ using Torc.Storage;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// The rows of a <see cref="Transaction"/> in lock order, which is by coordinator and then by shard. Keys on the same
-/// shard are requested together, and locked in one turn.
+/// The rows of a <see cref="Transaction"/> in lock order, which is by first replica and then by shard. Keys on the same
+/// shard are requested together, and locked in one turn. The first replica usually coordinates its keys. Ordering by
+/// the actual coordinator would deadlock transactions that disagree about a node's health.
 /// </summary>
 internal sealed class TransactionRows(PlanContext context)
 {
@@ -55,7 +56,7 @@ internal sealed class TransactionRows(PlanContext context)
         int partition = context.Session.View.Map!.PartitionOf(Slots.Of(key));
         TransactionRow row = TransactionRow.Rent(keyspace, context.Databases.PlaceOf(keyspace), key, partition);
         row.IsRegister = context.Session.View.Map!.PolicyAt(row.Place) == KeyspacePolicy.Linearizable;
-        _all.Add((new Place(context.Session.Node.CoordinatorOfUpdates(partition), context.Session.Node.ShardOf(partition), gate), row));
+        _all.Add((new Place(context.Session.View.Map!.ReplicasOf(partition)[0], context.Session.Node.ShardOf(partition), gate), row));
         _isSorted = false;
         if (_byGate is not null)
         {
@@ -98,7 +99,7 @@ internal sealed class TransactionRows(PlanContext context)
     }
 
     /// <summary>Gives the first keys that are not held and that one shard coordinates; none when all are held.</summary>
-    /// <param name="into">To add them to.</param>
+    /// <param name="into">An empty list that receives them.</param>
     /// <param name="mayWait">No key is held that this shard or a later one coordinates: whoever has these keys does not wait for this unit.</param>
     public void TakeNext(List<TransactionRow> into, out bool mayWait)
     {
@@ -110,14 +111,28 @@ internal sealed class TransactionRows(PlanContext context)
         if (first < 0)
             return;
         Place place = _all[first].Place;
+        // While the first replica is away, several nodes share its keys. They are asked in the order of their IDs.
+        int next = int.MaxValue, lastLocked = int.MinValue;
         foreach ((Place other, TransactionRow row) in _all)
         {
-            bool isBefore = other.Coordinator < place.Coordinator || (other.Coordinator == place.Coordinator && other.Shard < place.Shard);
+            int order = Compare(other with { Gate = place.Gate }, place);
+            mayWait &= !row.IsLocked || order <= 0;
+            if (order != 0)
+                continue;
+            int coordinator = context.Session.Node.CoordinatorOfUpdates(row.Partition);
             if (row.IsLocked)
-                mayWait &= isBefore;
-            else if (other.Coordinator == place.Coordinator && other.Shard == place.Shard)
+            {
+                lastLocked = Math.Max(lastLocked, coordinator);
+            }
+            else if (coordinator <= next)
+            {
+                if (coordinator < next)
+                    into.Clear();
+                next = coordinator;
                 into.Add(row);
+            }
         }
+        mayWait &= lastLocked < next;
     }
 
     /// <summary>After the commit: puts "expired" before the other events for each replaced expired key.</summary>

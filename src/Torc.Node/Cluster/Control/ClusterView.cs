@@ -31,9 +31,19 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     public int Distance => Reluctance > 0 ? int.MaxValue - ReluctanceMax + Reluctance : BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1);
 
     /// <summary>0 for one that is asked as any other, otherwise the higher the later it is asked.</summary>
-    public int Reluctance => IsStopping ? ReluctanceMax : HasFullDisk ? 2 : HasSlowDisk ? 1 : 0;
+    public int Reluctance => Responsiveness switch
+    {
+        Responsiveness.Stalled => ReluctanceMax,
+        Responsiveness.Recovering => Math.Max(ReportedReluctance, 1),
+        _ => ReportedReluctance,
+    };
 
-    private const int ReluctanceMax = 3;
+    /// <summary>The part of <see cref="Reluctance"/> that the node reports itself, on which all nodes agree.</summary>
+    public int ReportedReluctance => IsStopping ? 3 : HasFullDisk ? 2 : HasSlowDisk ? 1 : 0;
+
+    public Responsiveness Responsiveness { get; init; }
+
+    private const int ReluctanceMax = 4;
 
     /// <summary>Round trips below twice this are all near.</summary>
     private const long NearMicros = 2_000;
@@ -60,6 +70,10 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     /// <summary>Some other member said that it has no space left.</summary>
     public bool HasFullPeer { get; } = peers.Any(peer => peer.HasFullDisk && peer.Node.Id != self);
+
+    /// <summary>Some peer is stalled, and does not count as down yet.</summary>
+    public bool HasStalledPeer { get; } =
+        peers.Any(static peer => peer is { IsUp: true, Responsiveness: Responsiveness.Stalled });
 
     /// <summary>What the clocks of most members say. Deadlines are judged, and made, by it when this node's own clock is wrong.</summary>
     public AgreedClock Clock { get; init; }
@@ -98,6 +112,9 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>Whether a node lives as far as this one can find out; <see cref="IsUp"/> says whether it can be asked.</summary>
     public bool IsAlive(ushort node) => node == Self || PeerOf(node) is { IsAlive: true };
 
+    /// <summary>Whether a peer has stopped answering. It may still count as up.</summary>
+    public bool IsStalled(ushort node) => PeerOf(node) is { Responsiveness: Responsiveness.Stalled };
+
     public bool HasSlowDisk(ushort node) => PeerOf(node) is { HasSlowDisk: true };
 
     /// <summary>Above 0 a node, this one included, should be passed over while others with less can do the same.</summary>
@@ -115,6 +132,8 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         for (int i = 0; i < Peers.Length; i++)
         {
             PeerState a = Peers[i], b = other.Peers[i];
+            if (a.Responsiveness != b.Responsiveness)
+                return false;
             if (a.IsUp != b.IsUp || a.IsAlive != b.IsAlive || a.HasSlowDisk != b.HasSlowDisk || a.HasFullDisk != b.HasFullDisk || a.IsStopping != b.IsStopping || a.HasHints != b.HasHints || a.Node != b.Node || a.MapEpoch != b.MapEpoch || a.Incomplete != b.Incomplete || IsOtherOffset(a, b) || IsOtherLatency(a, b))
                 return false;
         }

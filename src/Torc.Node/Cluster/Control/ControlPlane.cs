@@ -8,6 +8,7 @@
 // There are two failure detectors, because there are two questions. PeerHealth says whether a peer can take requests,
 // which requires an open link with heartbeats, so a broken link gives an immediate no. Gossip says whether the peer is
 // alive at all. Other nodes may still reach it, so there a broken link only triggers a probe.
+// StallDetector reacts much sooner than either, but only makes requests prefer other nodes.
 //
 // Heartbeats and PeerReports exchange the nodes' status. A change of the map goes through ChangeCoordinator to
 // MapRegister. See docs/internals/membership.md and docs/internals/topology-changes.md.
@@ -50,6 +51,7 @@ public sealed class ControlPlane
         _node = node;
         _options = node.Options;
         _settings = settings;
+        Stalls = new StallDetector(_options);
         _targets = new LinkTargets(settings, of => _reports!.AddressOf(of));
         _reports = new PeerReports(node, settings.LevelMax, of => _gossip!.IsLive(of));
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
@@ -67,6 +69,8 @@ public sealed class ControlPlane
     public NodeInfo Self => _self;
 
     public PauseRecovery PauseRecovery { get; } = new();
+
+    internal StallDetector Stalls { get; }
 
     /// <summary>Equal on all nodes that were told the same first nodes and settings; checked when a link opens.</summary>
     public ulong SettingsDigest => _settings.Digest();
@@ -194,6 +198,7 @@ public sealed class ControlPlane
         if (!GuestLinks.IsGuest(node))
         {
             _health.LinkUp(node, now);
+            Stalls.LinkUp(node);
             _gossip.Heard(node, now);
         }
         SendGreeting(node, outbox);
@@ -213,6 +218,7 @@ public sealed class ControlPlane
         }
         _reports.LinkDown(node);
         _health.LinkDown(node);
+        Stalls.LinkDown(node);
         _heartbeats.LinkDown(node);
         _gossip.Suspect(node, now, FramesIn(outbox));
         Refresh(now, outbox);
@@ -238,6 +244,7 @@ public sealed class ControlPlane
                     SendGreeting(node, outbox);
             }
         }
+        Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
         _gossip.Tick(now, FramesIn(outbox));
         _register.Tick(now);
@@ -255,6 +262,9 @@ public sealed class ControlPlane
             OnGuestMessage(from, message, now, outbox);
             return;
         }
+        bool isPing = message.Kind is PeerMessageKind.Ping or PeerMessageKind.Pong;
+        if (isPing && Stalls.TryReceive(from, message, now, outbox))
+            return;
         bool valid = message.Kind switch
         {
             PeerMessageKind.Heartbeat => TryHeartbeat(from, message, now, outbox),
@@ -294,6 +304,7 @@ public sealed class ControlPlane
         if (roundTrip < 0)
             return false;
         _health.ObserveLatency(from, roundTrip);
+        Stalls.OnRoundTrip(from, roundTrip, now);
         _health.ObserveClock(from, echo.WallMs, roundTrip, now);
         return true;
     }
@@ -491,6 +502,7 @@ public sealed class ControlPlane
                 _health.LatencyMicros(listed.Id), _health.ClockOffsetMs(listed.Id, now))
             {
                 IsAlive = _gossip.IsLive(listed.Id),
+                Responsiveness = Stalls.Of(listed.Id),
                 HasHints = _reports.KeepsHints(listed.Id),
                 HasFullDisk = _reports.HasFullDisk(listed.Id),
                 HasSlowDisk = _heartbeats.HasSlowDisk(listed.Id),

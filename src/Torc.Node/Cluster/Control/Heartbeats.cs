@@ -81,6 +81,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     public void Send(ushort to, Instant now, Outbox outbox)
     {
         Write(to, PeerMessageKind.Heartbeat, now.MonotonicMicros, now, outbox);
+        node.Control.Stalls.OnAsked(to, now);
         node.Scaling?.SendLoad(to, outbox);
     }
 

@@ -45,6 +45,9 @@ public enum PeerMessageKind : byte
     /// <summary>A copy cannot follow the edits of a row in parts, and asks for a write of it. The body is that of a read.</summary>
     RowWanted = 35,
 
+    Ping = 38,
+    Pong = 39,
+
     TreeRoots = 40,
     TreeRootsReply = 41,
     TreeNodes = 42,

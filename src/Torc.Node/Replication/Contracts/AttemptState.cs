@@ -27,6 +27,9 @@ internal sealed class AttemptState
     /// <summary>Some run of it may have made the change already.</summary>
     public bool MayBeApplied { get; set; }
 
+    /// <summary>It is a hedge (<see cref="Operations.Stalls.HedgedWrites"/>) that has written nothing yet.</summary>
+    public bool IsUnwrittenHedge { get; set; }
+
     /// <summary>The number under which this node lists it as not settled; 0: it does not.</summary>
     public ulong InProgressNumber { get; set; }
 
@@ -54,6 +57,7 @@ internal sealed class AttemptState
         RequestId = RequestId.None;
         SupersededVersion = Version.None;
         SupersededReply = [];
+        IsUnwrittenHedge = false;
         MayBeApplied = IsUpgraded = IsSupersededLocally = WasForwarded = false;
         Work = null;
         FirstUnsettled = InProgressNumber = 0;

@@ -148,6 +148,9 @@ public sealed class Request
     /// <summary>See <see cref="AttemptState.Work"/>.</summary>
     internal IShardWork? Work => _hasAttempt ? _attempt!.Work : null;
 
+    /// <summary>See <see cref="AttemptState.IsUnwrittenHedge"/>.</summary>
+    internal bool IsUnwrittenHedge => _hasAttempt && _attempt!.IsUnwrittenHedge;
+
     /// <summary>The retry state, which is created on first use.</summary>
     internal AttemptState Attempt
     {

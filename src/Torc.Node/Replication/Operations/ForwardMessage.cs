@@ -106,16 +106,16 @@ public readonly ref struct ForwardReply
     public ulong Operation { get; private init; }
 
     /// <summary>Proved not applied, but for <see cref="MayBeApplied"/>: another coordinator may be tried.</summary>
-    public bool Refused { get; private init; }
+    public bool Refused { get; internal init; }
 
     /// <summary>
     /// Of a change with a name (<see cref="IdentifiedForwardMessage"/>) that was refused: some run may have made it
     /// before.
     /// </summary>
-    public bool MayBeApplied { get; private init; }
+    public bool MayBeApplied { get; internal init; }
 
     /// <summary>RESP bytes in the client's protocol version.</summary>
-    public ReadOnlySpan<byte> Reply { get; private init; }
+    public ReadOnlySpan<byte> Reply { get; internal init; }
 
     public static void Write(PeerBuffer to, ushort partition, ulong operation, bool refused, ReadOnlySpan<byte> reply, bool mayBeMade = false)
     {

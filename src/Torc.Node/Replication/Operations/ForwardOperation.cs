@@ -2,8 +2,10 @@ using System.Runtime.InteropServices;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Replication.Operations;
 
@@ -28,17 +30,19 @@ internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulo
 /// A refused request was not applied, so it is offered to another replica (<see cref="RefusedForwards"/>). If the
 /// coordinator fails instead, the request is resent only if it changes nothing or has a request ID
 /// (<see cref="ReadModifyWriteOperation"/>). Any other write ends with TIMEOUT, because it may have been applied, and
-/// resending it could apply it twice.
+/// resending it could apply it twice. <see cref="Stalls.StalledForwards"/> acts before the coordinator counts as failed.
 /// </remarks>
 internal sealed class ForwardOperation(Shard shard, Request request) : Operation(shard)
 {
     private readonly List<ushort> _excluded = [];
+    private readonly long _startedMicros = shard.Now.MonotonicMicros;
     private ushort _node;
     private int _forwards;
     private byte[]? _refusal; // the last one
     private bool _hasRequestId;
     private bool _wasLate;
     private bool _isRerouted;
+    private bool _isHedged;
 
     public ForwardLine Line { get; } = ForwardLine.Of(request);
 
@@ -48,6 +52,16 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public bool IsWaiting { get; private set; }
 
     public bool ChangesNothing => request.Kind is CommandKind.Read or CommandKind.Lock or CommandKind.Chunk or CommandKind.PartitionCount or CommandKind.PartitionScan;
+
+    public ushort Coordinator => _node;
+
+    public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
+
+    public bool CanHedge =>
+        _hasRequestId && !_isHedged && request.Session is not null && !RequestRouting.IsCommit(request);
+
+    /// <summary>The coordinator's reply to a hedged request: null while it may come, empty if it has failed.</summary>
+    public byte[]? FirstReply { get; private set; }
 
     /// <summary>It is a change that may be run by several, and made once.</summary>
     public void AssignRequestId()
@@ -70,6 +84,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     {
         _node = node;
         _forwards++;
+        Shard.LockLocations.OnRouted(request, node);
         PeerBuffer to = Shard.Outbox.Immediate(node);
         if (!_hasRequestId)
         {
@@ -85,7 +100,9 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         if (from != _node || IsWaiting)
             return;
         request.MayBeApplied |= reply.MayBeApplied;
-        if (!Shard.RefusedForwards.Defer(this, reply))
+        if (_isHedged)
+            FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
+        else if (!Shard.RefusedForwards.Defer(this, reply))
             RelayReply(reply);
         else if (!WasOfferedToAll)
             Shard.RefusedForwards.Resume(Line);
@@ -96,16 +113,53 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
 
     public override void OnTick()
     {
-        if (IsWaiting && WasOfferedToAll)
+        if (!IsWaiting)
+            Shard.Stalls.Watch(_node);
+        else if (WasOfferedToAll)
             Shard.RefusedForwards.Resume(Line);
+    }
+
+    /// <summary>Moves a request that changes nothing. A transaction asks for a lock again, under a new ID.</summary>
+    public void LeaveStalledCoordinator()
+    {
+        if (LockCommands.IsLock(request.Spec))
+        {
+            Shard.LockLocations.OnAbandoned(request, _node);
+            Shard.Replies.SendReady(request, LockCommands.Nothing);
+            End();
+        }
+        else if (CoordinatorWithout(_excluded) is not Router.None and int next && !Shard.View.IsStalled((ushort)next))
+        {
+            _forwards--; // a stall is no refusal
+            Resend(next);
+        }
+    }
+
+    /// <summary>From now on, <see cref="Stalls.HedgedWrites"/> decides how the request ends.</summary>
+    public void BeginHedging()
+    {
+        _isHedged = true;
+        DeadlineMicros = long.MaxValue;
+        SetRerouted(true);
+    }
+
+    public void EndHedging(ReadOnlySpan<byte> reply, bool isLocal)
+    {
+        if (isLocal)
+            Shard.Outbox.Observe(Shard.Store.AppendedOffset);
+        Shard.Replies.Send(request, reply, refused: false, isReady: !isLocal);
+        End();
     }
 
     public override void OnPeerDown(ushort node)
     {
         if (node != _node || IsWaiting)
             return;
+        Shard.LockLocations.OnAbandoned(request, _node);
         _excluded.Add(_node);
-        if (_hasRequestId)
+        if (_isHedged)
+            FirstReply ??= [];
+        else if (_hasRequestId)
             TryAnotherCoordinator();
         else if (ChangesNothing && NextCoordinator() is not Router.None and int next)
             Resend(next);
@@ -124,6 +178,8 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
             return;
         }
         Shard.RefusedForwards.Forget(this);
+        if (!IsWaiting)
+            Shard.LockLocations.OnAbandoned(request, _node);
         if (IsWaiting && _refusal is not null)
             Refuse();
         else
@@ -204,7 +260,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         End();
     }
 
-    private void Fail(string why)
+    public void Fail(string why)
     {
         if (!ChangesNothing)
             Shard.RefusedForwards.RefuseBefore(this);

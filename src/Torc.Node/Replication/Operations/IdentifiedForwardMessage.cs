@@ -13,10 +13,12 @@ namespace Torc.Node.Replication.Operations;
 /// <code>
 /// may be applied u8 | node u16 | number u64 | first unsettled u64 | count u8 | repeated u64 ... | forward message
 /// </code>
+/// The first byte is 2 for a hedge (<see cref="Stalls.HedgedWrites"/>).
 /// </remarks>
 public static class IdentifiedForwardMessage
 {
     private const int HeadBytes = 20;
+    private const byte HedgeCode = 2;
 
     /// <param name="to">For the coordinator.</param>
     /// <param name="operation">That waits for the answer.</param>
@@ -26,7 +28,15 @@ public static class IdentifiedForwardMessage
     public static void Write(PeerBuffer to, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated)
     {
         ByteWriter body = to.Begin(PeerMessageKind.NamedForward, request.Partition);
-        body.WriteByte(request.MayBeApplied ? (byte)1 : (byte)0);
+        WriteBody(body, operation, request, firstUnsettled, repeated, isHedge: false);
+        to.End();
+    }
+
+    internal static void WriteBody(
+        ByteWriter body, ulong operation, Request request, ulong firstUnsettled, ReadOnlySpan<ulong> repeated,
+        bool isHedge)
+    {
+        body.WriteByte(isHedge ? HedgeCode : request.MayBeApplied ? (byte)1 : (byte)0);
         body.WriteUInt16(request.RequestId.Node);
         body.WriteUInt64(request.RequestId.Number);
         body.WriteUInt64(firstUnsettled);
@@ -34,7 +44,6 @@ public static class IdentifiedForwardMessage
         foreach (ulong number in repeated)
             body.WriteUInt64(number);
         ForwardMessage.WriteBody(body, operation, request);
-        to.End();
     }
 
     /// <summary>The forward message in it; empty when there is none.</summary>
@@ -50,7 +59,9 @@ public static class IdentifiedForwardMessage
     public static bool TryRead(in PeerMessage message, CommandTable table, Torc.Core.Maps.ClusterMap map, Request into)
     {
         var reader = new ByteReader(message.Body);
-        into.MayBeApplied = reader.ReadByte() != 0;
+        byte attempt = reader.ReadByte();
+        into.MayBeApplied = attempt != 0;
+        into.Attempt.IsUnwrittenHedge = attempt == HedgeCode;
         into.RequestId = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         into.Attempt.FirstUnsettled = reader.ReadUInt64();
         int count = reader.ReadByte();

@@ -350,7 +350,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         string advice = Request.Spec.IsWrite
             ? "the write may have been applied, so read the key before you retry"
             : "try again";
-        Shard.Replies.Error(Request, $"TIMEOUT {why}; {advice}", refused: false);
+        Shard.Replies.Error(Request, $"TIMEOUT {why}; {advice}", refused: Request.IsUnwrittenHedge);
         End();
     }
 

@@ -332,9 +332,22 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         if (HoldsKey)
             _claim.Make(Request);
-        if (_state is State.Acquiring or State.Committing || _confirming is not null)
+        if (_state == State.Locked && _isOfPeer)
+            Shard.Stalls.Watch(_origin);
+        if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
+            GiveUp();
+        else if (_state is State.Acquiring or State.Committing || _confirming is not null)
             base.OnTick();
     }
+
+    /// <summary>A lock that nothing waits for stays, because its node may only be busy with a long script.</summary>
+    private bool BlocksOthersForStalledNode() => _state switch
+    {
+        State.Acquiring or State.Waiting => Request.Session is null && Shard.View.IsStalled(Request.OriginNode),
+        State.Locked => _isOfPeer && Shard.View.IsStalled(_origin)
+            && (Shard.Gate.WaitersOf(GateKey).Count > 0 || Shard.Awaited.Has(GateKey)),
+        _ => false,
+    };
 
     public override void OnTimeout()
     {

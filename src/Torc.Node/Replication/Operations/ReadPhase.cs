@@ -269,12 +269,30 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     /// <summary>Sends a speculative read to one more replica when the others are slow.</summary>
     public void OnTick()
     {
+        if (_isActive && _quorum.Decision == ReadDecision.FetchData && FetchesFromStalledReplica())
+        {
+            owner.OnPreempted(Version.None); // starts again, with other replicas
+            return;
+        }
         long waited = Shard.Now.MonotonicMicros - _startedMicros;
         if (!_isActive || !MayAskAnother || waited < Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs)
             return;
         _startedMicros = Shard.Now.MonotonicMicros;
         if (AskAnother())
             Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, operation.Request.Partition));
+    }
+
+    /// <summary>Whether a replica has stalled after it sent its digest, and the others could do without it.</summary>
+    private bool FetchesFromStalledReplica()
+    {
+        ReplicaSet stalled = ReplicaSet.Empty;
+        foreach (int replica in _quorum.DataNeeded())
+        {
+            Shard.Stalls.Watch(operation.Replicas[replica]);
+            if (Shard.View.IsStalled(operation.Replicas[replica]))
+                stalled = stalled.With(replica);
+        }
+        return !stalled.IsEmpty && _rule.IsMetBy(operation.InSyncReplicas.Except(_skipped).Except(stalled));
     }
 
     public int Answered => _isActive ? _quorum.Answered : 0;
@@ -326,7 +344,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
                 continue;
             ushort node = operation.Replicas[replica];
             int distance = Shard.View.PeerOf(node)!.Distance;
-            ulong rank = StableHash.Combine(turn, node);
+            bool isLate = operation.Request.Kind != CommandKind.Lock && Shard.Stalls.IsLate(node, Shard.Now);
+            ulong rank = isLate ? ulong.MaxValue : StableHash.Combine(turn, node);
             if (best >= 0 && (distance > bestDistance || (distance == bestDistance && rank >= bestRank)))
                 continue;
             best = replica;

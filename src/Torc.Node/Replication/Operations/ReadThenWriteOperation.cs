@@ -1,6 +1,8 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Operations.Stalls;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Operations;
@@ -34,7 +36,12 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
     /// would know.
     /// </summary>
     internal bool IsFresh => Request.RequestId.HasTime
-        && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4;
+        && Shard.Now.WallMs - (long)(Request.RequestId.Number >> Version.CounterBits) < Shard.Options.ForwardTimeoutMs / 4
+        && !MayHaveSeenHedge;
+
+    /// <summary>The rows of this shard may come after a hedge of the request that another coordinator ran.</summary>
+    private bool MayHaveSeenHedge => Request.Session is null && Map.Level >= ClusterLevel.StallDetection
+        && Shard.Clock.Latest >= HedgedWrites.MinVersionOf(Request.RequestId).Stamp;
 
     /// <summary>
     /// A FLUSHDB came since the request: another run may have made the change before, and nothing is left that says so.
@@ -51,7 +58,12 @@ internal abstract class ReadThenWriteOperation : MutationOperation, IReadPhaseOw
         Reading.Reset(RetainedBytesMax);
     }
 
-    protected override void OnSending() => Phase = UpdatePhase.Writing;
+    protected override void OnSending()
+    {
+        Phase = UpdatePhase.Writing;
+        if (Request.IsUnwrittenHedge)
+            Request.Attempt.IsUnwrittenHedge = false;
+    }
 
     public override void OnReadReply(ushort from, in ReadReply reply)
     {

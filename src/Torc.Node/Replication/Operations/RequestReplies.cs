@@ -54,7 +54,8 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
             owner.OnEnded(request, _forwarded.Written);
             return;
         }
-        if (shard.Outbox.Gated(request.OriginNode).Length > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
+        int waitingBytes = request.OriginNode == shard.View.Self ? 0 : shard.Outbox.Gated(request.OriginNode).Length;
+        if (waitingBytes > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
             Drop(request, _forwarded, 0);
         routing.AnswerForwarded(request, refused, _forwarded.Written);
     }

@@ -94,6 +94,8 @@ internal sealed class RequestRouting(Shard shard)
         }
         request.ApplyPolicy(shard.View.Map!);
         bool forwarded = request.Session is null && request.Owner is null;
+        if (chosen == Router.None && request.Kind == CommandKind.Lock)
+            chosen = shard.LockLocations.Locate(request);
         int coordinator = chosen != Router.None ? chosen : Router.Coordinator(shard.View, request.RoutedKind, request.Partition, shard.IsInSync(request.Partition), request.IsLocal);
         bool here = coordinator == shard.View.Self || request.Kind == CommandKind.Tick
             || ReferenceEquals(request.Spec.Name, LockCommands.Logged)
@@ -145,7 +147,7 @@ internal sealed class RequestRouting(Shard shard)
         if (request.Spec.IsWrite && shard.Now.MonotonicMicros < _freshFromMicros)
             shard.Replies.Error(request, PausedError, refused: true);
         else
-            Route(request, maySendOn: shard.Placement.IsStale(from, message));
+            Route(request, maySendOn: !request.IsUnwrittenHedge && shard.Placement.IsStale(from, message));
     }
 
     /// <summary>A transaction's write is never refused as busy, because its other keys may have changed.</summary>
@@ -167,7 +169,13 @@ internal sealed class RequestRouting(Shard shard)
     public void AnswerForwarded(Request request, bool refused, ReadOnlySpan<byte> reply)
     {
         Forwarded--;
-        ForwardReply.Write(shard.Outbox.Gated(request.OriginNode), request.Partition, request.OriginOperation, refused, reply, request.MayBeApplied);
+        bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
+        if (request.OriginNode == shard.View.Self)
+            shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);
+        else
+            ForwardReply.Write(
+                shard.Outbox.Gated(request.OriginNode), request.Partition, request.OriginOperation, refused, reply,
+                mayBeApplied);
         request.Reset();
         FreeList<Request>.Return(request);
     }

@@ -174,7 +174,18 @@ internal sealed class ScanOperation : Operation, IResumable
     {
         QuorumRule rule = Rule;
         ReplicaSet lacking = rule.Lacking(_asked.Except(_passed)).Except(_asked);
-        return AskOneOf(lacking) || AskOneOf(rule.Members.Except(_asked).Except(lacking));
+        return AskOneOf(Willing(lacking)) || AskOneOf(lacking) || AskOneOf(rule.Members.Except(_asked).Except(lacking));
+    }
+
+    private ReplicaSet Willing(ReplicaSet candidates)
+    {
+        ReplicaSet willing = ReplicaSet.Empty;
+        foreach (int replica in candidates)
+        {
+            if (Shard.View.ReluctanceOf(Replicas[replica]) == 0)
+                willing = willing.With(replica);
+        }
+        return willing;
     }
 
     private bool AskOneOf(ReplicaSet candidates)

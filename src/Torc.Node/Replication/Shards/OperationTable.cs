@@ -106,6 +106,8 @@ internal sealed class OperationTable(int operationsMax)
         }
     }
 
+    public IEnumerable<ForwardOperation> Forwards() => _operations.Take(_used).OfType<ForwardOperation>();
+
     public Operation? Find(ulong id)
     {
         uint slot = (uint)id;

@@ -23,5 +23,6 @@ internal sealed class ParkedMessage(Shard shard, ushort from, in PeerMessage mes
     {
         shard.Replicas.Parked--;
         shard.Replicas.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
+        shard.Contacts.OnHandled(from);
     }
 }

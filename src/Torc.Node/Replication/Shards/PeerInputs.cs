@@ -29,6 +29,7 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 shard.Commits.Handle(from, message);
                 break;
             default:
+                shard.Stalls.OnAnswered(from, shard.Now);
                 _replies.Handle(from, message);
                 break;
         }

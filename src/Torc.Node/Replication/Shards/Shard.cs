@@ -66,6 +66,7 @@ using Torc.Node.Replication.HotKeys.Detection;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Operations.Stalls;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions;
@@ -135,6 +136,9 @@ public sealed class Shard
         Pool = new OperationPool(this);
         _parked = new ParkedOperations(Pool);
         RefusedForwards = new RefusedForwards(this);
+        StalledForwards = new StalledForwards(this, _routing);
+        LockLocations = new LockLocations(this);
+        Contacts = new PeerContacts(this);
         InDoubt = new InDoubtRequests(this);
         Hints = new HintStore(this);
         Fallbacks = new Fallbacks(this);
@@ -284,6 +288,14 @@ public sealed class Shard
     /// <summary>Forwarded requests that were refused, and wait to be rerouted.</summary>
     internal RefusedForwards RefusedForwards { get; }
 
+    internal StalledForwards StalledForwards { get; }
+
+    internal LockLocations LockLocations { get; }
+
+    internal PeerContacts Contacts { get; }
+
+    internal StallDetector Stalls => Node.Control.Stalls;
+
     internal HintStore Hints { get; }
 
     internal Fallbacks Fallbacks { get; }
@@ -355,6 +367,7 @@ public sealed class Shard
         RunWaitingWork();
         _syncState.Save(this);
         ReadsThisTurn.Clear();
+        Stalls.OnTurnEnded(Outbox, Now);
     }
 
     /// <summary>Runs the work that is gathered until the end of a turn, so that it can travel in batches.</summary>
@@ -363,6 +376,7 @@ public sealed class Shard
         do
         {
             Commits.Drain();
+            StalledForwards.OnTurnEnding();
             if (Locks.HasReleased)
                 OnKeysReleased();
             WakeWaiting();
@@ -421,6 +435,7 @@ public sealed class Shard
             HandleSampled(from, message);
         else
             _peerInputs.Handle(from, message);
+        Contacts.OnHandled(from);
         WakeWaiting();
     }
 
@@ -484,6 +499,7 @@ public sealed class Shard
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);
         Operations.Tick(Now, Pool);
+        StalledForwards.OnTick();
         WakeWaiting();
         BlockedClients.OnTick(Now, 2L * Options.ForwardTimeoutMs * Instant.MicrosPerMs);
         _syncState.OnTick(View);
@@ -626,6 +642,7 @@ public sealed class Shard
     /// <summary>Runs a request with this node as its coordinator.</summary>
     internal void RunHere(Request request)
     {
+        LockLocations.OnRouted(request, View.Self);
         _dispatcher.Run(request);
         WakeWaiting();
     }

@@ -105,6 +105,8 @@ internal static class LockCommands
         },
     ];
 
+    public static bool IsLock(CommandSpec spec) => ReferenceEquals(spec.Name, Lock);
+
     public static bool IsRelease(CommandSpec spec) => ReferenceEquals(spec.Name, Release);
 
     public static bool IsExtend(CommandSpec spec) => ReferenceEquals(spec.Name, Extend);

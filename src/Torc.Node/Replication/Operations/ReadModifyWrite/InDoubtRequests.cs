@@ -13,6 +13,7 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations.Stalls;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.WriteBatches;
 
@@ -88,7 +89,7 @@ internal sealed class InDoubtRequests(Shard shard)
         Start();
         var named = new Version(request.RequestId.Number, 0);
         if (named.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax) // nobody follows a clock that is wrong
-            shard.Clock.Observe(named);
+            shard.Clock.Observe(request.IsUnwrittenHedge ? HedgedWrites.MinVersionOf(request.RequestId) : named);
     }
 
     private void Start() => _start = _start == 0 ? StampNow() : _start;

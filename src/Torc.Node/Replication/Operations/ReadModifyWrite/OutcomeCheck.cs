@@ -97,13 +97,27 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         return Outcome;
     }
 
-    private CheckedOutcome Outcome
+    /// <summary>Whether any quorum would include this node and a replica that stalled before the request.</summary>
+    private bool IsOnlyHereAndOnStalled()
+    {
+        ReplicaSet stalled = ReplicaSet.Empty, possible = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_others);
+        foreach (int replica in possible.Except(_applied))
+        {
+            if (operation.Shard.Contacts.HasStalledSinceBefore(operation.Replicas[replica], operation.Request))
+                stalled = stalled.With(replica);
+        }
+        bool isOnlyHere = possible.Except(stalled).Without(operation.LocalIndex).IsEmpty;
+        return isOnlyHere && !_rule.IsMetBy(stalled);
+    }
+
+    public CheckedOutcome Outcome
     {
         get
         {
             ReplicaSet open = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_applied).Except(_others).Except(_failed).Except(_unreachable);
             return _rule.IsMetBy(_applied) ? CheckedOutcome.Committed
                 : !MayBeQuorum(_applied.Or(open).Or(_failed)) ? CheckedOutcome.NotCommitted
+                : IsOnlyHereAndOnStalled() ? CheckedOutcome.NotCommitted
                 : open.IsEmpty ? CheckedOutcome.Unknown
                 : CheckedOutcome.Waiting;
         }

@@ -144,6 +144,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             base.OnPeerDown(node);
     }
 
+    public override void OnTick()
+    {
+        if (Phase == UpdatePhase.CheckingOutcome)
+            OnOutcomeChecked(_outcomeCheck.Outcome);
+        else
+            base.OnTick();
+    }
+
     protected override void OnRead(in RowView row)
     {
         if (row.MaxVersion >= _promise)

@@ -9,6 +9,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -73,7 +74,11 @@ internal sealed class Registers
             return 0;
         long farthest = 0;
         foreach (ushort node in operation.Replicas)
+        {
+            if (shard.View.PeerOf(node)!.Responsiveness != Responsiveness.Responsive)
+                return 0;
             farthest = Math.Max(farthest, shard.View.PeerOf(node)!.LatencyMicros);
+        }
         return Math.Min(2 * farthest + (shard.Options.SpeculativeReadMs * Instant.MicrosPerMs), shard.Options.OperationTimeoutMs * Instant.MicrosPerMs / 4);
     }
 

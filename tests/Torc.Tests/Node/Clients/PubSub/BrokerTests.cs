@@ -40,8 +40,9 @@ public sealed class BrokerTests
     }
 
     [Fact]
-    public void A_node_that_does_not_answer_holds_a_subscription_up_for_a_second()
+    public void Without_an_answer_from_any_peer_a_subscription_waits_for_a_second()
     {
+        _cluster.Cut(1, 0);
         _cluster.Paused = 2;
         _cluster[0].Call("SUBSCRIBE", "news").ShouldBe("");
         _cluster.Elapse(900);

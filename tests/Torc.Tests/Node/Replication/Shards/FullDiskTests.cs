@@ -16,7 +16,10 @@ public sealed class FullDiskTests
 
     public FullDiskTests()
     {
-        _cluster = new LoopCluster(3, shards: 1, storage: new StorageOptions { SegmentBytes = SegmentBytes, ReservedSegments = 0 });
+        // Links are cut here only to hold back the news of a full disk, so the node must not count as stalled.
+        _cluster = new LoopCluster(
+            3, shards: 1, options: new NodeOptions { PeerStallMs = int.MaxValue },
+            storage: new StorageOptions { SegmentBytes = SegmentBytes, ReservedSegments = 0 });
         _cluster[Full].Disks[0].CapacityBytes = 0;
         while (!_cluster[Full].Node.HasFullDisk)
             Fill(1);
@@ -33,6 +36,8 @@ public sealed class FullDiskTests
         {
             _cluster.Lose(Full, other);
             _cluster.Heal(Full, other);
+            // Reads avoid a silent replica until it has answered again.
+            _cluster[other].CallTogether("TORC.CONSISTENCY READ ALL", "GET none", "TORC.CONSISTENCY READ QUORUM");
         }
         for (int key = 0; key < Keys; key++)
             _cluster[0].Call("SET", $"key{key}", "1").ShouldBe("+OK");

@@ -1,3 +1,5 @@
+using Torc.Core.Maps;
+
 namespace Torc.Tests.Node.Replication.Shards;
 
 /// <summary>A node that is paused finds requests when it wakes that were given up long ago.</summary>
@@ -34,14 +36,15 @@ public sealed class PausedCoordinatorTests
     public void A_change_that_is_still_waited_for_goes_to_another()
     {
         const string key = "k";
-        int coordinator = _cluster[0].ReplicasOf(key)[0];
-        LoopNode forwarder = _cluster[(coordinator + 1) % 3];
-        _cluster.Paused = coordinator;
+        var cluster = new LoopCluster(3, levelMax: ClusterLevel.StallDetection - 1);
+        int coordinator = cluster[0].ReplicasOf(key)[0];
+        LoopNode forwarder = cluster[(coordinator + 1) % 3];
+        cluster.Paused = coordinator;
         forwarder.Send("INCR", key);
-        _cluster.Elapse(1_500);
+        cluster.Elapse(1_500);
         forwarder.TakeOutput().ShouldBeEmpty();
-        _cluster.Paused = -1;
-        _cluster.Run();
+        cluster.Paused = -1;
+        cluster.Run();
         forwarder.TakeOutput().ShouldBe(":1");
     }
 }
