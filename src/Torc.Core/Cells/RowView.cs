@@ -100,7 +100,9 @@ public ref struct RowView
     public readonly ItemAttributes Attributes => !_encoded.IsEmpty && RowCodec.IsExtended(_encoded[0]) && (IsWhole || ContentVersion == BaseVersion) ? Head.Item : default;
 
     /// <summary>Unix milliseconds; 0 when the row does not expire.</summary>
-    public readonly long DeadlineMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0 : Head.DeadlineMs;
+    public readonly long DeadlineMs => _encoded.IsEmpty || !RowCodec.HasExpiry(_encoded[0]) ? 0
+        : SimpleRow.Is(_encoded) ? SimpleRow.DeadlineOf(_encoded)
+        : Head.DeadlineMs;
 
     /// <summary>What <see cref="RowChanges"/> reads: the changes that this version names, mostly none.</summary>
     public readonly ReadOnlySpan<byte> Changes
@@ -115,7 +117,8 @@ public ref struct RowView
     /// <summary>
     /// It was written on top of what a quorum had, and names the changes in it that may run again, perhaps none. A plain write does not: it looked at no old row.
     /// </summary>
-    public readonly bool NamesChanges => TryFindChanges(out _);
+    public readonly bool NamesChanges =>
+        !IsAbsent && (RowCodec.HasChanges(_encoded[0]) || (!IsShort && TryFindChanges(out _)));
 
     /// <summary>One write made all of it: nothing of the row is older than its version.</summary>
     public readonly bool IsWhole => !_encoded.IsEmpty && BaseVersion == MaxVersion;
@@ -176,6 +179,13 @@ public ref struct RowView
                 Read(out _, out ByteReader header, out _);
                 return Large.Whole[(_encoded.Length - header.Remaining)..];
             }
+            if (SimpleRow.ValueStartOf(_encoded) is > 0 and int start)
+                return _encoded[start..];
+            if (IsShort && Kind != RowKind.None)
+            {
+                Read(out _, out ByteReader rest, out _);
+                return rest.TakeRest();
+            }
             TryFindValueCell(out RowCell cell);
             return HasTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
         }
@@ -229,17 +239,13 @@ public ref struct RowView
         {
             if (IsAbsent)
                 return 0;
+            if (SimpleRow.Is(_encoded))
+                return SimpleDigest();
             ulong sum = 0;
             foreach (RowCell cell in CellHeads)
                 sum += cell.Digest();
             RowHead head = Head;
-            ulong hash = StableHash.Combine((ulong)head.Kind + 1, head.Base.Stamp);
-            hash = StableHash.Combine(hash, head.Base.ActorValue);
-            hash = StableHash.Combine(hash, head.Expiry.Stamp);
-            hash = StableHash.Combine(hash, head.Expiry.ActorValue);
-            hash = StableHash.Combine(hash, (ulong)head.DeadlineMs);
-            hash = StableHash.Combine(hash, sum);
-            return hash == 0 ? 1 : hash;
+            return DigestOf(head.Kind, head.Base, head.Expiry, head.DeadlineMs, sum);
         }
     }
 
@@ -251,7 +257,8 @@ public ref struct RowView
             row = default;
             return max.IsNone && bytes.IsEmpty;
         }
-        if (!max.IsValid || (bytes[0] != RowCodec.PlainString && !IsCanonical(max, bytes)))
+        if (!max.IsValid || (bytes[0] != RowCodec.PlainString && SimpleRow.ValueStartOf(bytes) < 0
+            && !IsCanonical(max, bytes)))
         {
             row = default;
             if (ChunkManifest.IsStub(bytes))
@@ -278,6 +285,30 @@ public ref struct RowView
 
     /// <summary>It is expired, or a hash of which all fields are.</summary>
     public readonly bool HasEnded(long wallMs) => IsExpired(wallMs) || (HasFieldDeadlines && !ElementReader.HasLive(Value, wallMs));
+
+    /// <summary>Views bytes that <see cref="TryDecode"/> has accepted before, without checking them again.</summary>
+    public static RowView OfDecoded(Version max, ReadOnlySpan<byte> bytes) =>
+        ChunkManifest.IsStub(bytes) && TryDecode(max, bytes, out RowView row) ? row : new RowView(max, bytes);
+
+    private static ulong DigestOf(RowKind kind, Version baseVersion, Version expiry, long deadlineMs, ulong cells)
+    {
+        ulong hash = StableHash.Combine((ulong)kind + 1, baseVersion.Stamp);
+        hash = StableHash.Combine(hash, baseVersion.ActorValue);
+        hash = StableHash.Combine(hash, expiry.Stamp);
+        hash = StableHash.Combine(hash, expiry.ActorValue);
+        hash = StableHash.Combine(hash, (ulong)deadlineMs);
+        hash = StableHash.Combine(hash, cells);
+        return hash == 0 ? 1 : hash;
+    }
+
+    private readonly ulong SimpleDigest()
+    {
+        ulong cells = new RowCell(Kind, default, MaxVersion, false, default).Digest();
+        if (RowCodec.HasChanges(_encoded[0]))
+            cells += new RowCell(RowKind.None, default, MaxVersion, false, default).Digest();
+        Version expiry = RowCodec.HasExpiry(_encoded[0]) ? MaxVersion : Version.None;
+        return DigestOf(Kind, MaxVersion, expiry, SimpleRow.DeadlineOf(_encoded), cells);
+    }
 
     private static bool IsCanonical(Version max, ReadOnlySpan<byte> bytes)
     {
@@ -330,7 +361,8 @@ public ref struct RowView
             return false;
         if (RowCodec.HasChanges(_encoded[0]))
         {
-            Read(out _, out _, out changes);
+            if (SimpleRow.ValueStartOf(_encoded) < 0)
+                Read(out _, out _, out changes);
             return true;
         }
         if (IsShort)
