@@ -14,12 +14,12 @@ internal static class ExistenceCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         Deleting("del", "1.0.0", CategoryNames.KeyspaceWriteSlow, CommandFlags.Write,
-            "Removes the given keys and returns how many existed. Each key is removed separately, not atomically with "
-                + "the others.")
-            with { Traits = CommandTraits.MetadataOnly | CommandTraits.DeletesKeys },
+            "Removes the given keys and returns how many existed. At QUORUM and above, all keys are removed or "
+            + "none. At lower consistency levels, each key is removed separately.")
+            with { Traits = CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum },
         Deleting("unlink", "4.0.0", CategoryNames.KeyspaceWrite, CommandFlags.Write | CommandFlags.Fast,
             "Same as DEL, which also never makes a command wait for memory to be freed.")
-            with { Event = "del", Traits = CommandTraits.MetadataOnly | CommandTraits.DeletesKeys },
+            with { Event = "del", Traits = CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum },
         Counting("exists", "1.0.0", CommandFlags.Passive, "Counts how many of the given keys exist.")
             with { Traits = CommandTraits.MetadataOnly },
         Counting("touch", "3.2.1", CommandFlags.None,

@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using Torc.Scripts;
 
 namespace Torc.Commands.Scripts;
@@ -13,6 +15,8 @@ public sealed class ScriptCache
     /// <summary>Scripts that EVAL brings may be others each time.</summary>
     private const int ScriptsMax = 2_000;
 
+    private const int HashLength = 40;
+
     private readonly ConcurrentDictionary<string, CompiledScript> _scripts = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<string> _order = new();
     private readonly CompiledScript?[] _recent = new CompiledScript?[64]; // by the length of the text
@@ -22,6 +26,15 @@ public sealed class ScriptCache
     internal FunctionTable Functions { get; set; } = FunctionTable.Empty;
 
     public int Count => _scripts.Count;
+
+    /// <summary>Finds the script that an argument of EVALSHA names.</summary>
+    public bool TryFind(ReadOnlySpan<byte> hash, [NotNullWhen(true)] out CompiledScript? script)
+    {
+        Span<char> name = stackalloc char[HashLength];
+        script = null;
+        return hash.Length == HashLength && Ascii.ToLower(hash, name, out _) == OperationStatus.Done
+            && _scripts.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out script);
+    }
 
     public bool TryFind(string hash, [NotNullWhen(true)] out CompiledScript? script) => _scripts.TryGetValue(hash, out script);
 

@@ -46,7 +46,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             return;
         }
         bool isByHash = call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal);
-        if (isByHash && !Cache.TryFind(ScriptCall.HashOf(call.Arguments[1]), out _))
+        if (isByHash && !Cache.TryFind(call.Arguments[1], out _))
             _lookPart = ScriptStore.Issue(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(ScriptCall.HashOf(call.Arguments[1])));
         else
             Begin();

@@ -37,11 +37,13 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>Most commands on a large row, such as GETBIT, touch little of it, so its size counts little.</summary>
     private const int RowBytesPerStep = 128, StepsOfRowsMax = 2_000;
 
+    private const int RetainedReplyBytesMax = 4096;
+
     private readonly Session _session;
     private readonly Request _call;
     private readonly ScriptCall _script;
     private readonly Machine _machine = FreeList<Machine>.Rent();
-    private readonly ByteWriter _reply = new();
+    private readonly ByteWriter _reply;
     private readonly byte _keyspace; // of the connection, which a script does not change
     private readonly int _seed;
     private ScriptStep _step;
@@ -52,7 +54,8 @@ internal sealed class ScriptRun : IDisposable
     {
         (_session, _call, _script, _seed) = (session, call, script, seed);
         _keyspace = call.Keyspace;
-        Request = new Request { Session = session };
+        _reply = _machine.Reply;
+        Request = session.RentRequest();
     }
 
     /// <summary>The command that the script runs.</summary>
@@ -104,8 +107,8 @@ internal sealed class ScriptRun : IDisposable
 
     public void Dispose()
     {
-        _reply.Dispose();
-        Request.Arguments.Dispose();
+        _reply.ClearAndKeep(RetainedReplyBytesMax);
+        Session.Return(Request);
         FreeList<Machine>.Return(_machine);
     }
 
@@ -212,5 +215,7 @@ internal sealed class ScriptRun : IDisposable
     private sealed class Machine
     {
         public ScriptMachine Lua { get; } = new(new ScriptLimits());
+
+        public ByteWriter Reply { get; } = new();
     }
 }

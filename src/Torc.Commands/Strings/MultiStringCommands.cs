@@ -21,10 +21,10 @@ internal static class MultiStringCommands
         {
             Name = "mset", Arity = -3, Kind = CommandKind.Plan, MakePlan = static () => new ManySets(), Check = CheckPairs,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = new KeyPositions(1, -1, 2), Categories = CategoryNames.StringWriteSlow,
-            Tips = CommandTips.EachKeySucceeds,
+            Tips = CommandTips.EachKeySucceeds, Traits = CommandTraits.AtomicAtQuorum,
             Group = "string", Since = "1.0.1", Syntax = "key value [key value ...]", Complexity = "O(N) for N keys",
-            Summary = "Writes several strings. Each key is written separately, so the command is not atomic, and after "
-                + "a TIMEOUT only some keys may be set.",
+            Summary = "Writes several strings. At QUORUM and above, all keys are set or none. At lower "
+                + "consistency levels, each key is written separately.",
         },
     ];
 

@@ -33,7 +33,6 @@ public sealed class NodeLayerTests
         "Replication/WriteBatches/LockCommands.cs",
 
         // Parts of transactions and of scatter-gather queries that run inside a shard.
-        "Replication/Contracts/AttemptState.cs",
         "Replication/Operations/RequestRouting.cs",
         "Replication/WriteBatches/RemoteRunCommand.cs",
 

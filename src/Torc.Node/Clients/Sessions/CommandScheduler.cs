@@ -137,7 +137,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     private bool MayPipeline(CommandSpec? spec) =>
-        spec is { Kind: CommandKind.Plan, KindFor: null, Blocking: null } and ({ IsScript: true } or { IsTransaction: not null })
+        spec is { Kind: CommandKind.Plan, KindFor: null, Blocking: null }
+        && (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum))
         && session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;
 
     public void RunAtBroker(Request request) => StartOrWait(request, mayStart: session.Broker.MayDispatch(commands.Count));

@@ -21,9 +21,6 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         /// <summary>A database-wide command runs outside any transaction.</summary>
         Alone,
 
-        /// <summary>The replies that are needed before the transaction begins are being collected.</summary>
-        Preparing,
-
         InTransaction,
     }
 
@@ -166,7 +163,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _end = _queued.EndOfTransaction(_next);
             if (_end > _next || _watched.Count > 0)
             {
-                PrepareFrom(_next);
+                BeginTransaction();
                 return;
             }
             RunAlone(Bind(_next++));
@@ -181,9 +178,6 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
                 RunExternalAlone(_queued.Commands[_next - 1]);
                 Advance();
                 break;
-            case Phase.Preparing:
-                PrepareFrom(_position);
-                break;
             default:
                 _current!.Continue(TryRunExternal() ? RunFrom(_position + 1) : TransactionOutcome.Waits);
                 break;
@@ -191,17 +185,15 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     }
 
     /// <summary>Gives each command its database, and begins the transaction.</summary>
-    private void PrepareFrom(int first)
+    private void BeginTransaction()
     {
-        _phase = Phase.Preparing;
-        for (_position = first; _position < _end; _position++)
+        for (_position = _next; _position < _end; _position++)
         {
             Request request = Bind(_position);
-            if (RunsBeforeLocking(request) && !TryPrepareReply(request))
-                return;
+            if (request.Spec.Has(CommandTraits.SelectsDatabase))
+                Select(request);
         }
         _phase = Phase.InTransaction;
-        _external?.Clear();
         _current = new Transaction(_context, this);
         foreach (WatchedKey watched in _watched)
             _current.Add(watched.Keyspace, watched.Key);
@@ -214,26 +206,13 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         _current.Begin();
     }
 
-    /// <summary>SELECT decides which keys are locked, and a query such as FT.SEARCH may wait for locked keys.</summary>
-    private static bool RunsBeforeLocking(Request request) =>
-        request.Spec.Has(CommandTraits.SelectsDatabase)
-        || (TransactionExecutor.IsDatabaseWide(request) && request.Spec.Has(CommandFlags.ReadOnly)
-            && request.Spec.Has(CommandFlags.NoScript));
-
-    private bool TryPrepareReply(Request request)
+    /// <summary>SELECT runs ahead of the transaction, because it decides which keys the later commands name.</summary>
+    private void Select(Request request)
     {
         using var reply = new ByteWriter();
         if (MayRun(request, reply))
-        {
-            if (request.Kind == CommandKind.Session)
-                _keyspace = RunOnSession(request, reply);
-            else if (External.TryRun(request, transaction: null, out ExternalReply answer))
-                reply.Write(answer.Bytes);
-            else
-                return false;
-        }
+            _keyspace = RunOnSession(request, reply);
         (_preparedReplies ??= [])[_position] = reply.Written.ToArray();
-        return true;
     }
 
     private bool TryWritePreparedReply(int position)

@@ -52,6 +52,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private TransactionCommit? _commit; // while they are written
     private TransactionChunks? _chunks;
     private byte[]? _error;
+    private KeyPositions.Places? _keysOfCall;
     private OptimisticRun? _optimistic;
     private HeldCommit? _heldCommit;
     private int _slowAttempts, _backoffPart = -1;
@@ -85,7 +86,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public bool Publishes => _messages.Count > 0 || _events is { Length: > 0 };
 
     private KeyPositions.Places KeysOfCall =>
-        (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
+        _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
 
     /// <summary>One time for all that it runs.</summary>
     public Instant Now { get; private set; }

@@ -133,10 +133,5 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         return counts ? shard.ApplyReplicated(key, made, finished) : shard.Apply(key, made, finished);
     }
 
-    public RowView View()
-    {
-        bool isRow = RowView.TryDecode(Stamp, Row, out RowView row);
-        Check.That(isRow);
-        return row;
-    }
+    public RowView View() => RowView.OfDecoded(Stamp, Row);
 }

@@ -130,6 +130,8 @@ internal sealed class KeyClaims(Shard shard)
             return true;
         if (priority.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax)
             shard.Clock.Observe(priority);
+        if (claimant == Claimants.Group)
+            shard.Commits.Writes.ProtectRunning(gateKey);
         claim ??= Insert(gateKey, from, claimant);
         claim.Priority = priority;
         claim.SentMicros = shard.Now.MonotonicMicros;

@@ -48,6 +48,7 @@ internal sealed class KeyValidation(Shard shard)
     {
         if (!shard.Placement.Agrees(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))
             return KeyVote.Misdirected;
+        shard.Commits.Writes.ProtectRunning(key.GateKey);
         PreparedPart? holder = shard.Locks.HolderOf(key.GateKey, onlyWrites: prepare.Mode == PrepareMode.Validate);
         if (holder is not null && holder.Batch != prepare.Batch)
         {

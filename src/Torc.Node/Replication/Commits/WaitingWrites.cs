@@ -12,10 +12,10 @@ namespace Torc.Node.Replication.Commits;
 /// </summary>
 internal sealed class WaitingWrites(Shard shard)
 {
-    /// <summary>How long the commands may keep the claim after they have started.</summary>
-    private const int TurnMsMax = 100;
+    /// <summary>How long running commands keep their claim if no transaction wants the key.</summary>
+    private const int UnopposedMsMax = 100;
 
-    private static readonly Version Youngest = new(ulong.MaxValue, 0);
+    private static readonly Version Oldest = new(1, 0), Youngest = new(ulong.MaxValue, 0);
 
     private readonly Dictionary<ulong, KeyQueue> _queues = [];
     private KeyQueue? _starting;
@@ -36,11 +36,19 @@ internal sealed class WaitingWrites(Shard shard)
         return true;
     }
 
-    /// <summary>Claims the key for an operation that was already running when a batch locked it.</summary>
-    public void OnParked(Request request)
+    /// <summary>
+    /// Claims a key ahead of all transactions if commands are already running on it. Each batch would preempt them, and
+    /// make them start again one by one. The transactions' own claims keep new commands out, so the wait is short.
+    /// </summary>
+    public void ProtectRunning(ulong gateKey)
     {
-        if (!_queues.ContainsKey(request.GateKey))
-            Add(request);
+        if (RunningOn(gateKey) is not { } request)
+            return;
+        if (!_queues.TryGetValue(gateKey, out KeyQueue? queue))
+            _queues.Add(gateKey, queue = new KeyQueue(new ClaimedKey(request.Partition, gateKey)));
+        queue.StartedMicros ??= shard.Now.MonotonicMicros;
+        queue.Priority = Oldest;
+        shard.Commits.Claims.Add(queue.Key, Claimants.Writes, Oldest);
     }
 
     /// <summary>Starts the commands whose turn has come, and withdraws the claims of those that are done.</summary>
@@ -52,8 +60,10 @@ internal sealed class WaitingWrites(Shard shard)
         {
             if (queue.StartedMicros is null && !IsTaken(queue.Key.GateKey, queue.Priority))
                 Start(queue);
-            bool isRunning = shard.Gate.HolderOf(queue.Key.GateKey) is not (null or LockOperation);
-            if (queue.StartedMicros is { } started && (!isRunning || started < shard.Deadline(-TurnMsMax)))
+            if (queue.StartedMicros is not { } started)
+                continue;
+            bool isUnopposed = started < shard.Deadline(-UnopposedMsMax) && !IsTaken(queue.Key.GateKey, Youngest);
+            if (isUnopposed || RunningOn(queue.Key.GateKey) is null)
                 EndTurn(queue);
         }
     }
@@ -82,6 +92,9 @@ internal sealed class WaitingWrites(Shard shard)
         holder.IsContended = true;
         return true;
     }
+
+    private Request? RunningOn(ulong gateKey) =>
+        shard.Gate.HolderOf(gateKey) is MutationOperation operation and not LockOperation ? operation.Request : null;
 
     private KeyQueue Add(Request request)
     {

@@ -219,7 +219,16 @@ public sealed record CommandSpec
         Blocking is not null && Blocking.TimeoutMs(call.Arguments) >= 0 ? new BlockingPlan(Blocking)
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel) || map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) == KeyspacePolicy.Siblings) ? new MultiKeyPlan()
+        : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map) ? new MultiKeyPlan()
         : MakePlan?.Invoke() ?? new LongSet();
+
+    private bool IsAtomicAt(Request call, ClusterMap map) =>
+        map.Level >= ClusterLevel.AtomicCommits && (call.Arguments.Count - 1) / Keys.Step is > 1 and <= Transaction.KeysMax
+        && map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) switch
+        {
+            KeyspacePolicy.Lww => call.WriteLevel == Levels.AtLeastQuorumOfAll(call.WriteLevel),
+            KeyspacePolicy policy => policy == KeyspacePolicy.Linearizable,
+        };
 
     public ArgumentCheck? Check { get; init; }
 

@@ -56,4 +56,7 @@ internal enum CommandTraits
 
     /// <summary>Splits MULTI … EXEC as FLUSHDB does, although it has no write flag: SCRIPT FLUSH.</summary>
     SplitsTransaction = 1 << 15,
+
+    /// <summary>Is a transaction at QUORUM and above, and writes key by key at lower levels: MSET.</summary>
+    AtomicAtQuorum = 1 << 16,
 }

@@ -289,7 +289,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     }
 
     /// <summary>Asks for the next turn on a key that a write batch has locked.</summary>
-    protected virtual void ClaimKey() => Shard.Commits.Writes.OnParked(Request);
+    protected virtual void ClaimKey() => Shard.Commits.Writes.ProtectRunning(GateKey);
 
     /// <summary>
     /// Reads the local row. Returns false if the operation was parked, or has ended because the record is corrupt.

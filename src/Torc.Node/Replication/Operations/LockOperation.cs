@@ -285,7 +285,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             value = new LockedValue(RowKind.None, absence, value.DeadlineMs);
         }
         Version promised = Replicas.Length > 1 ? stamp : Version.None;
-        byte[]? rowBase = Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, row, promised) : null;
+        byte[]? rowBase =
+            Map.Level >= ClusterLevel.AtomicCommits ? RowBase.Encode(Shard, RecordKey, row, promised) : null;
         LockCommands.Answer(Shard.Replies.Begin(asked), row, value, stamp, isAgreed, rowBase);
         Shard.Replies.End(asked);
         RememberObserved();

@@ -418,7 +418,7 @@ public sealed class Shard
 
     private void CoalesceOrRoute(Request request)
     {
-        if (request.IsCrowded)
+        if (request.IsCrowded || Commits.IsContended(request))
             Coalescing.OnHot(request, Heat.Changes);
         if ((Coalescing.IsEmpty && !request.IsAhead) || !Coalescing.TryTake(request))
             Route(request);

@@ -2,7 +2,9 @@ using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions;
 
@@ -24,28 +26,29 @@ internal readonly record struct RowBase(
     /// For a local row that no other replica has confirmed. A write is valid on any row that this one covers. A read
     /// is valid only on the same row, because otherwise this one may be an incomplete write.
     /// </summary>
-    public static RowBase OfLocal(Shard shard, ushort partition, in RowView row, bool isLive)
+    public static RowBase OfLocal(Shard shard, in RecordKey key, in RowView row, bool isLive)
     {
-        Version watermark = shard.Commits.Validation.WatermarkOf(partition);
+        Version watermark = shard.Commits.Validation.WatermarkOf(key.Partition);
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
         return new RowBase(
             row.IsDeleted || (!isLive && row.IsWhole) ? version.Next : row.BaseVersion,
             row.IsDeleted && version == watermark ? version.Next : Version.None,
             version,
             row.Digest,
-            RequestIdsOf(shard, row));
+            RequestIdsOf(shard, key, row));
     }
 
     /// <summary>Encodes the base of a held row.</summary>
     /// <param name="shard">The key's coordinator.</param>
+    /// <param name="key">The key.</param>
     /// <param name="row">The merged row of a quorum.</param>
     /// <param name="promised">The version that the quorum has promised. None for a single replica.</param>
-    public static byte[] Encode(Shard shard, in RowView row, Version promised)
+    public static byte[] Encode(Shard shard, in RecordKey key, in RowView row, Version promised)
     {
         using var bytes = new ByteWriter();
         bytes.WriteVersion(promised);
         bytes.WriteUInt64(row.Digest);
-        bytes.Write(RequestIdsOf(shard, row));
+        bytes.Write(RequestIdsOf(shard, key, row));
         return bytes.Written.ToArray();
     }
 
@@ -57,7 +60,7 @@ internal readonly record struct RowBase(
         return new RowBase(promised, promised, stamp, from.ReadUInt64(), from.TakeRest().ToArray());
     }
 
-    private static byte[] RequestIdsOf(Shard shard, in RowView row)
+    private static byte[] RequestIdsOf(Shard shard, in RecordKey key, in RowView row)
     {
         ByteWriter kept = shard.Delta;
         kept.Clear();
@@ -65,7 +68,8 @@ internal readonly record struct RowBase(
         {
             bool isByClient = change.Name.Node == RequestId.ByClient;
             long lifetimeMs = isByClient ? InDoubtRequests.ClientsLifeMs : shard.Options.UpdateLifetimeMs;
-            if (shard.Now.WallMs - change.WrittenMs < lifetimeMs)
+            bool isSettled = shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Name);
+            if (!isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs)
                 RowChanges.Write(kept, change);
         }
         AppliedRequests.WritePlainWrite(shard, row, kept);

@@ -17,7 +17,7 @@ namespace Torc.Node.Replication.Transactions;
 internal sealed class TransactionGroups
 {
     private const int GroupSizeMax = 1024, TransactionsPerTurnMax = 2048;
-    private const int ImmediateRetriesMax = 2, AbortsMax = 8;
+    private const int ImmediateRetriesMax = 5, AbortsMax = 10;
 
     private readonly Shard _shard;
     private readonly Workspace _workspace;

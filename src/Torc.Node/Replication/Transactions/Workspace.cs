@@ -185,6 +185,8 @@ internal sealed class Workspace(Shard shard)
 
     private Obstacle ContentionOn(ulong gateKey)
     {
+        if (!IsOnlyReplica)
+            shard.Commits.Writes.ProtectRunning(gateKey);
         if (shard.Commits.IsIdle)
             return Obstacle.None;
         KeyClaims claims = shard.Commits.Claims;
@@ -211,7 +213,7 @@ internal sealed class Workspace(Shard shard)
         var absence = Absence.Of(shard, key.Keyspace, key.Partition, found);
         row.Read(found, isLive, shard.Clock.Stamp(shard.Now, above), absence);
         if (!IsOnlyReplica)
-            row.Base = RowBase.OfLocal(shard, key.Partition, found, isLive);
+            row.Base = RowBase.OfLocal(shard, key, found, isLive);
         return row;
     }
 }

@@ -47,14 +47,13 @@ public sealed class PolicyChangeTests
         string key = KeyCoordinatedBy(cluster, 0);
         cluster[1].CallTogether("MULTI", $"SET {key} v EX 100");
         cluster[1].Send("EXEC");
-        cluster.Loop.Carry(1, 0);
-        cluster.Loop.Cut(1, 0);
-        cluster.Loop.Elapse(100);
+        cluster.Loop.Cut(0, 1);
+        cluster.Loop.Cut(2, 1);
+        cluster.Loop.Run();
         Begin(cluster, "siblings");
-        cluster.PassOnWishes(Asker);
         cluster.Loop.Elapse(1_000);
-
-        cluster.Loop.Heal(1, 0);
+        cluster.Loop.Heal(0, 1);
+        cluster.Loop.Heal(2, 1);
 
         cluster.Loop.Run();
         cluster[1].TakeOutput().ShouldBe("*1 +OK");

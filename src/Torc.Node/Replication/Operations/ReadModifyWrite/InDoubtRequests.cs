@@ -140,6 +140,12 @@ internal sealed class InDoubtRequests(Shard shard)
         FreeIfEmpty(request.GateKey, changes);
     }
 
+    /// <summary>Whether this run of this node issued the request, and knows that no attempt can still run.</summary>
+    public bool IsSettledHere(ulong gateKey, RequestId id) =>
+        id.Node == shard.View.Self && !IsFromStoppedNode(id)
+        && !(_byKey.TryGetValue(gateKey, out OfKey? open)
+            && ((open.UnderWay.Count > 0 && id.Number >= open.UnderWay[0]) || open.Repeated.Contains(id.Number)));
+
     private void ForgetRepeated()
     {
         while (_repeated.TryPeek(out (ulong Key, ulong Number, long UntilMicros) oldest) && oldest.UntilMicros < shard.Now.MonotonicMicros)

@@ -269,7 +269,8 @@ public class PipelineOrderTests
         foreach (int other in (int[])[1, 2])
             cluster.Heal(other, 0);
         cluster.Run();
-        cluster[0].CallTogether("GET c", "RENAME a b", "GET b", "DBSIZE").ShouldBe("$-1 +OK $1 1 :1");
+        // The RENAME had reached the replicas, so it completes. The command behind it had not started.
+        cluster[0].CallTogether("GET c", "RENAME b a", "GET a", "DBSIZE").ShouldBe("$-1 +OK $1 1 :1");
     }
 
     [Fact]
@@ -296,7 +297,8 @@ public class PipelineOrderTests
             cluster.Heal(other, 0);
         }
         cluster.Elapse(30_000);
-        cluster[0].CallTogether("RENAME a b", "SET a 2", "MGET a b").ShouldBe("+OK +OK *2 $1 2 $1 1");
+        replies[0].ShouldStartWith("TIMEOUT", customMessage: "its messages were only delayed, so it has committed");
+        cluster[0].CallTogether("RENAME b a", "SET b 2", "MGET b a").ShouldBe("+OK +OK *2 $1 2 $1 1");
     }
 
     /// <summary>A replica that is asked late, or asked again for its row, has the change behind the read by then.</summary>

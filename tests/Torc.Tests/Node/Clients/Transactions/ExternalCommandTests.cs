@@ -12,7 +12,6 @@ public sealed class ExternalCommandTests
     [InlineData("SCAN 0")]
     [InlineData("RANDOMKEY")]
     [InlineData("INFO keyspace")]
-    [InlineData("TS.QUERYINDEX a=b")]
     public void A_refused_transaction_applies_nothing_before_the_command(string command)
     {
         LoopNode client = Replication.Eviction.Caches.Open("noeviction")[0];

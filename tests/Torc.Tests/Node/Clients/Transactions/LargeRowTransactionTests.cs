@@ -52,7 +52,8 @@ public sealed class LargeRowTransactionTests
     [Fact]
     public void A_script_that_goes_by_each_reply_gets_the_row_in_the_end()
     {
-        (LoopCluster cluster, _, int client) = WithQueue();
+        (LoopCluster cluster, _, _) = WithQueue(nodes: 4);
+        int client = Enumerable.Range(0, 4).Single(node => !cluster[0].ReplicasOf("{t}q").Contains((ushort)node));
         long sent = cluster.BytesSent;
         cluster[client].CallPatiently("EVAL", Drain, "1", "{t}q", "300").ShouldBe(":300");
         (cluster.BytesSent - sent).ShouldBeInRange(200_000, 400_000, "the list travels once, and not all commands for each reply");

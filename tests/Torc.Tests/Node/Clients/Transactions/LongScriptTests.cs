@@ -6,7 +6,7 @@ public sealed class LongScriptTests
     [Fact]
     public void Others_have_their_turn_between_the_commands_of_a_script()
     {
-        Pauses("redis.call('INCR', KEYS[1])", 3_000).ShouldBeGreaterThanOrEqualTo(5, "many commands");
+        Pauses("redis.call('INCR', KEYS[1])", 6_000).ShouldBeGreaterThanOrEqualTo(10, "many commands");
         Pauses("redis.call('APPEND', KEYS[1], string.rep('x', 2000))", 60).ShouldBeGreaterThanOrEqualTo(5, "commands on a large value");
     }
 

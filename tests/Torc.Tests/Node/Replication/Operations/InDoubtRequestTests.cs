@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Node;
 
 namespace Torc.Tests.Node.Replication.Operations;
@@ -7,7 +8,7 @@ public sealed class InDoubtRequestTests
 {
     private const string Key = "{t}list", OtherKey = "{t}other";
 
-    private readonly LoopCluster _cluster = new(3, options: new NodeOptions { ForwardTimeoutMs = 1_000 }); // long before a silent node counts as down
+    private LoopCluster _cluster = NewCluster(ClusterLevel.Newest);
     private readonly int _first, _second, _third;
 
     public InDoubtRequestTests()
@@ -16,10 +17,15 @@ public sealed class InDoubtRequestTests
         (_first, _second, _third) = (replicas[0], replicas[1], replicas[2]);
     }
 
+    /// <summary>A forwarded request times out long before a silent node counts as down.</summary>
+    private static LoopCluster NewCluster(byte level) =>
+        new(3, options: new NodeOptions { ForwardTimeoutMs = 1_000 }, levelMax: level);
+
     /// <summary>It finds its key in a set when it begins again. A later change has waited for that set before, and goes first.</summary>
     [Fact]
     public void One_that_waits_for_a_set_of_changes_is_made_once()
     {
+        _cluster = NewCluster(ClusterLevel.Collections);
         PushUnansweredAtSecond();
         SendUnit(_first);
         while (_cluster[_second].Node.Shards.All(static shard => shard.Batches.IsEmpty))
@@ -39,6 +45,7 @@ public sealed class InDoubtRequestTests
     [Fact]
     public void One_that_holds_its_key_while_a_set_of_its_node_is_made_elsewhere_is_made_once()
     {
+        _cluster = NewCluster(ClusterLevel.Collections);
         PushUnansweredAtSecond();
         SendUnit(_second);
         _cluster.Elapse(300);

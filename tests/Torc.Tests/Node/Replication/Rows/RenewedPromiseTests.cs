@@ -11,7 +11,7 @@ public sealed class RenewedPromiseTests
     [Fact]
     public void A_former_replica_stops_retrying_a_write_batch_that_is_over()
     {
-        var cluster = new LoopCluster(4);
+        var cluster = new LoopCluster(4, levelMax: ClusterLevel.Collections);
         ushort[] replicas = cluster[0].ReplicasOf(Key);
         (ushort coordinator, ushort former) = (replicas[0], replicas[2]);
         cluster[coordinator].Call("MULTI");

@@ -127,16 +127,15 @@ public sealed class RefusedTransactionTests
         outcomes.ShouldBe(["+OK", "-OOM"], ignoreOrder: true);
     }
 
-    /// <summary>The keys of one partition are logged as one record, which has a size limit.</summary>
+    /// <summary>A log record has a size limit, so the batch is prepared in several parts.</summary>
     [Fact]
-    public void A_write_batch_that_is_too_large_changes_nothing()
+    public void A_write_batch_that_is_larger_than_a_record_is_applied_entirely()
     {
         LoopCluster cluster = WithSources(3, StorageMode.Log, shards: 2);
         string pairs = string.Join(' ', Enumerable.Range(0, 400).Select(static key => $"{{dst}}{key} 1"));
 
-        cluster.Pipeline(0, $"MULTI|DEL {{a}}text|MSET {pairs}|EXEC").ShouldContain("-ERR the value is too large");
-
-        cluster.Pipeline(0, "EXISTS {a}text|EXISTS {dst}0").ShouldBe(":1 :0");
+        cluster.Pipeline(0, $"MULTI|DEL {{a}}text|MSET {pairs}|EXEC").ShouldEndWith("*2 :1 +OK");
+        cluster.Pipeline(1, $"EXISTS {{a}}text|EXISTS {pairs}").ShouldBe(":0 :400");
     }
 
     /// <summary>The log needs more segment files for it than it keeps ready.</summary>

@@ -1,6 +1,8 @@
+using Torc.Core.Maps;
+
 namespace Torc.Tests.Node.Replication.WriteBatches;
 
-/// <summary>What a unit changes in one partition, when its coordinator dies at any moment.</summary>
+/// <summary>The commit protocol below cluster level 7, when its coordinator dies at any moment.</summary>
 public sealed class TransactionsInOnePartitionTests
 {
     private const int StepsMax = 40;
@@ -47,7 +49,7 @@ public sealed class TransactionsInOnePartitionTests
     /// <summary>A client of another node than the keys' coordinator sends a unit, and so many messages are delivered.</summary>
     private static (LoopCluster Cluster, int Coordinator, int Client) Begin(string command, int steps)
     {
-        var cluster = new LoopCluster(3);
+        var cluster = new LoopCluster(3, levelMax: ClusterLevel.Collections);
         int coordinator = cluster[0].ReplicasOf("{t}a")[0], client = (coordinator + 1) % 3;
         cluster[client].Call("MSET", "{t}a", "0", "{t}b", "0", "{t}c", "0").ShouldBe("+OK");
         cluster[client].Call("MULTI").ShouldBe("+OK");
