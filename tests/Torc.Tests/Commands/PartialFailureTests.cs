@@ -33,6 +33,7 @@ public class PartialFailureTests
         cluster.Kill(5);
         for (int node = 1; node < 4; node++)
             cluster.Cut(0, node);
+        cluster[0].Call("TORC.CONSISTENCY", "WRITE", "TWO").ShouldBe("+OK"); // at QUORUM, MSET is a transaction
         cluster[0].CallPatiently("MSET", lost, "v", refused, "v").ShouldBe("");
         cluster.Elapse(2_500);
         cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");

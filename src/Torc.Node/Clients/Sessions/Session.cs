@@ -257,6 +257,9 @@ public sealed class Session
             Proceed(request);
     }
 
+    /// <summary>The shard that last had a large or busy key of a transaction. Later transactions prefer it.</summary>
+    internal int TransactionShard { get; set; }
+
     /// <summary>The scripts and multi-key commands that wait behind the running plan, in order.</summary>
     internal Queue<PlanContext> PipelinedPlans => _scheduler.Pipeline;
 

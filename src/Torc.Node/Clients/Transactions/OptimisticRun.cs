@@ -11,8 +11,8 @@ using Torc.Node.Replication.WriteBatches;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to the shard that has
-/// their keys (<see cref="TransactionGroups"/>).
+/// Hands a <see cref="Transaction"/>, and those that follow it in its connection's pipeline, to a shard that has
+/// some of their keys (<see cref="TransactionGroups"/>).
 /// </summary>
 /// <remarks>
 /// They run on the shard's thread while the session waits, with nothing else in flight. If the session closes during
@@ -25,6 +25,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     private Shard _shard = null!;
     private Request _request = null!;
     private int _unknown;
+    private int? _betterShard;
     private volatile bool _isAbandoned;
 
     private OptimisticRun(List<Transaction> transactions, bool isOnlyReplica)
@@ -48,15 +49,15 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         PlanContext context = first.Context;
         Session session = context.Session;
         ClusterMap map = session.View.Map!;
-        bool isOnlyReplica = map.ReplicasPerPartition == 1;
-        int shard = ShardOf(first, isOnlyReplica);
-        if (shard < 0 || session.Broker.Reads is not null || (!isOnlyReplica && map.Level < ClusterLevel.AtomicCommits))
+        int shard = first.ChooseShard(out bool hasAllKeys);
+        bool isOnlyReplica = hasAllKeys && map.ReplicasPerPartition == 1;
+        if (shard < 0 || session.Broker.Reads is not null || !(isOnlyReplica || MayCommitInBatch(first)))
             return null;
         List<Transaction> transactions = [first];
         foreach (PlanContext next in session.PipelinedPlans)
         {
             next.RefreshMapping();
-            if (!takesPipeline || next.Plan.Prepare(next) is not { } later || ShardOf(later, isOnlyReplica) != shard)
+            if (!takesPipeline || next.Plan.Prepare(next) is not { } later || !MayJoin(later, shard, isOnlyReplica))
                 break;
             transactions.Add(later);
         }
@@ -80,6 +81,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
             transaction.Context.IsShared = false;
             if (index < Committed + _unknown)
                 transaction.OptimisticOutcome = index < Committed ? BatchOutcome.Committed : BatchOutcome.Unknown;
+            else if (index == Committed && _betterShard is { } shard)
+                transaction.MovedTo = transaction.Context.Session.TransactionShard = shard;
             else if (index == 0 || (index == Committed && !_isOnlyReplica))
                 transaction.OptimisticOutcome = BatchOutcome.Rejected;
         }
@@ -99,12 +102,21 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
 
     public override bool TryRun(int index, Workspace workspace) => _transactions[index].TryRunIn(workspace);
 
+    public override bool TryMoveTo(int shard)
+    {
+        _betterShard = _transactions[Committed].MovedTo is null ? shard : null;
+        return _betterShard is not null;
+    }
+
+    private static bool MayCommitInBatch(Transaction transaction) => transaction.WriteLevel == ConsistencyLevel.Quorum
+        && transaction.Context.Session.View.Map!.Level >= ClusterLevel.AtomicCommits;
+
+    private static bool MayJoin(Transaction later, int shard, bool isOnlyReplica) =>
+        isOnlyReplica ? later.ChooseShard(out bool hasAllKeys) == shard && hasAllKeys : MayCommitInBatch(later);
+
     public override void OnEnded(int unknown)
     {
         _unknown = unknown;
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _isOnlyReplica || _shard.WaitsForSync);
     }
-
-    private static int ShardOf(Transaction transaction, bool isOnlyReplica) =>
-        isOnlyReplica || transaction.WriteLevel == ConsistencyLevel.Quorum ? transaction.CommonShard() : -1;
 }

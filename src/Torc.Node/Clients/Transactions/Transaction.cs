@@ -1,7 +1,7 @@
 // Runs commands as one: MULTI … EXEC, a script, or a command on several keys. See docs/internals/transactions.md.
 //
-// If one shard of this node has all keys, the transaction runs there, on local rows (OptimisticRun). Otherwise, or if
-// that fails, it holds its keys before it runs:
+// A transaction first runs optimistically on a shard of this node (OptimisticRun). If that is not possible or keeps
+// failing, it holds its keys before it runs:
 //
 //   1. Each key's coordinator holds the key and returns its row. All transactions take holds in the same order. A key
 //      that is needed out of order is taken only if it is free; otherwise all holds are released and taken again in
@@ -81,6 +81,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>How an <see cref="OptimisticRun"/> ended for this transaction; null if none has tried it.</summary>
     public BatchOutcome? OptimisticOutcome { get; set; }
 
+    /// <summary>The shard that an earlier <see cref="OptimisticRun"/> has sent this transaction to, if any.</summary>
+    public int? MovedTo { get; set; }
+
     public ConsistencyLevel WriteLevel => Levels.AtLeastQuorumOfAll(context.Call.WriteLevel);
 
     public bool Publishes => _messages.Count > 0 || _events is { Length: > 0 };
@@ -140,29 +143,33 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
     }
 
-    /// <summary>The shard of this node that has all known keys, or -1 if there is none or a key is already held.</summary>
-    public int CommonShard()
+    /// <summary>The shard of this node to run on, or -1 if no key is known or one is already held.</summary>
+    /// <param name="hasAllKeys">Whether that shard stores all known keys.</param>
+    public int ChooseShard(out bool hasAllKeys)
     {
         TorcNode node = context.Session.Node;
         int shard = -1;
+        bool isTogether = hasAllKeys = true;
         for (int index = 0; index < _rows.Count; index++)
         {
-            if (_rows[index].IsLocked || !IsInCommonShard(_rows[index].Partition))
+            if (_rows[index].IsLocked)
                 return -1;
+            Consider(_rows[index].Partition);
         }
         foreach (int place in KeysOfCall)
         {
-            if (node.Shards.Count == 1)
-                return 0; // the shard checks which keys it has
-            if (!IsInCommonShard(node.View.Map!.PartitionOf(Slots.Of(context.Arguments[place]))))
-                return -1;
+            if (node.Shards.Count == 1 && !node.MayHaveOtherReplicas)
+                return 0;
+            Consider(node.View.Map!.PartitionOf(Slots.Of(context.Arguments[place])));
         }
-        return shard;
+        hasAllKeys = isTogether && (MovedTo ?? shard) == shard;
+        return MovedTo ?? shard;
 
-        bool IsInCommonShard(int partition)
+        void Consider(int partition)
         {
-            shard = shard < 0 ? node.ShardOf(partition) : shard;
-            return shard == node.ShardOf(partition) && node.IsCompleteHere(partition);
+            int own = node.ShardOf(partition);
+            isTogether &= (shard < 0 || shard == own) && node.IsCompleteHere(partition);
+            shard = shard < 0 || own == context.Session.TransactionShard ? own : shard;
         }
     }
 
@@ -465,7 +472,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return false;
         long sinceMicros = context.Session.Now.MonotonicMicros - context.Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / 2;
         bool isLate = _rows.Locked.Any(row => row.AskedMicros < sinceMicros);
-        bool isAlone = context.Session.View.Map!.Nodes.Count == 1;
+        bool isAlone = context.Session.View.Map!.Nodes.Count == 1 && context.Session.Node.Shards.Count == 1;
         TransactionRow[] asked = [.. _rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;

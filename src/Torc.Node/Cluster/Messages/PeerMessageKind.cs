@@ -66,7 +66,9 @@ public enum PeerMessageKind : byte
     Ballot = 55,
     BallotReply = 56,
     Claim = 57,
+    Fetch = 58,
+    FetchReply = 59,
 
     /// <summary>An empty message that a shard sends to itself to get another turn.</summary>
-    Wake = 58,
+    Wake = 60,
 }

@@ -5,7 +5,7 @@
 // work waits for older claims, so the oldest always proceeds. Claims only affect the order of attempts, never safety,
 // so they are not logged, may be lost, and expire quickly unless their node renews them.
 //
-//   message  | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
+//   message  | shard u16 | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
 
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
@@ -15,7 +15,7 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>Who claims a key. A node has at most one claim of each kind on a key. These numbers are sent.</summary>
+/// <summary>Who claims a key. A shard has at most one claim of each kind on a key. These numbers are sent.</summary>
 [Flags]
 internal enum Claimants : byte
 {
@@ -35,6 +35,9 @@ internal enum Claimants : byte
 /// <summary>Identifies a key for a claim.</summary>
 internal readonly record struct ClaimedKey(ushort Partition, ulong GateKey);
 
+/// <summary>One shard of one node.</summary>
+internal readonly record struct ShardAddress(ushort Node, ushort Shard);
+
 internal sealed class KeyClaims(Shard shard)
 {
     private const int LifetimeMs = 150, RenewalMs = 50;
@@ -49,18 +52,31 @@ internal sealed class KeyClaims(Shard shard)
 
     public bool IsEmpty => _byKey.Count == 0;
 
+    private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
+
     public bool IsClaimed(ulong gateKey) => _byKey.ContainsKey(gateKey);
 
     /// <summary>Whether the key has a claim that is older than the priority.</summary>
     /// <param name="gateKey">The key.</param>
     /// <param name="priority">The priority of the work that wants the key.</param>
-    /// <param name="own">The kinds of this node's claims that count.</param>
-    /// <param name="others">The kinds of other nodes' claims that count.</param>
+    /// <param name="own">The kinds of this shard's claims that count.</param>
+    /// <param name="others">The kinds of other shards' claims that count.</param>
     public bool HasOlder(ulong gateKey, Version priority, Claimants own, Claimants others = Claimants.All)
     {
         foreach (Claim claim in Of(gateKey))
         {
-            if (claim.Priority < priority && (claim.Claimant & (claim.Node == shard.View.Self ? own : others)) != 0)
+            if (claim.Priority < priority && (claim.Claimant & (claim.Owner == Self ? own : others)) != 0)
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>Whether any shard but the given one has an older claim.</summary>
+    public bool HasOlderThan(ShardAddress asker, ulong gateKey, Version priority)
+    {
+        foreach (Claim claim in Of(gateKey))
+        {
+            if (claim.Priority < priority && claim.Owner != asker)
                 return true;
         }
         return false;
@@ -71,7 +87,7 @@ internal sealed class KeyClaims(Shard shard)
     {
         foreach (Claim claim in Of(key.GateKey))
         {
-            if (claim.Priority < prepare.Priority && claim.Node != prepare.Batch.Node && claim.Node != shard.View.Self
+            if (claim.Priority < prepare.Priority && claim.Owner.Node != prepare.Batch.Node && claim.Owner != Self
                 && claim.SinceMicros < shard.Deadline(-PropagationMs))
                 return true;
         }
@@ -86,11 +102,11 @@ internal sealed class KeyClaims(Shard shard)
     /// <returns>Whether the claim is new, so that the caller has to withdraw it later.</returns>
     public bool Add(ClaimedKey key, Claimants claimant, Version priority, bool isShared = true)
     {
-        Claim? claim = Find(key.GateKey, shard.View.Self, claimant);
+        Claim? claim = Find(key.GateKey, Self, claimant);
         bool isFull = claim is null && claimant != Claimants.Writes && _byKey.Count >= KeysMax;
         if (isFull || claim?.Priority < priority)
             return false;
-        claim ??= Insert(key.GateKey, shard.View.Self, claimant);
+        claim ??= Insert(key.GateKey, Self, claimant);
         bool isNew = claim.Priority != priority;
         claim.Priority = priority;
         if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-RenewalMs) : isShared)
@@ -104,7 +120,7 @@ internal sealed class KeyClaims(Shard shard)
     /// <summary>Withdraws this node's claim, if it has that priority.</summary>
     public void Remove(ClaimedKey key, Claimants claimant, Version priority)
     {
-        if (Find(key.GateKey, shard.View.Self, claimant) is not { } claim || claim.Priority != priority)
+        if (Find(key.GateKey, Self, claimant) is not { } claim || claim.Priority != priority)
             return;
         Delete(key.GateKey, claim);
         if (claim.SentMicros is not null)
@@ -112,9 +128,10 @@ internal sealed class KeyClaims(Shard shard)
     }
 
     /// <summary>Handles a peer's message. Returns false if it is malformed.</summary>
-    public bool TryHandle(ushort from, ReadOnlySpan<byte> body)
+    public bool TryHandle(ushort node, ReadOnlySpan<byte> body)
     {
         var reader = new ByteReader(body);
+        var from = new ShardAddress(node, reader.ReadUInt16());
         ulong gateKey = reader.ReadUInt64();
         var claimant = (Claimants)reader.ReadByte();
         Version priority = reader.ReadVersion();
@@ -145,7 +162,7 @@ internal sealed class KeyClaims(Shard shard)
         {
             for (int index = claims.Count - 1; index >= 0; index--)
             {
-                if (claims[index].Node != shard.View.Self && claims[index].SentMicros < expiredMicros)
+                if (claims[index].Owner != Self && claims[index].SentMicros < expiredMicros)
                     Delete(gateKey, claims[index]);
             }
         }
@@ -154,19 +171,19 @@ internal sealed class KeyClaims(Shard shard)
     private Span<Claim> Of(ulong gateKey) =>
         !IsEmpty && _byKey.TryGetValue(gateKey, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;
 
-    private Claim? Find(ulong gateKey, ushort node, Claimants claimant)
+    private Claim? Find(ulong gateKey, ShardAddress owner, Claimants claimant)
     {
         foreach (Claim claim in Of(gateKey))
         {
-            if (claim.Node == node && claim.Claimant == claimant)
+            if (claim.Owner == owner && claim.Claimant == claimant)
                 return claim;
         }
         return null;
     }
 
-    private Claim Insert(ulong gateKey, ushort node, Claimants claimant)
+    private Claim Insert(ulong gateKey, ShardAddress owner, Claimants claimant)
     {
-        var claim = new Claim(node, claimant, shard.Now.MonotonicMicros);
+        var claim = new Claim(owner, claimant, shard.Now.MonotonicMicros);
         (CollectionsMarshal.GetValueRefOrAddDefault(_byKey, gateKey, out _) ??= []).Add(claim);
         return claim;
     }
@@ -184,9 +201,11 @@ internal sealed class KeyClaims(Shard shard)
     {
         foreach (ushort node in shard.View.Map!.ReplicasOf(key.Partition))
         {
-            if (node == shard.View.Self || !shard.View.IsUp(node) || shard.View.Map.Level < ClusterLevel.AtomicCommits)
+            if (shard.Commits.Links.IsLocal(node, key.Partition) || !shard.View.IsUp(node)
+                || shard.View.Map.Level < ClusterLevel.AtomicCommits)
                 continue;
             ByteWriter body = shard.Commits.Links.BeginRequest(node, PeerMessageKind.Claim, key.Partition);
+            body.WriteUInt16((ushort)shard.Index);
             body.WriteUInt64(key.GateKey);
             body.WriteByte((byte)claimant);
             body.WriteVersion(priority);
@@ -194,9 +213,9 @@ internal sealed class KeyClaims(Shard shard)
         }
     }
 
-    private sealed class Claim(ushort node, Claimants claimant, long sinceMicros)
+    private sealed class Claim(ShardAddress owner, Claimants claimant, long sinceMicros)
     {
-        public ushort Node => node;
+        public ShardAddress Owner => owner;
 
         public Claimants Claimant => claimant;
 

@@ -161,6 +161,8 @@ internal sealed class ShardCommits(Shard shard)
             case PeerMessageKind.BallotReply when BallotReply.Read(ref body) is var reply && body.Complete:
                 _decisions.GetValueOrDefault(reply.Request.Batch)?.OnReply(from, reply);
                 return true;
+            case PeerMessageKind.Fetch or PeerMessageKind.FetchReply:
+                return shard.Transactions.Fetched.TryHandle(from, message);
             case PeerMessageKind.Claim:
                 return Claims.TryHandle(from, message.Body);
             default:

@@ -23,12 +23,11 @@ internal readonly record struct RowBase(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
 {
     /// <summary>
-    /// For a local row that no other replica has confirmed. A write is valid on any row that this one covers. A read
+    /// For one replica's row that no other has confirmed. A write is valid on any row that this one covers. A read
     /// is valid only on the same row, because otherwise this one may be an incomplete write.
     /// </summary>
-    public static RowBase OfLocal(Shard shard, in RecordKey key, in RowView row, bool isLive)
+    public static RowBase OfUnconfirmed(Shard shard, in RecordKey key, in RowView row, bool isLive, Version watermark)
     {
-        Version watermark = shard.Commits.Validation.WatermarkOf(key.Partition);
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, watermark) : row.MaxVersion;
         return new RowBase(
             row.IsDeleted || (!isLive && row.IsWhole) ? version.Next : row.BaseVersion,

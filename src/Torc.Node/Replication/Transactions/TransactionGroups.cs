@@ -2,10 +2,13 @@
 // rows, oldest first, and commits them as one write batch (BatchCommit), which also validates what they read.
 // Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger its groups get.
 //
+// Small rows of other shards and nodes are copied first (FetchedRows).
+//
 // A transaction that waits or was aborted claims its keys (KeyClaims), so that nodes take turns. After repeated aborts,
 // or when it needs something that the shard does not have, it returns to its owner, which runs it with holds.
 
 using System.Runtime.InteropServices;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.HotKeys.Coalescing;
@@ -18,6 +21,9 @@ internal sealed class TransactionGroups
 {
     private const int GroupSizeMax = 1024, TransactionsPerTurnMax = 2048;
     private const int ImmediateRetriesMax = 5, AbortsMax = 10;
+
+    /// <summary>A script learns its undeclared keys one run at a time, and holds cope better with many of them.</summary>
+    private const int DiscoveriesMax = 4;
 
     private readonly Shard _shard;
     private readonly Workspace _workspace;
@@ -33,7 +39,8 @@ internal sealed class TransactionGroups
     public TransactionGroups(Shard shard)
     {
         _shard = shard;
-        _workspace = new Workspace(shard);
+        Fetched = new FetchedRows(shard);
+        _workspace = new Workspace(shard, Fetched);
         _group = new TransactionGroup(_workspace);
     }
 
@@ -47,7 +54,9 @@ internal sealed class TransactionGroups
         Ended,
     }
 
-    /// <summary>Queues a series whose keys have other replicas. It starts at the end of the turn.</summary>
+    public FetchedRows Fetched { get; }
+
+    /// <summary>Queues a series that needs other shards or nodes. It starts at the end of the turn.</summary>
     public void Add(TransactionSeries series)
     {
         var waiter = new Waiter(series, _shard.Clock.Stamp(_shard.Now, Version.None)) { DeadlineMicros = Deadline };
@@ -82,6 +91,7 @@ internal sealed class TransactionGroups
                 End(waiter);
         }
         Rescan();
+        Fetched.OnTick();
     }
 
     /// <summary>Forms and sends groups. Returns false if there was nothing to do.</summary>
@@ -141,18 +151,68 @@ internal sealed class TransactionGroups
         if (_group.Size == 0)
             _workspace.Priority = waiter.Priority;
         bool mayRun = _shard.View is { Refusal: null, ClockIsTrusted: true };
-        Obstacle obstacle = mayRun ? _group.Add(waiter.Series) : Obstacle.NeedsHolds;
-        if (obstacle == Obstacle.NeedsHolds)
+        if (!mayRun)
+        {
             End(waiter);
-        else if (obstacle != Obstacle.None)
-            Claim(waiter, _workspace.WantedKeys, isShared: obstacle == Obstacle.Contended);
+            return;
+        }
+        ClusterMap map = _shard.View.Map!;
+        bool hasAllKeys = _shard.ShardCount == 1 && map.Nodes.Count <= map.ReplicasPerPartition;
+        if (!hasAllKeys && MustWaitForCopies(waiter))
+            return;
+        Obstacle obstacle = _group.Add(waiter.Series);
+        if (obstacle != Obstacle.None && Wait(waiter, obstacle) && ++waiter.Discoveries > DiscoveriesMax)
+            End(waiter);
+    }
+
+    /// <summary>Fetches the declared keys of the whole series at once, and waits until they have arrived.</summary>
+    private bool MustWaitForCopies(Waiter waiter)
+    {
+        TransactionSeries series = waiter.Series;
+        _workspace.BeginTransaction();
+        series.DeclareKeys(series.Committed, _workspace);
+        bool waits = _workspace.Obstacle != Obstacle.None;
+        if (waits)
+            Wait(waiter, _workspace.Obstacle);
+        if (waiter.State == State.Ended || _workspace.IsContendedHere)
+            return true;
+        _workspace.BeginTransaction();
+        for (int index = series.Committed + 1; index < series.Count; index++)
+            series.DeclareKeys(index, _workspace);
+        Fetch(waiter);
+        return waits || _workspace.MissingRows.Exists(static row => row.State == FetchState.Requested);
+    }
+
+    /// <summary>Acts on what has stopped a series' next transaction. Returns whether it requested a new copy.</summary>
+    private bool Wait(Waiter waiter, Obstacle obstacle)
+    {
+        bool moves = _workspace is { IsContendedHere: false, BetterShard: { } better } && waiter.Series.TryMoveTo(better);
+        if (moves || obstacle == Obstacle.NeedsHolds)
+        {
+            End(waiter);
+            return false;
+        }
+        Claim(waiter, _workspace.WantedKeys, isShared: obstacle == Obstacle.Contended);
+        // Copies would be outdated by the time that this shard has its turn.
+        return !_workspace.IsContendedHere && Fetch(waiter);
+    }
+
+    private bool Fetch(Waiter waiter)
+    {
+        int before = waiter.Copies?.Count ?? 0;
+        foreach (FetchedRow row in _workspace.MissingRows)
+        {
+            if (Fetched.Request(row, _workspace.Priority))
+                (waiter.Copies ??= []).Add(row);
+        }
+        return waiter.Copies?.Count > before;
     }
 
     private void Commit((Waiter Waiter, int Count)[] members, bool fits)
     {
         if (!fits || _workspace.Rows.Count == 0)
         {
-            OnEnded(members, fits ? BatchResult.Committed : new BatchResult(BatchOutcome.Rejected, []));
+            OnEnded(members, [], fits ? BatchResult.Committed : new BatchResult(BatchOutcome.Rejected, []));
             return;
         }
         int aborts = 0, slowAborts = 0;
@@ -163,7 +223,8 @@ internal sealed class TransactionGroups
             slowAborts = Math.Max(slowAborts, waiter.SlowAborts);
         }
         BatchKey[] keys = [.. _workspace.Rows.Select(row => row.ToBatchKey(_shard.Now.WallMs, _shard.Delta))];
-        _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, result => OnEnded(members, result))
+        Fetched.Use(keys);
+        _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, result => OnEnded(members, keys, result))
         {
             Priority = _workspace.Priority,
             Attempt = aborts,
@@ -171,8 +232,9 @@ internal sealed class TransactionGroups
         });
     }
 
-    private void OnEnded((Waiter Waiter, int Count)[] members, BatchResult result)
+    private void OnEnded((Waiter Waiter, int Count)[] members, BatchKey[] keys, BatchResult result)
     {
+        Fetched.Release(keys);
         Rescan();
         if (result.Outcome == BatchOutcome.Committed)
         {
@@ -200,7 +262,7 @@ internal sealed class TransactionGroups
     {
         waiter.Series.Committed += count;
         waiter.State = State.Waiting;
-        waiter.Aborts = 0;
+        waiter.Aborts = waiter.Discoveries = 0;
         waiter.DeadlineMicros = Deadline;
         WithdrawClaims(waiter);
         if (waiter.Series.Committed >= waiter.Series.Count)
@@ -236,6 +298,7 @@ internal sealed class TransactionGroups
     {
         waiter.State = State.Ended;
         WithdrawClaims(waiter);
+        waiter.Copies?.ForEach(Fetched.Drop);
         _bySeries.Remove(waiter.Series);
         _ended.Enqueue((waiter.Series, unknown));
     }
@@ -254,6 +317,12 @@ internal sealed class TransactionGroups
         public int Aborts { get; set; }
 
         public int SlowAborts { get; set; }
+
+        /// <summary>How often the next transaction has stopped at a key that it did not declare.</summary>
+        public int Discoveries { get; set; }
+
+        /// <summary>The copies that this series has requested.</summary>
+        public List<FetchedRow>? Copies { get; set; }
 
         public List<ClaimedKey>? Claims { get; set; }
     }

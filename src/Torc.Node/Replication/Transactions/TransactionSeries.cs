@@ -16,6 +16,12 @@ internal abstract class TransactionSeries
     /// <summary>Nobody waits for the replies any more, so retrying is pointless.</summary>
     public virtual bool IsAbandoned => false;
 
+    /// <summary>
+    /// Offers to run the next transaction on another shard, which has a large or busy key. If this returns true, the
+    /// series ends here.
+    /// </summary>
+    public virtual bool TryMoveTo(int shard) => false;
+
     /// <summary>Calls <see cref="Workspace.Declare"/> for the keys that are known before a transaction runs.</summary>
     public abstract void DeclareKeys(int index, Workspace workspace);
 

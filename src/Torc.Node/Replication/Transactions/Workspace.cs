@@ -15,24 +15,27 @@ internal enum Obstacle
 {
     None,
 
+    /// <summary>It waits for copies of rows from other shards or nodes.</summary>
+    Fetching,
+
     /// <summary>Another transaction of this shard is ahead on one of its keys.</summary>
     Queued,
 
     /// <summary>Another node, or another kind of work, is ahead on one of its keys.</summary>
     Contended,
 
-    /// <summary>It needs holds, for example because a key is on disk, in another shard or on other nodes.</summary>
+    /// <summary>It needs holds, for example because a key is on disk, or is large and on other nodes.</summary>
     NeedsHolds,
 }
 
 /// <summary>
-/// Drafts of a shard's local rows, on which a group of transactions runs one after another within a single turn.
+/// Drafts of a shard's rows and of fetched copies, on which a group of transactions runs within a single turn.
 /// </summary>
 /// <remarks>
 /// A large row is edited in place and restored afterward, so nothing else may use the shard between the first
 /// <see cref="Find"/> and <see cref="TryEndDrafts"/> or <see cref="Clear"/>.
 /// </remarks>
-internal sealed class Workspace(Shard shard)
+internal sealed class Workspace(Shard shard, FetchedRows fetched)
 {
     /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
     private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16;
@@ -65,12 +68,24 @@ internal sealed class Workspace(Shard shard)
     public bool IsFull =>
         _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey;
 
+    /// <summary>The copies that the current transaction is waiting for.</summary>
+    public List<FetchedRow> MissingRows { get; } = [];
+
+    /// <summary>Another shard of this node with a large or busy key of the current transaction, or null.</summary>
+    public int? BetterShard { get; private set; }
+
+    /// <summary>Whether another node or shard is ahead on a key that this shard stores.</summary>
+    public bool IsContendedHere { get; private set; }
+
     public List<TransactionRow> Rows => _rows;
 
     public void BeginTransaction()
     {
         Obstacle = Obstacle.None;
         HasChangedSharedRow = false;
+        IsContendedHere = false;
+        BetterShard = null;
+        MissingRows.Clear();
         WantedKeys.Clear();
         _rowsBefore = _rows.Count;
     }
@@ -78,12 +93,12 @@ internal sealed class Workspace(Shard shard)
     /// <summary>Checks that a key is free, so that a transaction that has to wait does not run in vain.</summary>
     public void Declare(byte keyspace, ReadOnlySpan<byte> key)
     {
-        ulong gateKey = Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+        ulong hash = StableHash.Hash64(key), gateKey = Request.GateKeyOf(keyspace, hash);
         if (_byKey.ContainsKey(gateKey))
             return;
-        ushort partition = PartitionOf(key);
-        WantedKeys.Add(new ClaimedKey(partition, gateKey));
-        Meet(shard.IsHere(partition) ? ContentionOn(gateKey) : Obstacle.NeedsHolds);
+        var record = new RecordKey(keyspace, PartitionOf(key), hash, key);
+        WantedKeys.Add(new ClaimedKey(record.Partition, gateKey));
+        Locate(record, gateKey);
     }
 
     /// <summary>Returns the key's row. After an <see cref="Obstacle"/> that is an empty row, which is not locked.</summary>
@@ -158,29 +173,72 @@ internal sealed class Workspace(Shard shard)
         if (_byKey.TryGetValue(gateKey, out TransactionRow? row))
             return row.Is(keyspace, name) ? row : null;
         var key = new RecordKey(keyspace, PartitionOf(name), hash, name);
-        Meet(IsUsable(key, gateKey) ? ContentionOn(gateKey) : Obstacle.NeedsHolds);
+        FetchedRow? copy = Locate(key, gateKey);
         if (Obstacle != Obstacle.None)
             WantedKeys.Add(new ClaimedKey(key.Partition, gateKey));
-        if (Obstacle != Obstacle.None || Load(key) is not { } loaded)
+        if (Obstacle != Obstacle.None || Load(key, copy) is not { } loaded)
             return null;
-        _hasAwaitedKey |= IsOnlyReplica && shard.Awaited.Has(gateKey);
+        _hasAwaitedKey |= shard.Awaited.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
         loaded.Number = _rows.Count;
         _rows.Add(loaded);
         _byKey.Add(gateKey, loaded);
         return loaded;
     }
 
-    private bool IsUsable(in RecordKey key, ulong gateKey)
+    /// <summary>Records what is in the way of using a key, and returns its copy if this shard does not store it.</summary>
+    private FetchedRow? Locate(in RecordKey key, ulong gateKey)
     {
         ClusterMap map = shard.View.Map!;
-        if (!shard.IsReplicaOf(key.Partition) || !shard.IsInSync(key.Partition) || map.IsFenced(key.Keyspace)
-            || shard.Batches.BlocksPromise(gateKey, RequestId.None) || _rows.Count >= TransactionRow.CountMax)
-            return false;
         KeyspacePolicy policy = map.PolicyAt(key.Keyspace);
+        bool isHere = shard.IsReplicaOf(key.Partition) && shard.IsInSync(key.Partition);
+        bool isSupported = IsOnlyReplica
+            ? isHere && policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
+            : policy == KeyspacePolicy.Lww;
+        Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
+        Meet(contention);
+        IsContendedHere |= isHere && contention == Obstacle.Contended;
+        if (isHere || !isSupported)
+            return null;
+        FetchedRow? copy = fetched.FindOrAdd(key);
+        Meet(copy?.State switch
+        {
+            FetchState.Ready => Obstacle.None,
+            FetchState.Requested => Obstacle.Fetching,
+            FetchState.InUse => Obstacle.Queued,
+            FetchState.Busy => Obstacle.Contended,
+            _ => Obstacle.NeedsHolds,
+        });
+        if (copy?.State is FetchState.Requested or FetchState.Busy)
+            MissingRows.Add(copy);
+        if (copy?.State is FetchState.Busy or FetchState.TooLarge && shard.Node.IsCompleteHere(key.Partition))
+            BetterShard ??= shard.Node.ShardOf(key.Partition);
+        return copy;
+    }
+
+    private TransactionRow? Load(in RecordKey key, FetchedRow? copy)
+    {
+        if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
+            return null;
+        if (copy is not null)
+            return Draft(key, RowView.OfDecoded(copy.Version, copy.Bytes), copy.Bounds);
+        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
+        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
+            return null;
+        if (shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable && Expirations.MayCome(found))
+            return null;
+        if (found.HasValue)
+            shard.Store.Cache.CountUse(key.Hash);
+        return Draft(key, found, RowBounds.Of(shard, key, found));
+    }
+
+    private TransactionRow Draft(in RecordKey key, in RowView found, in RowBounds bounds)
+    {
+        bool isLive = found.IsLive(shard.Now.WallMs);
+        TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
+        row.Read(found, isLive, shard.Clock.Stamp(shard.Now, bounds.LowerBound), bounds.Absence);
         if (!IsOnlyReplica)
-            return policy == KeyspacePolicy.Lww;
-        return policy != KeyspacePolicy.Siblings && map.MembersOf(key.Partition).Length == 1
-            && shard.Gate.HolderOf(gateKey) is null;
+            row.Base = RowBase.OfUnconfirmed(shard, key, found, isLive, bounds.Watermark);
+        return row;
     }
 
     private Obstacle ContentionOn(ulong gateKey)
@@ -192,28 +250,9 @@ internal sealed class Workspace(Shard shard)
         KeyClaims claims = shard.Commits.Claims;
         PreparedPart? holder = shard.Locks.HolderOf(gateKey);
         holder?.IsContended = true;
-        if ((holder is not null && holder.Batch.Node != shard.View.Self)
+        if ((holder is not null && (holder.Batch.Node, holder.Batch.Shard) != (shard.View.Self, shard.Index))
             || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))
             return Obstacle.Contended;
         return holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Group) ? Obstacle.Queued : Obstacle.None;
-    }
-
-    private TransactionRow? Load(in RecordKey key)
-    {
-        FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
-        if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
-            return null;
-        if (shard.View.Map!.PolicyAt(key.Keyspace) == KeyspacePolicy.Linearizable && Expirations.MayCome(found))
-            return null;
-        if (found.HasValue)
-            shard.Store.Cache.CountUse(key.Hash);
-        bool isLive = found.IsLive(shard.Now.WallMs);
-        Version above = Version.Max(found.MaxVersion, shard.Commits.Validation.LowerBoundOf(key));
-        TransactionRow row = TransactionRow.Rent(key.Keyspace, key.Keyspace, key.Key, key.Partition);
-        var absence = Absence.Of(shard, key.Keyspace, key.Partition, found);
-        row.Read(found, isLive, shard.Clock.Stamp(shard.Now, above), absence);
-        if (!IsOnlyReplica)
-            row.Base = RowBase.OfLocal(shard, key, found, isLive);
-        return row;
     }
 }
