@@ -175,7 +175,10 @@ internal sealed class BatchCommit
             BatchKey[] keys = _votes.IsUniform ? proposal.Keys : [.. part.Keys.Select(key => proposal.Keys[key])];
             var message = new PrepareMessage(
                 Id, part.Number, _mode, byte.CreateSaturating(proposal.Attempt), (uint)patienceMs,
-                _map.EpochOf(Id.Home), proposal.Priority, keys);
+                _map.EpochOf(Id.Home), proposal.Priority, keys)
+            {
+                OtherBytes = _votes.BytesBeside(part),
+            };
             if (IsHere(part))
             {
                 _shard.Commits.Parts.Prepare(message);

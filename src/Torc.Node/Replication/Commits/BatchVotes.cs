@@ -59,7 +59,8 @@ internal sealed class BatchVotes
                 ref BatchPart? part = ref CollectionsMarshal.GetValueRefOrAddDefault(open, address, out _);
                 if (part is null || part.Bytes + keys[index].Bytes > bytesMax)
                 {
-                    part = new BatchPart(node, partition, (ushort)Parts.Count) { IsLost = !shard.View.IsUp(node) };
+                    part = new BatchPart(node, part?.Partition ?? partition, (ushort)Parts.Count);
+                    part.IsLost = !shard.View.IsUp(node);
                     Parts.Add(part);
                 }
                 part.Keys.Add(index);
@@ -83,6 +84,11 @@ internal sealed class BatchVotes
     public bool IsApplied =>
         Parts.TrueForAll(static part => part.IsResolved || !part.IsSent)
         || FirstKeyWithoutQuorum(static part => part is { IsLost: false, Vote: not null, IsResolved: true }) < 0;
+
+    /// <summary>The size of the other parts for the same shard.</summary>
+    public uint BytesBeside(BatchPart part) => IsUniform ? 0 : uint.CreateSaturating(Parts
+        .Where(other => other != part && other.Node == part.Node && other.Partition == part.Partition)
+        .Sum(static other => (long)other.Bytes));
 
     public static bool IsInFavor(VoteMessage vote) =>
         !MemoryMarshal.AsBytes(vote.Votes.AsSpan()).ContainsAnyExcept((byte)KeyVote.Prepared);

@@ -21,7 +21,8 @@ internal enum PrepareMode : byte
 /// <summary>
 /// A part of a write batch: keys that one shard of one node stores. The answer is a <see cref="VoteMessage"/>.
 /// <code>
-/// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16 | count u32 | keys
+/// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16
+///     | other bytes u32 | count u32 | keys
 /// </code>
 /// </summary>
 /// <param name="Batch">The batch.</param>
@@ -42,7 +43,8 @@ internal sealed record PrepareMessage(
     Version Priority,
     BatchKey[] Keys)
 {
-    public const int HeaderBytes = 58;
+    /// <summary>The size of the batch's other parts for the same shard.</summary>
+    public uint OtherBytes { get; init; }
 
     /// <summary>Returns null if the bytes are malformed.</summary>
     public static PrepareMessage? Read(ReadOnlySpan<byte> body)
@@ -51,7 +53,7 @@ internal sealed record PrepareMessage(
         var header = new PrepareMessage(
             BatchId.Read(ref from), from.ReadUInt16(), (PrepareMode)from.ReadByte(), from.ReadByte(),
             from.ReadUInt32(), from.ReadUInt64(), from.ReadVersion(), []);
-        uint count = from.ReadUInt32();
+        uint otherBytes = from.ReadUInt32(), count = from.ReadUInt32();
         if (count == 0 || count > from.Remaining / BatchKey.HeaderBytes || !Enum.IsDefined(header.Mode))
             return null;
         var keys = new BatchKey[count];
@@ -60,7 +62,7 @@ internal sealed record PrepareMessage(
             if (!BatchKey.TryRead(ref from, out keys[index]))
                 return null;
         }
-        return from.Complete ? header with { Keys = keys } : null;
+        return from.Complete ? header with { Keys = keys, OtherBytes = otherBytes } : null;
     }
 
     public void Write(ByteWriter to)
@@ -72,6 +74,7 @@ internal sealed record PrepareMessage(
         to.WriteUInt32(PatienceMs);
         to.WriteUInt64(HomeEpoch);
         to.WriteVersion(Priority);
+        to.WriteUInt32(OtherBytes);
         to.WriteUInt32((uint)Keys.Length);
         foreach (ref readonly BatchKey key in Keys.AsSpan())
             key.Write(to);

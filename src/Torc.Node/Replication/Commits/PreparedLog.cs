@@ -21,6 +21,7 @@ internal sealed class PreparedLog(Shard shard)
 
     private readonly Stack<int> _free = new();
     private readonly ByteWriter _record = new();
+    private BatchId _lastSplitBatch;
     private int _used;
 
     /// <summary>Reads a log's unresolved parts from disk, synchronously. A part is null if it is corrupt.</summary>
@@ -58,7 +59,12 @@ internal sealed class PreparedLog(Shard shard)
             _record.WriteByte(FormatVersion);
             part.Write(_record);
         }
-        PutOutcome outcome = shard.Store.Space.Admit(need.Bytes + _record.Length, need.Grows, need.AddsKey);
+        // The first part checks that the others fit too, so that a batch that is too large does not fill the disk.
+        bool isFirst = part.OtherBytes > 0 && shard.IsPersistent && part.Batch != _lastSplitBatch;
+        long bytes = need.Bytes + _record.Length + (isFirst ? 2L * part.OtherBytes : 0);
+        PutOutcome outcome = shard.Store.Space.Admit(bytes, need.Grows, need.AddsKey);
+        if (isFirst && outcome == PutOutcome.Done)
+            _lastSplitBatch = part.Batch;
         if (outcome != PutOutcome.Done || !shard.IsPersistent)
             return ApplyOutcomes.Of(outcome);
         if (_free.Count == 0 && _used < SlotsMax)

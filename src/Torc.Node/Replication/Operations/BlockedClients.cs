@@ -65,6 +65,9 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
         {
             if (!_byKey.TryGetValue(key, out List<LockOperation>? waiting) || waiting.Find(operation => operation.AwaitedKind == kind) is not { } first)
                 continue;
+            // That client wakes the next one when it is done, and must not be overtaken.
+            if (gate.WaitersOf(key).First?.Value is LockOperation { WasWoken: true })
+                continue;
             Remove(first);
             first.Wake(gate.EnterFirst(first));
         }

@@ -56,6 +56,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     /// <summary>Names it for its unit.</summary>
     public ulong LockId { get; private set; }
 
+    /// <summary>Whether a queued hold is that of a blocked client whose key has received data.</summary>
+    public bool WasWoken => _isAwaiting;
+
     public RowKind AwaitedKind => _awaited.Kind;
 
     public override bool BlocksReaders => true;
@@ -331,7 +334,9 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
 
     public override void OnTick()
     {
-        if (HoldsKey)
+        if (_isOfPeer && Shard.View.IsStalled(_origin))
+            _claim.Withdraw();
+        else if (HoldsKey)
             _claim.Make(Request);
         if (_state == State.Locked && _isOfPeer)
             Shard.Stalls.Watch(_origin);

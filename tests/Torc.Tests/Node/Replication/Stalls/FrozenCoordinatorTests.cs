@@ -202,6 +202,7 @@ public sealed class FrozenCoordinatorTests
     [Fact]
     public void The_lock_of_a_frozen_client_node_is_dropped()
     {
+        _nodes[3].Call("TORC.CONSISTENCY", "WRITE", "ALL").ShouldBe("+OK"); // so that the script takes a hold
         _nodes[3].Send("EVAL", "return redis.call('INCR', KEYS[1])", "1", "k");
         _cluster.Paused = _nodes[3].Index;
         _cluster.Run();
