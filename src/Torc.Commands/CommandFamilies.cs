@@ -36,7 +36,8 @@ using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.LegacyCommits;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Commands;
 
@@ -67,6 +68,7 @@ public static class CommandFamilies
     [
         .. InternalCommands.Specs,
         .. LockCommands.Specs,
+        CommitKeyCommand.Spec,
         CommitBatchCommand.Spec,
         TaskCommand.Spec,
         .. TransactionCommands.Specs,

@@ -2,7 +2,6 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Transactions;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Commands.Scripts;
 

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Tests.Architecture;
 
@@ -30,11 +31,11 @@ public sealed class NodeLayerTests
         "Replication/Chunks/ChunkCommand.cs",
         "Replication/Chunks/LongGet.cs",
         "Replication/Operations/ScanOperation.cs",
-        "Replication/WriteBatches/LockCommands.cs",
+        "Replication/Transactions/LockCommands.cs",
 
         // Parts of transactions and of scatter-gather queries that run inside a shard.
         "Replication/Operations/RequestRouting.cs",
-        "Replication/WriteBatches/RemoteRunCommand.cs",
+        "Replication/Transactions/RemoteRunCommand.cs",
 
         // Hides hot keys from users who may not read them.
         "Replication/HotKeys/HotKey.cs",

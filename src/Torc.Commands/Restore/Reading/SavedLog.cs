@@ -1,7 +1,9 @@
 using Torc.Core.Clocks;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 using Torc.Storage;
 using Torc.Storage.Disk;
 using Torc.Storage.Inspection;
@@ -52,7 +54,11 @@ public sealed class SavedLog : IDisposable
             return;
         }
         _floors = GcWatermarks.Open(_store, _disk, new HybridClock(default), SyncState.Open(_store, _disk, options.Durability, partitions, report, incarnation: 0));
+        Unwritten = TurnLog.ReadUnwritten(_store, _disk, _floors);
     }
+
+    /// <summary>The writes that the log lacks of a transaction that ran within one turn.</summary>
+    internal IReadOnlyList<BatchKey> Unwritten { get; } = [];
 
     public SavedShard Shard { get; }
 

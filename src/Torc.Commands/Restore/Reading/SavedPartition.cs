@@ -13,8 +13,8 @@ using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Hints;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Repair;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 
 namespace Torc.Commands.Restore.Reading;
@@ -53,6 +53,8 @@ internal sealed class SavedPartition
         IEnumerable<WriteBatch> sets = _logs.SelectMany(log => log.SetsOf(partition)).OrderByDescending(static set => set.Newest).DistinctBy(static set => (set.Name, set.Entries[0].GateKey));
         foreach (WriteBatch set in sets.Reverse())
             Finish(set);
+        foreach (BatchKey key in _logs.SelectMany(static log => log.Unwritten).Where(key => key.Partition == partition))
+            Apply(key.Entry);
     }
 
     /// <summary>The keys of a keyspace that have a value, whether or not its deadline is past.</summary>
@@ -135,6 +137,15 @@ internal sealed class SavedPartition
             merged = merged.MergedWith(isDoubted ? held.Row.MergedWith(SavedRow.Of(RowView.Tombstone(GcWatermarks.VersionOf(deletedUpTo)))) : held.Row);
         }
         return merged.MergedWith(flushFloor);
+    }
+
+    private void Apply(BatchEntry entry)
+    {
+        BatchEntry full = entry.IsPatch ? entry.WithFullRow(Find(entry.Keyspace, entry.Key).View()) : entry;
+        if (full.IsPatch)
+            return; // its base has been replaced or flushed
+        var row = new SavedRow(entry.Stamp, full.Row);
+        _ofSets.Add((entry.Keyspace, new Held(StableHash.Hash64(entry.Key), entry.Key, row, null)));
     }
 
     private void Finish(WriteBatch set)

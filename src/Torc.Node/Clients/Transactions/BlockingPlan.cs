@@ -13,7 +13,7 @@
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;

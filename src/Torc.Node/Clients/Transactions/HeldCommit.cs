@@ -2,7 +2,7 @@ using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
 

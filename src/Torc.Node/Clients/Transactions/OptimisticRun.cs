@@ -6,7 +6,6 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Clients.Transactions;
 

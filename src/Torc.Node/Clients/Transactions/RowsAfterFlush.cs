@@ -1,6 +1,5 @@
 using Torc.Core.Cells;
 using Torc.Node.Replication.Transactions;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Clients.Transactions;
 

@@ -3,9 +3,9 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Transactions;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Clients.Transactions;
 
@@ -118,7 +118,7 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
         _phase = phase;
         foreach (Batch batch in batches)
         {
-            Request request = batch.Rows is [var row] ? KeyRequest(row) : BatchRequest(CommitBatchCommand.Name, batch.Rows);
+            Request request = batch.Rows is [var row] ? KeyRequest(row) : BatchRequest(batch.Rows);
             request.MayBeApplied = phase == Phase.WritingAgain;
             _inFlight.Add(context.Issue(request), batch);
         }
@@ -139,19 +139,22 @@ internal sealed class TransactionCommit(PlanContext context, Instant now)
 
     private Request KeyRequest(TransactionRow row)
     {
-        Request request = LockRequest(LockCommands.Commit, row);
-        row.AddTo(request.Arguments, now);
+        Request request = LockRequest(CommitKeyCommand.Name, row);
+        CommitKeyCommand.Add(request.Arguments, row.ValueAt(now.WallMs), row.Version, row.Stamp);
         return request;
     }
 
-    private Request BatchRequest(string command, TransactionRow[] rows)
+    private Request BatchRequest(TransactionRow[] rows)
     {
-        Request request = context.NewRequest(command);
+        Request request = context.NewRequest(CommitBatchCommand.Name);
         request.Keyspace = rows[0].Keyspace;
         request.ReadLevel = ConsistencyLevel.Quorum;
         request.WriteLevel = Levels.AtLeastQuorumOfAll(request.WriteLevel);
         foreach (TransactionRow row in rows)
-            row.AddToBatch(request.Arguments, now);
+        {
+            LockedValue value = row.ValueAt(now.WallMs);
+            CommitBatchCommand.Add(request.Arguments, row.Place, row.Key, row.LockId, value, row.Stamp);
+        }
         return request;
     }
 

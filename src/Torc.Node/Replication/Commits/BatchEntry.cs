@@ -3,12 +3,12 @@ using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Commits;
 
-/// <summary>One key of a <see cref="WriteBatch"/>, and its new row.</summary>
+/// <summary>One key of a write batch, and its new row.</summary>
 /// <param name="Stamp">
 /// The new row's version. A quorum promised it when the key was locked, so the transaction has read everything older,
 /// and everything newer came later.
@@ -91,7 +91,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),
             LargeRow stub => shard.Chunks.Gather(KeyIn(partition), stub.Parts!),
-            _ => PendingBatches.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
+            _ => SpaceNeed.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
         };
     }
 
@@ -102,12 +102,12 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         {
             int editBytes = edit.Difference.Length;
             bool isLoggedWhole = shard.IsPersistent && edit.Parts is null && editBytes >= edit.Length / EditOneIn;
-            return PendingBatches.BytesMore(Key.Length, isLoggedWhole ? edit.Length : editBytes, 0);
+            return SpaceNeed.BytesMore(Key.Length, isLoggedWhole ? edit.Length : editBytes, 0);
         }
         if (made.IsDeleted && shard.Rows.ForgetsDeletes)
             return 0;
         int overwrittenBytes = shard.IsPersistent || row.Large is not null ? 0 : row.Length;
-        return PendingBatches.BytesMore(Key.Length, made.Large is null ? made.Length : Row.Length, overwrittenBytes);
+        return SpaceNeed.BytesMore(Key.Length, made.Large is null ? made.Length : Row.Length, overwrittenBytes);
     }
 
     /// <summary>

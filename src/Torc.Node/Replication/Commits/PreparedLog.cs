@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 using Torc.Storage.Disk;
 

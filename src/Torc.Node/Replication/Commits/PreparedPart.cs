@@ -10,7 +10,6 @@ using Torc.Core.Maps;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Commits;

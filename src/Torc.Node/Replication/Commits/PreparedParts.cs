@@ -1,7 +1,6 @@
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -18,6 +17,7 @@ internal sealed class PreparedParts(Shard shard)
 
     private readonly Dictionary<(BatchId Batch, ushort Part), PreparedPart> _parts = [];
     private readonly List<ResolveMessage> _confirmations = [];
+    private readonly Queue<PreparedPart> _committed = new();
     private bool _isResumingAfterLocks;
 
     public PreparedLog Log { get; } = new(shard);
@@ -38,6 +38,22 @@ internal sealed class PreparedParts(Shard shard)
             part.Restore(slot);
         }
         return logged.TrueForAll(static one => one.Part is not null);
+    }
+
+    /// <summary>
+    /// Locks the keys of writes that are committed without a commit record, because this is their only replica. They
+    /// are applied from the next tick on, when the shard has its map even if it has only just started.
+    /// </summary>
+    public PreparedPart AddCommitted(BatchKey[] keys)
+    {
+        BatchId batch = shard.Commits.Ids.Next(keys[0].Partition, needsRecord: false);
+        var message = new PrepareMessage(
+            batch, Part: 0, PrepareMode.Lock, Attempt: 0, PatienceMs: 0, HomeEpoch: 0, Priority: Version.None, keys);
+        var part = new PreparedPart(shard, message);
+        _parts.Add((batch, message.Part), part);
+        part.Restore(PreparedLog.NoSlot);
+        _committed.Enqueue(part);
+        return part;
     }
 
     public void Prepare(PrepareMessage message)
@@ -100,6 +116,8 @@ internal sealed class PreparedParts(Shard shard)
     public void OnTick()
     {
         SendConfirmations();
+        while (_committed.TryDequeue(out PreparedPart? committed))
+            committed.Resolve(isCommitted: true, confirmation: null);
         if (IsEmpty)
             return;
         foreach (PreparedPart part in _parts.Values.ToArray())

@@ -6,6 +6,13 @@ namespace Torc.Node.Replication.Commits;
 /// <param name="AddsKey">Some key does not exist yet.</param>
 internal readonly record struct SpaceNeed(long Bytes, bool Grows, bool AddsKey)
 {
+    /// <summary>The size of a record without its key and row.</summary>
+    public const int RecordBytes = 40;
+
+    /// <summary>The space for a new row. It needs none if it fits in place of the former row.</summary>
+    public static int BytesMore(int keyBytes, int rowBytes, int formerBytes) =>
+        rowBytes > formerBytes ? keyBytes + rowBytes + RecordBytes : 0;
+
     public static SpaceNeed operator +(SpaceNeed left, SpaceNeed right) =>
         new(left.Bytes + right.Bytes, left.Grows || right.Grows, left.AddsKey || right.AddsKey);
 }

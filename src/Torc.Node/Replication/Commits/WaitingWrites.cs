@@ -1,7 +1,6 @@
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Replication.Commits;
 

@@ -38,7 +38,7 @@ public enum CommandKind
 
     /// <summary>
     /// Internal: takes a key for a unit of commands, or lets it go
-    /// (<see cref="Torc.Node.Replication.WriteBatches.LockCommands"/>).
+    /// (<see cref="Torc.Node.Replication.Transactions.LockCommands"/>).
     /// </summary>
     Lock = 8,
 

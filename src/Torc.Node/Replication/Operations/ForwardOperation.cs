@@ -5,7 +5,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Replication.Operations;
 

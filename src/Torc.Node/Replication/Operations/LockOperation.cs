@@ -3,11 +3,11 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 
@@ -105,7 +105,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>It changes a key that is held for it here.</summary>
-    public static bool IsLockedFor(Shard shard, Request request) => LockCommands.IsCommit(request.Spec) && Find(shard, request) is not null;
+    public static bool IsLockedFor(Shard shard, Request request) => CommitKeyCommand.Is(request.Spec) && Find(shard, request) is not null;
 
     public static void Extend(Shard shard, Request request)
     {
@@ -144,19 +144,12 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     public static LockOperation? Find(Shard shard, ulong gateKey, ulong hold) =>
         shard.Gate.HolderOf(gateKey) is LockOperation { _state: State.Locked } held && held.LockId == hold ? held : null;
 
-    /// <summary>The error for a batch whose consistency level cannot be met now; null when it can.</summary>
-    public string? QuorumErrorOf(Request set)
-    {
-        Request.WriteLevel = set.WriteLevel;
-        QuorumRule rule = RuleOf(set.WriteLevel);
-        return rule.IsMetBy(InSyncReplicas) ? null : QuorumError("the write", set.WriteLevel);
-    }
-
     /// <summary>Why the copies cannot take a set of changes now; null when they can.</summary>
     public string? RefusalOf(Request set)
     {
-        if (QuorumErrorOf(set) is { } error)
-            return error;
+        Request.WriteLevel = set.WriteLevel;
+        if (!RuleOf(set.WriteLevel).IsMetBy(InSyncReplicas))
+            return QuorumError("the write", set.WriteLevel);
         bool isFull = Shard.View.HasFullPeer && !CanBeStored();
         return isFull ? ErrorOf(Shard.IsPersistent ? ApplyOutcome.DiskFull : ApplyOutcome.MemoryFull, Shard) : null;
     }
@@ -171,13 +164,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         _state = State.InBatch;
         DeadlineMicros = long.MaxValue;
-        return EntryOf(set, set.RequestId, value);
-    }
-
-    /// <summary>The key's part of a batch with this name. The lock is not affected.</summary>
-    public BatchEntry EntryOf(Request set, RequestId name, in LockedValue value)
-    {
-        (Request.RequestId, Request.Session, Request.OriginNode) = (name, set.Session, set.OriginNode);
+        (Request.RequestId, Request.Session, Request.OriginNode) = (set.RequestId, set.Session, set.OriginNode);
         Request.Attempt.FirstUnsettled = set.Attempt.FirstUnsettled;
         Delta.Clear();
         value.WriteRow(Delta, _stamp);

@@ -1,9 +1,10 @@
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Replication.Operations;
 
@@ -53,7 +54,7 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.Lock:
                 RunLock(request);
                 break;
-            case CommandKind.ReadModifyWrite when LockCommands.IsCommit(request.Spec) && LockOperation.TryCommit(shard, request):
+            case CommandKind.ReadModifyWrite when CommitKeyCommand.Is(request.Spec) && LockOperation.TryCommit(shard, request):
                 break;
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
                 CommitBatchOperation.Run(shard, request);

@@ -2,9 +2,10 @@ using Torc.Core.Maps;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Replication.Operations;
 
@@ -152,7 +153,7 @@ internal sealed class RequestRouting(Shard shard)
 
     /// <summary>A transaction's write is never refused as busy, because its other keys may have changed.</summary>
     public static bool IsCommit(Request request) =>
-        LockCommands.IsCommit(request.Spec) || CommitBatchCommand.Is(request.Spec);
+        CommitKeyCommand.Is(request.Spec) || CommitBatchCommand.Is(request.Spec);
 
     /// <summary>Refuses a request because this node has no map yet. The sender can try another replica.</summary>
     private void RefuseForward(ushort from, in PeerMessage message)

@@ -6,8 +6,8 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;

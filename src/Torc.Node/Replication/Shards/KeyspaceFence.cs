@@ -8,8 +8,9 @@
 // RequestDispatcher checks the fence before it starts an operation.
 
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;

@@ -1,5 +1,5 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Commits;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Shards;

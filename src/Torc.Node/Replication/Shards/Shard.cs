@@ -63,6 +63,7 @@ using Torc.Node.Replication.Eviction;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.HotKeys.Detection;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
@@ -70,7 +71,6 @@ using Torc.Node.Replication.Operations.Stalls;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
@@ -154,6 +154,8 @@ public sealed class Shard
         ShardRecovery.Run(store, disk, this, _syncState, node.PartitionCount);
         Hints.Load(disk, node.PartitionCount);
         Batches.Load(disk);
+        Turns = new TurnLog(this);
+        Turns.Load(disk);
         bool hasAllLocks = Commits.Parts.TryLoad(disk);
         for (ushort partition = 0; !hasAllLocks && partition < node.PartitionCount; partition++)
             _syncState.Set(partition, false);
@@ -309,6 +311,8 @@ public sealed class Shard
     internal Registers Registers { get; } = new();
 
     internal PendingBatches Batches => Replicas.Batches;
+
+    internal TurnLog Turns { get; }
 
     internal KeyLocks Locks { get; } = new();
 

@@ -2,7 +2,6 @@ using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Transactions;

@@ -13,7 +13,6 @@ using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Replication.Transactions;
 
@@ -124,7 +123,7 @@ internal sealed class TransactionGroups
             if (row.IsToBeWritten)
                 _changed.Add(row);
         }
-        return _changed.Count == 0 || (_shard.View.ClockIsTrusted && _shard.Batches.Turns.TryWrite(_changed));
+        return _changed.Count == 0 || (_shard.View.ClockIsTrusted && _shard.Turns.TryWrite(_changed));
     }
 
     private void FormGroup()

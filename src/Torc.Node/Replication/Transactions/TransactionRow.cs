@@ -7,7 +7,6 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Transactions;
@@ -68,11 +67,11 @@ internal sealed class TransactionRow : ITurnRow
 
     byte ITurnRow.Keyspace => Place;
 
-    Version ITurnRow.Stamp => _change;
+    public Version Stamp => _change;
 
     bool ITurnRow.IsPatch => _isPatch;
 
-    int ITurnRow.BytesMore => PendingBatches.BytesMore(Key.Length, _bytes.Length, _readBytes);
+    int ITurnRow.BytesMore => SpaceNeed.BytesMore(Key.Length, _bytes.Length, _readBytes);
 
     /// <summary>Of the row as it is now.</summary>
     public int Bytes => _bytes.Length;
@@ -337,17 +336,6 @@ internal sealed class TransactionRow : ITurnRow
         return events;
     }
 
-    /// <summary>Adds what the key is to hold now, for <see cref="LockCommands.Commit"/>.</summary>
-    public void AddTo(CommandBuffer arguments, Instant now)
-    {
-        ValueAt(now.WallMs).AddTo(arguments);
-        Add(arguments, Version);
-        Add(arguments, _change);
-    }
-
-    /// <summary>The same, for <see cref="CommitBatchCommand"/>.</summary>
-    public void AddToBatch(CommandBuffer arguments, Instant now) => CommitBatchCommand.Add(arguments, Place, Key, LockId, ValueAt(now.WallMs), _change);
-
     /// <summary>What it held when it was read, and what it holds now; none: there is no such key.</summary>
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {
@@ -387,11 +375,5 @@ internal sealed class TransactionRow : ITurnRow
         Absence = value.Kind == RowKind.None ? Absence.Decode(value.Value) : default;
         _fetched = null;
         Remote = value.IsPatch ? new RemoteCommands(_readBytes) : null;
-    }
-
-    private static void Add(CommandBuffer arguments, Version version)
-    {
-        NumberArgument.Add(arguments, version.Stamp);
-        NumberArgument.Add(arguments, version.ActorValue);
     }
 }

@@ -11,8 +11,8 @@
 using System.Runtime.InteropServices;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Replication.HotKeys.Coalescing;
 
@@ -63,7 +63,7 @@ internal sealed class KeyLane : IReplyListener
     private Shard Shard => _key.Shard;
 
     /// <summary>What ends a unit of commands has its key already, and a wave may wait for it.</summary>
-    public static bool IsInOrder(Request request) => request.IsOrdered && !LockCommands.IsCommit(request.Spec) && !CommitBatchCommand.Is(request.Spec);
+    public static bool IsInOrder(Request request) => request.IsOrdered && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
 
     public void Open()
     {

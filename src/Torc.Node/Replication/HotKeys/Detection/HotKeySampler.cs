@@ -5,7 +5,7 @@ using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 

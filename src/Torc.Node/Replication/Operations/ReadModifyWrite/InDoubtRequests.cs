@@ -13,9 +13,9 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.Stalls;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 
 namespace Torc.Node.Replication.Operations.ReadModifyWrite;
 

@@ -2,7 +2,7 @@ using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Replication.Operations.Stalls;
 

@@ -1,7 +1,7 @@
 using Torc.Node;
 using Torc.Node.Replication.Notifications;
 using Torc.Tests.Node.Replication.HotKeys;
-using Torc.Tests.Node.Replication.WriteBatches;
+using Torc.Tests.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Clients.PubSub;
 

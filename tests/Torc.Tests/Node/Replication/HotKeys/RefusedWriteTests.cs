@@ -2,7 +2,7 @@ using Torc.Node;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Chunks;
 using Torc.Tests.Node.Replication.Eviction;
-using Torc.Tests.Node.Replication.WriteBatches;
+using Torc.Tests.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
 

@@ -1,5 +1,5 @@
 using Torc.Storage;
-using Torc.Tests.Node.Replication.WriteBatches;
+using Torc.Tests.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Replication.Operations;
 

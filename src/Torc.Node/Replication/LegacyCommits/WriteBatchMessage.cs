@@ -1,7 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>The steps that a replica performs on a write batch. These numbers are sent between nodes.</summary>
 internal enum BatchStep : byte

@@ -2,12 +2,12 @@ using System.Text;
 using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.WriteBatches;
 using Version = Torc.Core.Clocks.Version;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.LegacyCommits;
 
 /// <summary>Sets of changes that a coordinator left with some copies.</summary>
 public sealed class PendingBatchesTests

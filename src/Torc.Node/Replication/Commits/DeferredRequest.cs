@@ -3,10 +3,10 @@ using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Commits;
 
 /// <summary>
-/// A request that waits because its key is in an unfinished write batch (<see cref="PendingBatches"/>). It is routed
+/// A request that waits because its key is in an unfinished write batch (<see cref="PreparedPart"/>). It is routed
 /// again when the batch finishes, or refused if that takes too long.
 /// </summary>
 internal sealed class DeferredRequest(Shard shard, Request request) : IBatchWaiter

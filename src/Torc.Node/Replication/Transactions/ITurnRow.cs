@@ -1,4 +1,4 @@
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// The new state of one key after a transaction that ran within a single turn of its shard. <see cref="TurnLog"/>

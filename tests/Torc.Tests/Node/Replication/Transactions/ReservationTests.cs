@@ -1,6 +1,6 @@
 using Torc.Storage;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>Reserved space is returned promptly, and does not get in the way of other clients.</summary>
 public sealed class ReservationTests

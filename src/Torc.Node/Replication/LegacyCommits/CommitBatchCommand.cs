@@ -1,7 +1,8 @@
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
 /// The internal command <c>torc.keepset (key keyspace lock value stamp actor)+</c>, which

@@ -1,6 +1,6 @@
 using Torc.Core.Maps;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>The commit protocol below cluster level 7, when its coordinator dies at any moment.</summary>
 public sealed class TransactionsInOnePartitionTests

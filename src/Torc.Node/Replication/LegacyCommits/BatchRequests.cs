@@ -4,7 +4,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
 /// The replica's side of a write batch: handles each <see cref="WriteBatchMessage"/> that <see cref="ReplicaRequests"/>

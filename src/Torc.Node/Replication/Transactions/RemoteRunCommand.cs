@@ -5,10 +5,9 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
-using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// The internal command <c>torc.try key lock monotonic wall command*</c>, which runs a transaction's commands on a

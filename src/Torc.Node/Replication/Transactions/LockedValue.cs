@@ -4,7 +4,7 @@ using Torc.Core.Cells.Large;
 using Torc.Node.Cluster.Messages;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// A key's value as a transaction reads or commits it. In requests and replies it is two strings, a header and the

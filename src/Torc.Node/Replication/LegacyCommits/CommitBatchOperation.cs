@@ -15,7 +15,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 internal sealed class CommitBatchOperation : BatchOperation, IResumable
 {

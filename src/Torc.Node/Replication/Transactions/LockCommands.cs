@@ -4,10 +4,9 @@ using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// The internal commands that a transaction or script sends to the coordinators of its keys
@@ -35,13 +34,6 @@ internal static class LockCommands
     /// </summary>
     public const string Extend = "torc.extend";
 
-    /// <summary>
-    /// <c>torc.keep key hold value version change</c>: the key's new <see cref="LockedValue"/>, and the end of the
-    /// hold. Null when the key does not hold the row of that version any more; version 0: a key that was not there. But
-    /// a plain write that came meanwhile counts as one that came later: the change was made, and is replaced already.
-    /// </summary>
-    public const string Commit = "torc.keep";
-
     /// <summary><c>torc.logged</c>: answers when the log has all that it was given before.</summary>
     public const string Logged = "torc.logged";
 
@@ -57,7 +49,7 @@ internal static class LockCommands
     /// <summary>The unit holds keys that others may wait for: it must not wait for them.</summary>
     public static ReadOnlySpan<byte> NoWait => "now"u8;
 
-    private const int LockIdAt = 2, ValueAt = 3, StampAt = ValueAt + LockedValue.Strings;
+    private const int LockIdAt = 2;
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -84,12 +76,6 @@ internal static class LockCommands
         {
             Name = Logged, Arity = 1, Kind = CommandKind.Lock, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Waits for the log.",
         },
-        new()
-        {
-            Name = Commit, Arity = 9, Kind = CommandKind.ReadModifyWrite, Flags = CommandFlags.Internal | CommandFlags.Write | CommandFlags.DenyOutOfMemory,
-            Traits = CommandTraits.MetadataOnly,
-            Keys = KeyPositions.One, Summary = "Changes a held key, and lets it go.", OnWrite = OnCommit,
-        },
         RemoteRunCommand.Spec,
         new()
         {
@@ -114,8 +100,6 @@ internal static class LockCommands
     /// <summary>It is about a key that is held already, and never waits for it.</summary>
     public static bool IsForLockedKey(CommandSpec spec) =>
         IsRelease(spec) || IsExtend(spec) || RemoteRunCommand.Is(spec);
-
-    public static bool IsCommit(CommandSpec spec) => ReferenceEquals(spec.Name, Commit);
 
     public static bool IsNoWait(Request request) => request.Arguments.Count == LockIdAt + 2;
 
@@ -152,33 +136,5 @@ internal static class LockCommands
     {
         reply.Bulk(version.Stamp.ToString(CultureInfo.InvariantCulture));
         reply.Bulk(version.ActorValue.ToString(CultureInfo.InvariantCulture));
-    }
-
-    private static void OnCommit(ref WriteContext context)
-    {
-        CommandBuffer arguments = context.Arguments;
-        var expected = new Version(NumberArgument.At(arguments, StampAt), NumberArgument.At(arguments, StampAt + 1));
-        var value = LockedValue.Read(arguments[ValueAt], arguments[ValueAt + 1]);
-        if (expected.IsNone ? context.IsLive : context.Row.MaxVersion != expected || (value.IsPatch && !value.IsFor(context.Row)))
-        {
-            var change = new Version(NumberArgument.At(arguments, StampAt + 2), NumberArgument.At(arguments, StampAt + 3));
-            bool isReplaced = !context.Row.NamesChanges && context.Row.BaseVersion > change;
-            if (isReplaced)
-                context.Reply.Ok();
-            else
-                context.Reply.Null(context.Request.Protocol);
-            return;
-        }
-        if (value.IsPatch)
-            context.Patch(value.Kind, value.DeadlineMs, value.Value);
-        else if (value.IsManifest)
-            context.SetManifest(value.Kind, value.DeadlineMs, value.Value);
-        else if (!value.Attributes.IsNone)
-            context.SetItem(value.Attributes, value.DeadlineMs, isRelative: false).Write(value.Value);
-        else if (value.Kind != RowKind.None)
-            context.SetValue(value.Kind, value.DeadlineMs).Write(value.Value);
-        else if (context.IsLive || context.Row.HasEnded(context.Now.WallMs)) // the transaction publishes "expired"
-            context.Delete();
-        context.Reply.Ok();
     }
 }

@@ -5,7 +5,7 @@ using Torc.Tests.Node.Replication.Chunks;
 using Torc.Tests.Node.Replication.Eviction;
 using Torc.Tests.Node.Replication.HotKeys;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>A transaction over several partitions is refused before its first key changes, or not at all.</summary>
 public sealed class RefusedTransactionTests

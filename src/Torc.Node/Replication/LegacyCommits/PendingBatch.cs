@@ -1,14 +1,6 @@
 using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.Shards;
 
-namespace Torc.Node.Replication.WriteBatches;
-
-/// <summary>A request or message that waits for a write batch to finish.</summary>
-internal interface IBatchWaiter : IResumable
-{
-    /// <summary>That takes too long.</summary>
-    void GiveUp();
-}
+namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
 /// The state of one unfinished batch in <see cref="PendingBatches"/>, and the requests that wait for it.

@@ -2,10 +2,10 @@ using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.WriteBatches;
+using Torc.Node.Replication.LegacyCommits;
 using Version = Torc.Core.Clocks.Version;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.LegacyCommits;
 
 public sealed class WriteBatchMessageTests
 {

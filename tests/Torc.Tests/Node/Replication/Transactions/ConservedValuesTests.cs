@@ -4,7 +4,7 @@ using Torc.Simulator.Disks;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.HotKeys;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>
 /// Clients at all nodes move tokens between untagged keys while other writes keep memory or disk at its limit.

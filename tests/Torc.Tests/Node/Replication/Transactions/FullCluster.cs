@@ -5,7 +5,7 @@ using Torc.Storage;
 using Torc.Tests.Node.Replication.Chunks;
 using Torc.Tests.Node.Replication.HotKeys;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>Small clusters whose memory or disk fills up after a few hundred writes.</summary>
 internal static class FullCluster

@@ -1,7 +1,7 @@
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>
 /// Asks another node to finish an abandoned <see cref="WriteBatch"/>, because this node is not an in-sync replica of

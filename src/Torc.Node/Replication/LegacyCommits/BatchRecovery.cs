@@ -19,10 +19,11 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 using Torc.Storage;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 internal sealed class BatchRecovery(Shard shard, WriteBatch set, Request? client) : IRequestOwner, IResumable
 {

@@ -1,3 +1,12 @@
+// This folder is the commit protocol below cluster level 7, which is atomic only within a partition. It exists for
+// rolling upgrades, and for logs and backups written before them. To drop it, delete the folder and these hooks:
+//
+//   - Clients/Transactions/TransactionCommit, the client's side, and its use in Transaction
+//   - LockOperation's states Committing and InBatch, with TryCommit, IsLockedFor, RefusalOf, Join and EndBatch
+//   - Shard.Batches and the checks that use it, and PeerMessageKind.ChangeSet in ReplicaRequests and PeerInputs
+//   - the tests for CommitKeyCommand and CommitBatchCommand in routing and dispatch, and their two command specs
+//   - SavedLog.SetsOf and SavedPartition.Finish
+//
 // The write batches that this replica has stored and does not know to be finished. A batch has three states:
 //
 //   1. Stored: it is in the log. This replica has promised nothing newer for its keys, and will not until it finishes.
@@ -18,10 +27,11 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 internal sealed class PendingBatches(Shard shard)
 {
@@ -29,9 +39,6 @@ internal sealed class PendingBatches(Shard shard)
 
     /// <summary>Sets that a shard has at once at most.</summary>
     private const int SlotsMax = 1024;
-
-    /// <summary>What a record has beside its key and row.</summary>
-    private const int RecordBytes = 40;
 
     private const int FinishAfterMs = 1_000, FinishAfterDownMs = 100, StaggerMs = 300, AttemptsShiftMax = 4;
 
@@ -42,9 +49,6 @@ internal sealed class PendingBatches(Shard shard)
     private readonly ByteWriter _record = new();
 
     public bool IsEmpty => _batches.Count == 0;
-
-    /// <summary>What is changed here alone.</summary>
-    public TurnLog Turns => field ??= new TurnLog(shard, this);
 
     /// <summary>What an earlier run left. The disk is read while nothing else runs yet.</summary>
     public void Load(IDisk disk)
@@ -69,7 +73,6 @@ internal sealed class PendingBatches(Shard shard)
                 continue;
             found.Add(new PendingBatch(set, slot));
         }
-        found.AddRange(TurnLog.Load(store, disk).Select(static set => new PendingBatch(set, slot: -1)));
         return found;
     }
 
@@ -107,8 +110,8 @@ internal sealed class PendingBatches(Shard shard)
     public ApplyResult Take(WriteBatch set, ushort from, bool isHere, ColdRead? finished)
     {
         ForgetOlder(set);
-        ApplyResult reserved = Admit(set, isHere, finished);
-        return reserved.Outcome == ApplyOutcome.Applied ? Store(set, from, isHere, finished) : reserved;
+        ApplyResult admitted = Admit(set, isHere, finished);
+        return admitted.Outcome == ApplyOutcome.Applied ? Store(set, from, isHere, finished) : admitted;
     }
 
     /// <summary>Makes every check that could refuse a batch. Nothing is written.</summary>
@@ -118,7 +121,7 @@ internal sealed class PendingBatches(Shard shard)
     private ApplyResult Admit(WriteBatch set, bool isHere, ColdRead? finished)
     {
         SpaceNeed needs = default;
-        long recordBytes = 2 * RecordBytes;
+        long recordBytes = 2 * SpaceNeed.RecordBytes;
         foreach (BatchEntry part in set.Entries)
         {
             RecordKey key = part.KeyIn(set.Partition);
@@ -135,7 +138,7 @@ internal sealed class PendingBatches(Shard shard)
                 if (outcome != ApplyOutcome.Applied)
                     return ResultOf(outcome);
                 bool isLogged = shard.IsPersistent && set.Entries.Length > 1;
-                int loggedBytes = isLogged ? WriteBatch.BytesOfEntry(part.Key.Length, part.Row.Length) : 0;
+                int loggedBytes = isLogged ? EntryList.BytesOfEntry(part.Key.Length, part.Row.Length) : 0;
                 recordBytes += loggedBytes;
                 if (row.MaxVersion < part.Stamp)
                     needs += need with { Bytes = need.Bytes + loggedBytes };
@@ -155,9 +158,6 @@ internal sealed class PendingBatches(Shard shard)
         }
         return new ApplyResult(ApplyOutcome.Applied, true, Version.None, false, null);
     }
-
-    /// <summary>A row that is no longer than the one before takes its place.</summary>
-    public static int BytesMore(int keyBytes, int rowBytes, int formerBytes) => rowBytes > formerBytes ? keyBytes + rowBytes + RecordBytes : 0;
 
     /// <summary>A quorum has the set: its rows go into place. Cold or stalled: go on with it later.</summary>
     /// <param name="set">
@@ -181,16 +181,6 @@ internal sealed class PendingBatches(Shard shard)
     }
 
     public WriteBatch? Find(RequestId name) => _batches.GetValueOrDefault(name)?.Batch;
-
-    /// <summary>
-    /// A set that counts, though not all of its rows can be written now: it takes no other copy to go on.
-    /// </summary>
-    public void TrackUntilApplied(WriteBatch set)
-    {
-        var kept = new PendingBatch(set, slot: -1) { IsBeingFinished = true };
-        Track(kept);
-        shard.Park(new BatchApplier(shard, set), null);
-    }
 
     /// <summary>Its coordinator gives up: others may finish it.</summary>
     public void Leave(RequestId name)
@@ -332,8 +322,6 @@ internal sealed class PendingBatches(Shard shard)
 
     private bool TryForget(int slot)
     {
-        if (slot < 0)
-            return true; // a record of TurnLog
         if (shard.IsPersistent && shard.Store.Forget(KeyOf(slot)) != PutOutcome.Done)
             return false;
         _free.Push(slot);

@@ -4,23 +4,25 @@
 // record none of the changes exists, and with it the next start completes the missing ones. The next transaction
 // overwrites the record, so no end marker is needed.
 //
-//   record  | format u8 | count u32 | partition u16, WriteBatch | ... |     in the local keyspace, named "turn"
+//   record  | format u8 | count u32 | partition u16, EntryList | ... |     in the local keyspace, named "turn"
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Storage.Disk;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Transactions;
 
-internal sealed class TurnLog(Shard shard, PendingBatches pending)
+internal sealed class TurnLog(Shard shard)
 {
     private const byte FormatVersion = 2;
 
     private readonly ByteWriter _record = new();
+    private PreparedPart? _unfinished; // needs the record until its rows are written
 
     private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
 
@@ -29,7 +31,7 @@ internal sealed class TurnLog(Shard shard, PendingBatches pending)
     {
         if (rows.Count == 1)
             return TryWrite(rows[0]);
-        if (!Admits(rows))
+        if (_unfinished is { HoldsLocks: true } || !Admits(rows))
             return false;
         ReservedSpace space = shard.Store.Space;
         space.IsSpending = true;
@@ -43,34 +45,45 @@ internal sealed class TurnLog(Shard shard, PendingBatches pending)
         space.IsSpending = false;
         if (!isBegun || (written == 0 && !shard.IsPersistent))
             return false;
-        // The log has stalled. The remaining keys are hidden until they are written.
-        for (; written < rows.Count; written++)
-            pending.TrackUntilApplied(SetOf(rows[written]));
+        _unfinished = null;
+        if (written < rows.Count) // the log has stalled
+            Finish([.. rows.Skip(written).Select(row => KeyOf((ushort)row.Partition, PartOf(row)))]);
         return true;
     }
 
-    /// <summary>What the last unit of an earlier run was to change, and is not there.</summary>
-    public static IEnumerable<WriteBatch> Load(ShardStore store, IDisk disk)
+    /// <summary>Locks the keys that an earlier run did not get to write, and has them written.</summary>
+    public void Load(IDisk disk)
     {
-        List<WriteBatch> lacking = [];
-        if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
-            return lacking;
-        var reader = new ByteReader(record.Row.ToArray()); // the look for its keys may move it
-        if (reader.ReadByte() != FormatVersion)
-            return lacking;
-        for (uint count = reader.ReadUInt32(); count > 0; count--)
-        {
-            if (WriteBatch.Read(ref reader, reader.ReadUInt16()) is { } set && set.Entries.Any(part => IsLacking(store, disk, part.KeyIn(set.Partition), part.Stamp)))
-                lacking.Add(set);
-        }
-        return lacking;
+        if (ReadUnwritten(shard.Store, disk, shard.GcWatermarks) is { Count: > 0 } keys)
+            Finish([.. keys]);
     }
 
-    /// <summary>
-    /// A key that was deleted and forgotten since seems to be lacking, too: <see cref="BatchRecovery"/> knows.
-    /// </summary>
-    private static bool IsLacking(ShardStore store, IDisk disk, in RecordKey key, Version stamp) =>
-        ShardRecovery.Find(store, disk, key, out RecordView record, out _) != FindOutcome.Found || Version.FromUInt128(record.Version) < stamp;
+    /// <summary>The writes of a log's last transaction that are missing. Reads the disk synchronously.</summary>
+    public static List<BatchKey> ReadUnwritten(ShardStore store, IDisk disk, GcWatermarks watermarks)
+    {
+        List<BatchKey> keys = [];
+        if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
+            return keys;
+        var reader = new ByteReader(record.Row);
+        if (reader.ReadByte() != FormatVersion)
+            return keys;
+        for (uint count = reader.ReadUInt32(); count > 0 && !reader.Failed; count--)
+        {
+            ushort partition = reader.ReadUInt16();
+            foreach (BatchEntry entry in EntryList.Read(ref reader, out _) ?? [])
+                keys.Add(KeyOf(partition, entry));
+        }
+        // A missing key at or below the watermark was written, and has been deleted and collected since.
+        return keys.FindAll(key =>
+            ShardRecovery.Find(store, disk, key.RecordKey, out RecordView row, out _) == FindOutcome.Found
+                ? Version.FromUInt128(row.Version) < key.Entry.Stamp
+                : watermarks.InEffect(key.Partition) < key.Entry.Stamp.Stamp);
+    }
+
+    private static BatchKey KeyOf(ushort partition, BatchEntry entry) =>
+        new(partition, Epoch: 0, entry.Stamp, Digest: 0, entry);
+
+    private void Finish(BatchKey[] keys) => _unfinished = shard.Commits.Parts.AddCommitted(keys);
 
     /// <summary>Whether all rows fit. A check is enough, because nothing else writes during the turn.</summary>
     private bool Admits(IReadOnlyList<ITurnRow> rows)
@@ -79,10 +92,10 @@ internal sealed class TurnLog(Shard shard, PendingBatches pending)
         for (int index = 0; index < rows.Count; index++)
         {
             ITurnRow row = rows[index];
-            long rowBytes = shard.IsPersistent ? PendingBatches.BytesMore(row.Key.Length, row.Bytes, 0) : row.BytesMore;
+            long rowBytes = shard.IsPersistent ? SpaceNeed.BytesMore(row.Key.Length, row.Bytes, 0) : row.BytesMore;
             if (row.IsPatch && !TryPreparePatch(row, out rowBytes))
                 return false;
-            bytes += rowBytes + (shard.IsPersistent ? WriteBatch.BytesOfEntry(row.Key.Length, row.Bytes) : 0);
+            bytes += rowBytes + (shard.IsPersistent ? EntryList.BytesOfEntry(row.Key.Length, row.Bytes) : 0);
         }
         return shard.Store.Space.Admit(bytes, grows: true, addsKeys: true) == PutOutcome.Done;
     }
@@ -116,9 +129,9 @@ internal sealed class TurnLog(Shard shard, PendingBatches pending)
         {
             ITurnRow row = rows[index];
             _record.WriteUInt16((ushort)row.Partition);
-            WriteBatch.WriteHead(_record, NameOf(row), parts: 1);
+            EntryList.WriteHead(_record, NameOf(row), entries: 1);
             LockedValue value = row.ValueAt(shard.Now.WallMs);
-            WriteBatch.WriteEntry(_record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
+            EntryList.WriteEntry(_record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
         // The store wants a key found before it is put.
         return shard.Store.Find(Key, null, out _, out _) != FindOutcome.Cold
@@ -133,8 +146,6 @@ internal sealed class TurnLog(Shard shard, PendingBatches pending)
         Check.That(isRow);
         return made;
     }
-
-    private WriteBatch SetOf(ITurnRow row) => new(NameOf(row), (ushort)row.Partition, [PartOf(row)]);
 
     private BatchEntry PartOf(ITurnRow row) => BatchEntry.Of(row.Keyspace, row.Key, row.Stamp, row.ValueAt(shard.Now.WallMs));
 

@@ -1,6 +1,6 @@
 using Torc.Storage;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>Nodes without files whose memory is full.</summary>
 public sealed class TransactionsInFullMemoryTests

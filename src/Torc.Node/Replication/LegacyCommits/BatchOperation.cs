@@ -3,7 +3,7 @@ using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.LegacyCommits;
 
 /// <summary>Sends a step of a write batch to the replicas of its partition, and counts their replies.</summary>
 internal abstract class BatchOperation(Shard shard, WriteBatch set, ConsistencyLevel level) : Operation(shard)

@@ -1,7 +1,7 @@
 using Torc.Simulator.Disks;
 using Torc.Storage;
 
-namespace Torc.Tests.Node.Replication.WriteBatches;
+namespace Torc.Tests.Node.Replication.Transactions;
 
 /// <summary>Units on one node, whose log is cut anywhere.</summary>
 public sealed class LocalTransactionTests

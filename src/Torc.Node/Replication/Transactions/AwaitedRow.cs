@@ -2,7 +2,7 @@ using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
-namespace Torc.Node.Replication.WriteBatches;
+namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
 /// What a blocked client waits for: a row of a given type, in another version than the one that it has seen. It is part

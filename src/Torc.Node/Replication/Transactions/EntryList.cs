@@ -1,0 +1,63 @@
+using Torc.Core.Cells;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
+
+namespace Torc.Node.Replication.Transactions;
+
+/// <summary>
+/// The encoding of new rows in <see cref="TurnLog"/>. A patch is preceded by an empty blob and its base version.
+/// <code>
+/// node u16 | number u64 | count u32 | keyspace u8, version 16, key blob, row blob | ...
+/// </code>
+/// </summary>
+internal static class EntryList
+{
+    private const int EntryBytesMin = 25, PatchBaseBytes = 20;
+
+    /// <summary>The most that <see cref="WriteEntry"/> writes.</summary>
+    public static int BytesOfEntry(int keyBytes, int rowBytes) => EntryBytesMin + PatchBaseBytes + keyBytes + rowBytes;
+
+    public static void WriteHead(ByteWriter to, RequestId name, int entries)
+    {
+        to.WriteUInt16(name.Node);
+        to.WriteUInt64(name.Number);
+        to.WriteUInt32((uint)entries);
+    }
+
+    public static void WriteEntry(
+        ByteWriter to, byte keyspace, Version stamp, ReadOnlySpan<byte> key, ReadOnlySpan<byte> row, Version patched)
+    {
+        to.WriteByte(keyspace);
+        to.WriteVersion(stamp);
+        to.WriteBlob(key);
+        if (!patched.IsNone)
+        {
+            to.WriteBlob(default);
+            to.WriteVersion(patched);
+        }
+        to.WriteBlob(row);
+    }
+
+    /// <summary>Returns null if the bytes are malformed.</summary>
+    public static BatchEntry[]? Read(ref ByteReader reader, out RequestId name)
+    {
+        name = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
+        uint count = reader.ReadUInt32();
+        if (reader.Failed || !name.HasTime || name.IsNone || count == 0 || count > reader.Remaining / EntryBytesMin)
+            return null;
+        var entries = new BatchEntry[count];
+        for (int index = 0; index < entries.Length; index++)
+        {
+            byte keyspace = reader.ReadByte();
+            Version stamp = reader.ReadVersion();
+            byte[] key = reader.ReadBlob().ToArray(), bytes = reader.ReadBlob().ToArray();
+            Version patched = bytes.Length == 0 ? reader.ReadVersion() : Version.None;
+            if (!patched.IsNone)
+                bytes = reader.ReadBlob().ToArray();
+            entries[index] = new BatchEntry(keyspace, key, stamp, bytes, patched);
+            if (reader.Failed || !stamp.IsValid || !RowView.TryDecode(stamp, bytes, out RowView row) || row.IsAbsent)
+                return null;
+        }
+        return entries;
+    }
+}
