@@ -56,6 +56,27 @@ public sealed class PastLog : IDisk
     {
     }
 
+    /// <summary>
+    /// Visits the records of each segment, including replaced ones, from the newest segment back to the first gap.
+    /// Returns true if that was everything that the log has ever held.
+    /// </summary>
+    /// <param name="visitor">Receives the records.</param>
+    /// <param name="continues">Is asked before each segment.</param>
+    public bool InspectNewestFirst(IInspectionVisitor visitor, Func<bool> continues)
+    {
+        long? last = null;
+        foreach (string name in _lengths.Keys.Reverse())
+        {
+            if (FileNames.Parse(name, out long sequence) != FileRole.Segment)
+                continue;
+            if (sequence + 1 < last || !continues())
+                return false;
+            SegmentInspector.Inspect(this, name, visitor);
+            last = sequence;
+        }
+        return last == 1; // a new log starts with this segment
+    }
+
     private ulong? LogIdOf(string name)
     {
         using IDiskFile file = _files.Open(name);

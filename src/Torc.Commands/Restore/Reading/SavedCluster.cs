@@ -14,6 +14,7 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
 
     private readonly List<(byte Keyspace, byte[] Key)> _lostKeys = [];
     private (int Number, SavedPartition Rows)? _last;
+    private ILookup<ushort, UnappliedWrite>? _unapplied;
 
     public ClusterMap Map => map;
 
@@ -34,8 +35,9 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
     /// <param name="partition">Of <see cref="Map"/>.</param>
     public IEnumerable<SavedValue> Values(byte keyspace, int partition)
     {
+        _unapplied ??= SavedCommits.WritesByPartition(map, logs);
         if (_last?.Number != partition)
-            _last = (partition, new SavedPartition(map, logs, (ushort)partition, OnLost));
+            _last = (partition, new SavedPartition(map, logs, (ushort)partition, _unapplied[(ushort)partition], OnLost));
         return _last.Value.Rows.Values(map.Places.PlaceOf(keyspace));
     }
 

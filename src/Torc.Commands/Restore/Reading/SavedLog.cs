@@ -31,7 +31,6 @@ public sealed class SavedLog : IDisposable
     /// <summary>Of the rows that are held at a time, about.</summary>
     private const int BatchBytes = 4 << 20, BatchRowsMax = 64;
 
-    private readonly IDisk _disk;
     private readonly ShardStore? _store;
     private readonly GcWatermarks? _floors;
     private readonly List<Damage> _damages;
@@ -43,19 +42,31 @@ public sealed class SavedLog : IDisposable
     /// <param name="partitions">Of its cluster.</param>
     public SavedLog(SavedShard shard, IDisk files, int partitions)
     {
-        (Shard, _disk) = (shard, new PastLog(files, shard.SegmentBytes, shard.EndOffset));
+        (Shard, Files) = (shard, new PastLog(files, shard.SegmentBytes, shard.EndOffset));
         var options = new StorageOptions { SegmentBytes = shard.SegmentBytes, ShardIndex = shard.Shard, ResidentBytesMax = 0, LargeRows = new LargeCollections() };
-        ShardStore.Open(_disk, options, default, out _store, out RecoveryReport report);
+        ShardStore.Open(Files, options, default, out _store, out RecoveryReport report);
         _damages = [.. shard.Missing, .. report.Damages];
-        _sets = (_store is null ? [] : PendingBatches.Read(_store, _disk)).ToLookup(static kept => kept.Batch.Partition, static kept => kept.Batch);
+        _sets = (_store is null ? [] : PendingBatches.Read(_store, Files)).ToLookup(static kept => kept.Batch.Partition, static kept => kept.Batch);
         if (_store is null)
         {
             _damages.Add(new Damage("", 0, report.Refusal));
             return;
         }
-        _floors = GcWatermarks.Open(_store, _disk, new HybridClock(default), SyncState.Open(_store, _disk, options.Durability, partitions, report, incarnation: 0));
-        Unwritten = TurnLog.ReadUnwritten(_store, _disk, _floors);
+        _floors = GcWatermarks.Open(_store, Files, new HybridClock(default), SyncState.Open(_store, Files, options.Durability, partitions, report, incarnation: 0));
+        Unwritten = TurnLog.ReadUnwritten(_store, Files, _floors);
+        foreach ((_, PrepareMessage? part) in PreparedLog.Read(_store, Files))
+        {
+            if (part is null)
+                Note(new Damage("", 0, "a prepared transaction cannot be read"));
+            else
+                Prepared.Add(part);
+        }
     }
+
+    internal PastLog Files { get; }
+
+    /// <summary>The parts of write batches that are unresolved at the end of the log.</summary>
+    internal List<PrepareMessage> Prepared { get; } = [];
 
     /// <summary>The writes that the log lacks of a transaction that ran within one turn.</summary>
     internal IReadOnlyList<BatchKey> Unwritten { get; } = [];
@@ -96,7 +107,7 @@ public sealed class SavedLog : IDisposable
             ulong end;
             ScanOutcome outcome;
             for (ColdRead? read = null; (outcome = _store!.Scan(keyspace, partition, from, budget, read, batch, out end, out read)) == ScanOutcome.Cold;)
-                read!.Run(_disk);
+                read!.Run(Files);
             if (outcome == ScanOutcome.Damaged)
                 Note(_store.LastDamage);
             foreach ((ulong Hash, byte[] Key, SavedRow Row) found in batch.Rows)
@@ -109,7 +120,7 @@ public sealed class SavedLog : IDisposable
     private bool TryFind(in RecordKey key, out RecordView record)
     {
         record = default;
-        FindOutcome outcome = _store is null ? FindOutcome.NotFound : ShardRecovery.Find(_store, _disk, key, out record, out _);
+        FindOutcome outcome = _store is null ? FindOutcome.NotFound : ShardRecovery.Find(_store, Files, key, out record, out _);
         if (outcome == FindOutcome.Damaged)
             Note(_store!.LastDamage);
         return outcome == FindOutcome.Found;

@@ -3,7 +3,7 @@
 // - The rows of all copies are merged, and so are the hints that fallbacks kept.
 // - What a copy does not hold at or below its garbage floor is deleted, unless the copy that holds it has that floor too (docs/internals/tombstones.md).
 // - Rows are joined with the floor of a flush.
-// - A set of changes that was not over is finished or dropped, by the rule of BatchRecovery: all of it is there, or nothing.
+// - Committed transactions are completed (SavedCommits). Below cluster level 7, the rule of BatchRecovery applies.
 //
 // Copies are read side by side in order of hash, so only a few rows of each are in memory.
 
@@ -36,8 +36,11 @@ internal sealed class SavedPartition
     /// <param name="map">Of that time.</param>
     /// <param name="logs">Of all nodes.</param>
     /// <param name="partition">Which one.</param>
+    /// <param name="unapplied">The partition's committed writes that some log has not applied.</param>
     /// <param name="onLost">Is told the keyspace and the key of a value whose parts no log has.</param>
-    public SavedPartition(ClusterMap map, IEnumerable<SavedLog> logs, ushort partition, Action<byte, byte[]> onLost)
+    public SavedPartition(
+        ClusterMap map, IEnumerable<SavedLog> logs, ushort partition, IEnumerable<UnappliedWrite> unapplied,
+        Action<byte, byte[]> onLost)
     {
         (_partition, _onLost) = (partition, onLost);
         _logs = [.. logs.Where(log => log.IsFor(partition))];
@@ -53,8 +56,8 @@ internal sealed class SavedPartition
         IEnumerable<WriteBatch> sets = _logs.SelectMany(log => log.SetsOf(partition)).OrderByDescending(static set => set.Newest).DistinctBy(static set => (set.Name, set.Entries[0].GateKey));
         foreach (WriteBatch set in sets.Reverse())
             Finish(set);
-        foreach (BatchKey key in _logs.SelectMany(static log => log.Unwritten).Where(key => key.Partition == partition))
-            Apply(key.Entry);
+        foreach ((SavedLog log, BatchKey key) in unapplied)
+            Apply(key.Entry, log.Find(key.RecordKey) ?? SavedRow.Absent);
     }
 
     /// <summary>The keys of a keyspace that have a value, whether or not its deadline is past.</summary>
@@ -139,9 +142,16 @@ internal sealed class SavedPartition
         return merged.MergedWith(flushFloor);
     }
 
-    private void Apply(BatchEntry entry)
+    private void Apply(BatchEntry entry, SavedRow stored)
     {
-        BatchEntry full = entry.IsPatch ? entry.WithFullRow(Find(entry.Keyspace, entry.Key).View()) : entry;
+        RowView before = stored.View();
+        BatchEntry full = entry;
+        if (!entry.IsFor(before) || !before.IsChunked)
+            full = entry.WithFullRow(before);
+        else if (Load(entry.Keyspace, entry.Key, before) is { } value)
+            full = entry.AppliedTo(value);
+        else
+            _onLost(entry.Keyspace, entry.Key);
         if (full.IsPatch)
             return; // its base has been replaced or flushed
         var row = new SavedRow(entry.Stamp, full.Row);
@@ -156,7 +166,7 @@ internal sealed class SavedPartition
         if (BatchRecovery.IsOver(found))
             return;
         foreach ((int index, BatchEntry part) in set.Entries.Index().Where(part => found[part.Index] == BatchRecovery.Found.Before))
-            _ofSets.Add((part.Keyspace, new Held(StableHash.Hash64(part.Key), part.Key, new SavedRow(part.Stamp, part.WithFullRow(rows[index].View()).Row), null)));
+            Apply(part, rows[index]);
     }
 
     /// <summary>Copies may have cut one row into different parts. When those of the newest are not to be had, the next row counts.</summary>

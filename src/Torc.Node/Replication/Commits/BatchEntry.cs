@@ -53,10 +53,16 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
             return this;
         if (row.IsChunked)
             return this with { Row = ResultOn(row).Encoded.ToArray(), Base = Version.None };
+        return AppliedTo(row.Value);
+    }
+
+    /// <summary>The same entry with the result of its patch on the base row's value.</summary>
+    public BatchEntry AppliedTo(ReadOnlySpan<byte> value)
+    {
         ReadOnlySpan<byte> patch = View().Value;
-        using var whole = new ByteWriter(row.Length + Row.Length);
+        using var whole = new ByteWriter(value.Length + Row.Length);
         whole.Write(Row.AsSpan(..^patch.Length));
-        ValuePatch.Apply(row.Kind, row.Value, patch, whole);
+        ValuePatch.Apply(View().Kind, value, patch, whole);
         return this with { Row = whole.Written.ToArray(), Base = Version.None };
     }
 

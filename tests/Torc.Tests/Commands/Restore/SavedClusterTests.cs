@@ -91,13 +91,15 @@ public sealed class SavedClusterTests
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(3)]
-    public void Wherever_a_log_ends_it_has_all_of_a_transaction_or_nothing(int nodes)
+    [InlineData(1, 2)]
+    [InlineData(3, 2)]
+    [InlineData(1, 8)] // in chunks
+    [InlineData(3, 8)]
+    public void Wherever_a_log_ends_it_has_all_of_a_transaction_or_nothing(int nodes, int thousandsOfFields)
     {
         LoopCluster cluster = SavedClusters.Cluster(nodes);
         cluster.Do("MSET a 0 b 0");
-        cluster.FillHash("large", 2);
+        cluster.FillHash("large", thousandsOfFields);
         TakenLog[] before = [.. Enumerable.Range(0, nodes).Select(node => cluster.Take(node))];
         string root = cluster.RootOf(0);
         cluster[0].CallTogether("MULTI", "INCR a", "HSET large field7 other", "INCR b", "EXEC").ShouldEndWith("*3 :1 :0 :1");

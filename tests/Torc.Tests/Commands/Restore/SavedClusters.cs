@@ -25,19 +25,19 @@ internal static class SavedClusters
         nodes, partitions: 1, shards: 1, options: (options ?? new NodeOptions()) with { ChunkBytes = 4 << 10 },
         storage: new StorageOptions { SegmentBytes = segmentBytes, ResidentBytesMax = 1 << 24, LargeRows = new LargeCollections(), CompactionLiveRatioMax = 0 });
 
-    public static TakenLog Take(this LoopCluster cluster, int node)
+    public static TakenLog Take(this LoopCluster cluster, int node, int shard = 0)
     {
-        ShardStore store = cluster.StoreOf(node);
-        CrashableDisk disk = cluster[node].Disks[0];
+        ShardStore store = cluster[node].Node.Shards[shard].Store;
+        CrashableDisk disk = cluster[node].Disks[shard];
         while (store.DurableOffset < store.AppendedOffset && store.BeginFlush(cluster.Now) is { } group)
         {
             group.Run(disk);
             store.EndFlush(group);
         }
-        return new TakenLog(new SavedShard((ushort)node, 0, 1, cluster.Storage.SegmentBytes, store.AppendedOffset), disk.CrashClone(new SeededRandom(1), new CrashOptions()));
+        return new TakenLog(new SavedShard((ushort)node, shard, cluster.ShardCount, cluster.Storage.SegmentBytes, store.AppendedOffset), disk.CrashClone(new SeededRandom(1), new CrashOptions()));
     }
 
-    public static SavedCluster Open(this LoopCluster cluster, params TakenLog[] logs) => new(cluster[0].Node.View.Map!, [.. logs.Select(static log => new SavedLog(log.Shard, log.Files, partitions: 1))]);
+    public static SavedCluster Open(this LoopCluster cluster, params TakenLog[] logs) => new(cluster[0].Node.View.Map!, [.. logs.Select(log => new SavedLog(log.Shard, log.Files, cluster.Partitions))]);
 
     /// <summary>"key=value" of each string, in order.</summary>
     public static string Strings(this LoopCluster cluster, params TakenLog[] logs)
@@ -47,7 +47,9 @@ internal static class SavedClusters
     }
 
     public static string Strings(this SavedCluster saved, byte keyspace = 0) =>
-        string.Join(' ', saved.Values(keyspace, 0).Select(static value => $"{Encoding.Latin1.GetString(value.Key)}={Encoding.Latin1.GetString(value.Bytes)}").Order(StringComparer.Ordinal));
+        string.Join(' ', Enumerable.Range(0, saved.Map.PartitionCount)
+            .SelectMany(partition => saved.Values(keyspace, partition))
+            .Select(static value => $"{Encoding.Latin1.GetString(value.Key)}={Encoding.Latin1.GetString(value.Bytes)}").Order(StringComparer.Ordinal));
 
     /// <summary>As <see cref="RootOf"/> tells it.</summary>
     public static string Root(this SavedCluster saved)

@@ -13,7 +13,7 @@ namespace Torc.Server.Services.Backups.Uploads;
 /// <summary>The logs of a node at work, as a backup looks at them: for a moment under each shard's lock.</summary>
 internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segmentBytes)
 {
-    private const int PollMs = 5, PollsMax = 6_000;
+    private const int PollMs = 5, PollsMax = 6_000, LockWaitMs = 50;
 
     /// <summary>An earlier run may have delivered hints until then.</summary>
     private readonly long _startedMs = HostClock.Now.WallMs;
@@ -38,7 +38,19 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         LogState? state = null;
         await Until(() => (state = TryLook(host.Shards[index], meanwhile)) is not null, "apply the cluster map",
             cancelled);
-        return state! with { Segments = [.. state.Segments.UnionBy(held.Linked(index), static segment => segment.Sequence).OrderBy(static segment => segment.Sequence)] };
+        return WithLinkedSegments(state!);
+    }
+
+    /// <summary>
+    /// Looks at all shards at one instant and under one map. Otherwise a transaction could commit between two looks,
+    /// and be in only one of its shards' logs.
+    /// </summary>
+    internal async Task<LogState[]> LookAtAll(
+        Func<ShardHost, LogState, LogState> meanwhile, CancellationToken cancelled)
+    {
+        var states = new LogState[Count];
+        await Until(() => TryLookAtAll(states, meanwhile), "end its turn and apply the cluster map", cancelled);
+        return Array.ConvertAll(states, WithLinkedSegments);
     }
 
     /// <summary>The files have all of it then.</summary>
@@ -72,6 +84,34 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             if (polls == PollsMax)
                 throw new BackupException($"timed out waiting for a shard to {what}");
             await Task.Delay(PollMs, cancelled);
+        }
+    }
+
+    private LogState WithLinkedSegments(LogState state)
+    {
+        IEnumerable<LogExtent> all = state.Segments.UnionBy(held.Linked(state.Shard), static one => one.Sequence);
+        return state with { Segments = [.. all.OrderBy(static one => one.Sequence)] };
+    }
+
+    /// <summary>Gives up if a shard is in a long turn, because the shards that are locked already stand still.</summary>
+    private bool TryLookAtAll(LogState[] states, Func<ShardHost, LogState, LogState> meanwhile)
+    {
+        int locked = 0;
+        try
+        {
+            while (locked < Count && host.Shards[locked].Gate.TryEnter(LockWaitMs))
+            {
+                ShardHost shard = host.Shards[locked++];
+                if (TryLook(shard, meanwhile) is not { } state)
+                    return false;
+                states[shard.Index] = state;
+            }
+            return locked == Count && Array.TrueForAll(states, state => state.Map.Epoch == states[0].Map.Epoch);
+        }
+        finally
+        {
+            while (locked > 0)
+                host.Shards[--locked].Gate.Exit();
         }
     }
 

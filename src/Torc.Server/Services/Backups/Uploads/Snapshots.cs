@@ -87,25 +87,21 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     private async Task<(LogState[] States, long TakenMs)> Look(bool archives, CancellationToken cancelled)
     {
         bool begins = archives && Archive is null;
-        var states = new LogState[logs.Count];
-        do
+        for (int index = 0; index < logs.Count; index++)
+            logs.Held.Hold(index, null);
+        LogState[] states = await logs.LookAtAll((shard, found) =>
         {
-            for (int index = 0; index < states.Length; index++)
-            {
-                logs.Held.Hold(index, null);
-                LogState state = states[index] = await logs.Look(index, (shard, found) =>
-                {
-                    if (begins)
-                        shard.Observer = new TurnMarks(found.Map);
-                    return found;
-                }, cancelled);
-                if (begins)
-                    logs.Held.HoldFrom(index, state.EndOffset / logs.SegmentBytes);
-                logs.Held.Hold(index, Needed(state).Select(static segment => segment.Sequence));
-                ledger.Compare(state);
-            }
+            if (begins)
+                shard.Observer = new TurnMarks(found.Map);
+            return found;
+        }, cancelled);
+        foreach (LogState state in states)
+        {
+            if (begins)
+                logs.Held.HoldFrom(state.Shard, state.EndOffset / logs.SegmentBytes);
+            logs.Held.Hold(state.Shard, Needed(state).Select(static segment => segment.Sequence));
+            ledger.Compare(state);
         }
-        while (states.Any(state => state.Map.Epoch != states[0].Map.Epoch));
         long takenMs = Sender.LatestMs = await Archive.NextMs(Sender, cancelled);
         if (begins)
             _archive = new Archive(Node, logs, Sender, states, takenMs);

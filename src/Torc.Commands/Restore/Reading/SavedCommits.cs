@@ -1,0 +1,45 @@
+// Decides the write batches that were prepared but not resolved where the logs of a backup end.
+//
+// As in a recovery, the highest accepted proposal of the commit record decides, and a batch without one is dropped.
+// Logs end at different times, which adds two cases. If the record's logs end early, a row of the batch in any log
+// proves the commit. If they end late, the record may have been reused, and its earlier versions in those logs decide.
+
+using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
+
+namespace Torc.Commands.Restore.Reading;
+
+/// <summary>A committed write that a log has not applied. If it is a patch, that log has its base.</summary>
+internal readonly record struct UnappliedWrite(SavedLog Log, BatchKey Key);
+
+internal static class SavedCommits
+{
+    public static ILookup<ushort, UnappliedWrite> WritesByPartition(ClusterMap map, IReadOnlyList<SavedLog> logs)
+    {
+        ILookup<BatchId, UnappliedWrite> prepared = (
+            from log in logs
+            from part in log.Prepared
+            from key in part.Keys
+            where key.IsWrite
+            select (part.Batch, Write: new UnappliedWrite(log, key)))
+            .ToLookup(static one => one.Batch, static one => one.Write);
+        SavedProposals[] proposals =
+            [.. logs.Select(log => new SavedProposals(log, prepared.Select(static batch => batch.Key)))];
+        return prepared
+            .Where(batch => IsCommitted(batch.Key, map, proposals) || batch.Any(write => IsApplied(write.Key, logs)))
+            .SelectMany(static batch => batch)
+            .Concat(logs.SelectMany(static log => log.Unwritten.Select(key => new UnappliedWrite(log, key))))
+            .ToLookup(static write => write.Key.Partition);
+    }
+
+    private static bool IsCommitted(BatchId batch, ClusterMap map, SavedProposals[] proposals)
+    {
+        ulong?[] accepted = Array.ConvertAll(proposals, log => log.Of(batch));
+        // A majority whose history is compacted may have chosen an abort that no log shows any more.
+        return 2 * accepted.Count(static proposal => proposal is null) <= map.ReplicasOf(batch.Home).Length
+            && Proposals.Commits(accepted.Max() ?? 0);
+    }
+
+    private static bool IsApplied(BatchKey key, IReadOnlyList<SavedLog> logs) =>
+        logs.Any(log => log.IsFor(key.Partition) && log.Find(key.RecordKey)?.Version == key.Entry.Stamp);
+}
