@@ -29,8 +29,8 @@ internal static class TransactionCommands
             Traits = CommandTraits.NotQueued | CommandTraits.RunsTransaction,
             MakePlan = static () => new ExecPlan(), Complexity = "The sum of the costs of the queued commands",
             Summary = "Runs the queued commands as one transaction. The keys may be on any nodes, and other clients "
-                + "see either all of the changes or none. After a TIMEOUT, which means that a node or link failed, a "
-                + "transaction whose keys do not share a hash tag may be partly applied.",
+                + "see either all of the changes or none. After a TIMEOUT, which means that a node or link failed, "
+                + "read the keys to find out whether the transaction was applied.",
         },
         new()
         {
