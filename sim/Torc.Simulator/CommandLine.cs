@@ -1,4 +1,6 @@
 using System.Globalization;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Runs;
 
@@ -18,6 +20,10 @@ public sealed record CommandLine
           --provoke NAME      the faults and settings that show a defect, without it: the run must not fail
           --changes           change the cluster's members in every run, not only with some seeds
           --units             send units of commands, and wait for elements of lists, in every run
+          --only-units        like --units, without the other clients, which makes a run cheaper
+          --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
+          --shards N          give each node N shards
+          --level N           keep the cluster at level N
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query and watch them while they change their documents
           --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
@@ -67,6 +73,38 @@ public sealed record CommandLine
     /// <summary>What clients send for keys that are held to one order.</summary>
     public OrderedCommands? Ordered { get; init; }
 
+    /// <summary>Only the clients of <see cref="Units"/> run.</summary>
+    public bool OnlyUnits { get; init; }
+
+    public int? Nodes { get; init; }
+
+    public int? Shards { get; init; }
+
+    public byte? Level { get; init; }
+
+    /// <summary>The run that these options make of a seed.</summary>
+    public RunPlan PlanOf(ulong seed)
+    {
+        long micros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
+        RunSettings drawn = RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
+        RunSettings settings = drawn with { Shards = Shards ?? drawn.Shards, LevelMax = Level ?? drawn.LevelMax };
+        if (OnlyUnits)
+            settings = settings with { Workload = settings.Workload with { Clients = 0 }, Ordered = OrderedCommands.None };
+        if (Nodes is { } nodes)
+        {
+            settings = settings with
+            {
+                Nodes = nodes,
+                Copies = Math.Min(nodes, 3),
+                DataCentres = 1,
+                ReadLevel = ConsistencyLevel.Quorum,
+                WriteLevel = ConsistencyLevel.Quorum,
+                IsUpgraded = false,
+            };
+        }
+        return RunPlan.Of(seed, settings, micros) with { Defect = Defect };
+    }
+
     /// <summary>Null when the arguments make no sense; <paramref name="problem"/> says why.</summary>
     public static CommandLine? TryParse(IReadOnlyList<string> arguments, out string problem)
     {
@@ -101,6 +139,7 @@ public sealed record CommandLine
         "--indexes" => this with { Indexes = true },
         "--policies" => this with { Policies = true },
         "--units" => this with { Units = true },
+        "--only-units" => this with { Units = true, OnlyUnits = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },
         _ => null,
     };
@@ -116,6 +155,10 @@ public sealed record CommandLine
             "--seeds" when range.Length == 2 && ulong.TryParse(range[0], out ulong first) && ulong.TryParse(range[1], out ulong last) && first <= last =>
                 this with { FirstSeed = first, LastSeed = last },
             "--jobs" when isSeed && seed is > 0 and <= 512 => this with { Jobs = (int)seed },
+            "--nodes" when isSeed && seed is > 0 and <= 16 => this with { Nodes = (int)seed },
+            "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },
+            "--level" when isSeed && seed is >= ClusterLevel.Oldest and <= ClusterLevel.Newest =>
+                this with { Level = (byte)seed },
             "--minutes" when isNumber && number > 0 => this with { Minutes = number },
             "--shrink-seconds" when isNumber => this with { ShrinkSeconds = number },
             "--defect" when Enum.TryParse(value, ignoreCase: true, out Defect defect) => this with { Defect = defect, Provoked = defect },

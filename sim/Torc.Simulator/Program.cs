@@ -3,8 +3,6 @@ using Torc.Simulator;
 using Torc.Simulator.Days;
 using Torc.Simulator.Runs;
 
-const long MicrosPerMinute = 60_000_000;
-
 if (args.Contains("--help"))
 {
     Console.WriteLine(CommandLine.Help);
@@ -61,6 +59,6 @@ return failures == 0 ? 0 : 1;
 (RunResult Result, double Seconds) Run(ulong seed)
 {
     var watch = Stopwatch.StartNew();
-    RunResult result = SimulationRun.Run(RunPlan.Draw(seed, (long)(line.Minutes * MicrosPerMinute), line.Provoked, line.Changes, line.Ordered, line.Units, line.Cache, line.Indexes, line.Policies) with { Defect = line.Defect });
+    RunResult result = SimulationRun.Run(line.PlanOf(seed));
     return (result, watch.Elapsed.TotalSeconds);
 }

@@ -89,9 +89,6 @@ public sealed class Operation
     /// <summary>What a change answered beside its outcome: the number that INCR made, the length that APPEND made, the value that GETDEL took (null for nil).</summary>
     public string? Answer { get; set; }
 
-    /// <summary>Of a unit that is looked at key by key: the key. The other keys are changed on their own.</summary>
-    public string? Part { get; private init; }
-
     /// <summary>Wall clock milliseconds at which the key is to vanish; 0 for never.</summary>
     public long DeadlineMs { get; init; }
 
@@ -129,23 +126,6 @@ public sealed class Operation
         MovedMicros = other.MovedMicros,
         CopiesLeast = other.CopiesLeast,
     };
-
-    /// <summary>What a unit does to one of its keys. The parts come in any order.</summary>
-    internal Operation PartOn(string part, int index) => new()
-    {
-        Id = Id,
-        Observer = -(int)(Id * PartsMax) - index,
-        Key = Key,
-        Part = part,
-        Kind = Kind,
-        Value = Value,
-        Answer = Answer,
-        InvokedMicros = InvokedMicros,
-        CompletedMicros = CompletedMicros,
-        Outcome = Outcome,
-    };
-
-    private const int PartsMax = 8;
 
     /// <summary>Was over before the other began, or was sent before it on one connection and answered: a pipeline's commands on a key take effect in their order.</summary>
     public bool Precedes(Operation other) => CompletedMicros < other.InvokedMicros || (CompletedMicros != long.MaxValue && IsBeforeInPipeline(other));

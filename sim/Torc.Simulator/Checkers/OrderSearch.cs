@@ -210,7 +210,7 @@ internal sealed class OrderSearch
         return found;
     }
 
-    private static bool IsSame(Operation one, Operation other) => one.Kind == other.Kind && one.Value == other.Value && one.Part is null && other.Part is null;
+    private static bool IsSame(Operation one, Operation other) => one.Kind == other.Kind && one.Value == other.Value;
 
     /// <summary>Whatever has to come before the earlier one has to come before the later one, too.</summary>
     private bool MayComeWhenever(int earlier, int later)

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
@@ -52,8 +53,8 @@ internal static class Provocation
         Defect.ScoreKept => OfFamily(drawn, "z"),
         Defect.FieldKept => OfFamily(drawn, "h"),
         Defect.EntryLost or Defect.DeliveryForgotten => OfFamily(drawn, "m"),
-        Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten => Units(drawn, FaultKind.ClockJump),
-        Defect.SetTorn => Units(drawn, FaultKind.Kill, FaultKind.Isolate),
+        Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten => OldCommits(drawn, FaultKind.ClockJump),
+        Defect.SetTorn => OldCommits(drawn, FaultKind.Kill, FaultKind.Isolate),
         Defect.WakeUpForgotten => Waits(drawn),
         Defect.SumStored => Counts(drawn),
         Defect.IndexEntryKept => Queries(drawn, FaultKind.Pause),
@@ -364,12 +365,13 @@ internal static class Provocation
         };
     }
 
-    /// <summary>Units meet on few keys, and no node is ever given up, which would excuse what is done by halves.</summary>
-    private static RunSettings Units(RunSettings drawn, params FaultKind[] kinds)
+    /// <summary>Transactions meet on few keys, and commit with the protocol that a rolling upgrade still uses.</summary>
+    private static RunSettings OldCommits(RunSettings drawn, params FaultKind[] kinds) => Coordinators(drawn, kinds) with
     {
-        RunSettings settings = Coordinators(drawn, kinds);
-        return settings with { OrderedWorkload = settings.OrderedWorkload with { Clients = 1 }, Units = new TransactionWorkload { Clients = 6, PauseMeanMicros = 10_000 }, Waits = WaitWorkload.None };
-    }
+        LevelMax = ClusterLevel.AtomicCommits - 1,
+        Ordered = OrderedCommands.None,
+        Units = new TransactionWorkload { Clients = 6, PauseMeanMicros = 10_000 },
+    };
 
     /// <summary>Who waits is told apart by clocks that are right.</summary>
     private static RunSettings Waits(RunSettings drawn)

@@ -81,12 +81,6 @@ public sealed record RunPlan
     /// <summary>Machines that a run may have in all.</summary>
     public static int MachinesOf(RunSettings settings) => settings.Nodes + (settings.Changes.IsAny ? settings.Changes.NewMachinesMax : 0);
 
-    /// <summary>Whether some node may have been given up by others in that time.</summary>
-    public bool MayLoseNode(long fromMicros, long untilMicros) => !Changes.IsEmpty
-        || Faults.Any(fault => fault.Kind != FaultKind.ClockJump && fault.AtMicros <= untilMicros && fault.AtMicros + fault.DurationMicros + RecoveryMicrosMax >= fromMicros);
-
-    private const long RecoveryMicrosMax = 10_000_000;
-
     public bool IsDropped(int client, int operation)
     {
         foreach ((int dropped, int first, int end) in DroppedOperations)

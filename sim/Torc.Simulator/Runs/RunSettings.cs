@@ -119,6 +119,9 @@ public sealed record RunSettings
     /// <summary>The first nodes begin at the oldest level that this version knows, and know all levels from their second start on: an upgrade, node by node.</summary>
     public bool IsUpgraded { get; init; }
 
+    /// <summary>The newest cluster level that the nodes support.</summary>
+    public byte LevelMax { get; init; } = ClusterLevel.Newest;
+
     /// <summary>Whether links open with proofs of a cluster secret.</summary>
     public bool HasClusterSecret { get; init; }
 

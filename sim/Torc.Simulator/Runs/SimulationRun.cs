@@ -93,7 +93,7 @@ public sealed class SimulationRun
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
         _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
-        _unitChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => HoldsUntil(key, since)), plan.MayLoseNode);
+        _unitChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => HoldsUntil(key, since)));
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
         {
             bool isOrdered = client >= RunPlan.FirstOrderedClient;
@@ -195,6 +195,9 @@ public sealed class SimulationRun
 
     private bool HasNoHints() => _machines.Members.All(machine => machine.Host is { } host && host.Shards.All(shard => shard.Shard.HintBytes.Count == 0));
 
+    private bool HasNoLocks() => _machines.Members.All(static machine => machine.Host is { } host
+        && host.Shards.All(static shard => shard.Shard.Commits is { IsIdle: true, Parts.IsEmpty: true, Writes.IsEmpty: true }));
+
     private void ReadEverything()
     {
         _history.HintsDeliveredMicros = _queue.NowMicros;
@@ -204,6 +207,7 @@ public sealed class SimulationRun
         _counts.Read();
         _siblings.Read();
         if (Converge("lists, numbers or carts could not be read, or clients that wait were not served", () => _lists.IsDone && _counts.IsRead && _siblings.IsRead)
+            && Converge("locks or claims of transactions remain", HasNoLocks)
             && Converge("the replicas did not agree", () => _operator.IsDone && IsWhole() && !Disagreements().Any()) && _plan.Settings.Indexes.Clients > 0)
             CheckIndexes();
     }
@@ -361,7 +365,7 @@ public sealed class SimulationRun
         Maps = _observer.Placements.MapCount,
         ChangesEnded = _observer.Placements.ChangesEnded,
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
-        Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.MadeInPart} had one made in part, {_unitChecker.SeenInPart} one seen in part, {_unitChecker.TooHard} too many to judge",
+        Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.TooHard} had too many to judge",
         Conflicts = _siblings.Conflicts,
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,

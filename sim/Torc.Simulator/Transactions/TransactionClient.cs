@@ -1,5 +1,6 @@
 using System.Globalization;
 using Torc.Base;
+using Torc.Protocols.Resp;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 
@@ -54,7 +55,7 @@ internal sealed class TransactionClient
         IsDone = _toRead.Count == 0;
         if (!IsDone)
         {
-            _caller.Connect(PatienceMicros, () => Run(TransactionPlan.Reading(_toRead.Peek()), unit =>
+            _caller.Connect(PatienceMicros, () => Run([TransactionPlan.Reading(_toRead.Peek())], unit =>
             {
                 if (unit.Outcome == OperationOutcome.Done)
                     _toRead.Dequeue();
@@ -88,10 +89,12 @@ internal sealed class TransactionClient
             Pause();
             return;
         }
-        TransactionPlan plan = TransactionPlan.Draw(_random.Fork(number.ToString(CultureInfo.InvariantCulture)), _context.Queue.NowMicros / _workload.GroupLifeMicros, _history.NextId);
+        SeededRandom random = _random.Fork(number.ToString(CultureInfo.InvariantCulture));
+        TransactionPlan[] plans = TransactionDraws.Next(random, _workload, _context.Queue.NowMicros, _history.NextId);
+        TransactionPlan plan = plans[0];
         if (plan.Watched.Length == 0)
         {
-            Run(plan, _ => Pause());
+            Run(plans, _ => Pause());
             return;
         }
         string[] keys = [.. plan.Watched.Select(name => TransactionPlan.Key(plan.Group, name))];
@@ -99,7 +102,7 @@ internal sealed class TransactionClient
         {
             if (replies is not null && !Array.Exists(replies, static reply => reply.IsError))
             {
-                Run(plan.With([.. replies[1..].Select(TransactionReplies.TextOf)]), _ => Pause());
+                Run([plan.With([.. replies[1..].Select(TransactionReplies.TextOf)])], _ => Pause());
                 return;
             }
             _caller.Leave(); // what was watched is forgotten
@@ -107,22 +110,37 @@ internal sealed class TransactionClient
         });
     }
 
-    private void Run(TransactionPlan plan, Action<Operation> answered)
+    /// <summary>Sends one plan, or a pipeline of plans that have one request each.</summary>
+    private void Run(TransactionPlan[] plans, Action<Operation> answered)
     {
-        Operation unit = _history.Invoke(new Operation
+        Operation[] units = Array.ConvertAll(plans, Invoke);
+        _caller.Call([.. plans.SelectMany(static plan => plan.Sent())], PatienceMicros, replies =>
         {
-            Id = _history.NextId,
-            Observer = _index,
-            Key = plan.Group,
-            Kind = OperationKind.Unit,
-            Value = plan.Commands,
-            InvokedMicros = _context.Queue.NowMicros,
-        });
-        _caller.Call(plan.Sent(), PatienceMicros, replies =>
-        {
-            if (!TransactionReplies.TryComplete(unit, replies, _context.Queue.NowMicros))
-                _context.ReportNonsense($"{unit} was answered {replies![^1]}");
-            answered(unit);
+            for (int index = 0; index < units.Length; index++)
+            {
+                RespValue? reply = replies?[^(units.Length - index)];
+                if (!TransactionReplies.TryComplete(units[index], plans[index].Form, reply, _context.Queue.NowMicros))
+                    _context.ReportNonsense($"{units[index]} was answered {reply}");
+            }
+            answered(units[^1]);
         });
     }
+
+    private Operation Invoke(TransactionPlan plan)
+    {
+        // A superseded SET is sent again with a new timestamp, although a reader may have seen its first attempt.
+        if (plan.IsBlindWrite)
+            History.Complete(Record(plan), OperationOutcome.Unknown, _context.Queue.NowMicros);
+        return Record(plan);
+    }
+
+    private Operation Record(TransactionPlan plan) => _history.Invoke(new Operation
+    {
+        Id = _history.NextId,
+        Observer = _index,
+        Key = plan.Group,
+        Kind = OperationKind.Unit,
+        Value = plan.Commands,
+        InvokedMicros = _context.Queue.NowMicros,
+    });
 }

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Core.Maps;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Runs;
@@ -19,7 +20,7 @@ internal sealed class TransactionClients
         _history = new History(plan.Settings.ReplicationFactor, epochWallMs);
         _reader = new TransactionClient(context, plan.Settings.Units, _history, Reader, random.Fork("reader"), static _ => false);
         foreach (int client in plan.Clients.Where(RunPlan.SendsUnits))
-            _clients.Add(new TransactionClient(context, plan.Settings.Units, _history, client, random.Fork($"client {client}"), number => plan.IsDropped(client, number)));
+            _clients.Add(new TransactionClient(context, WorkloadOf(plan.Settings), _history, client, random.Fork($"client {client}"), number => plan.IsDropped(client, number)));
     }
 
     public IReadOnlyList<Operation> Units => _history.Operations;
@@ -37,4 +38,16 @@ internal sealed class TransactionClients
     public void Read(IReadOnlyList<string> groups) => _reader.Read(groups);
 
     public IEnumerable<Violation> Check(TransactionChecker checker) => checker.Check(_history);
+
+    /// <summary>
+    /// Older cluster levels are atomic only within a partition, so their keys get hash tags. A SET that a sloppy quorum
+    /// has acknowledged is not visible at once, so it has no place in a serial order.
+    /// </summary>
+    private static TransactionWorkload WorkloadOf(RunSettings settings) => settings.Units with
+    {
+        HasBlindWrites = settings.Units.HasBlindWrites && !settings.Sloppy,
+        Groups = settings.LevelMax >= ClusterLevel.AtomicCommits
+            ? settings.Units.Groups
+            : [.. settings.Units.Groups.Select(static number => number & ~1).Distinct()],
+    };
 }

@@ -15,26 +15,11 @@ internal static class TransactionModel
     /// <summary>Null, and the answer to a RENAME of nothing.</summary>
     public const string Nil = "-", NoSuchKey = "none";
 
-    private const string NotSo = "not possible";
-
     /// <summary>The answer and the next state.</summary>
     public static (string Answer, string? Next) Run(Operation unit, string? text)
     {
         if (unit.Answer == Aborted)
             return (Aborted, text);
-        return unit.Part is { } part ? RunPart(unit, part, text) : RunWhole(unit, text);
-    }
-
-    /// <summary>Keys that a unit may change.</summary>
-    public static IReadOnlyList<string> ChangedBy(string unit) => [.. unit.Split(';').SelectMany(static command => command.Split(' ') switch
-    {
-        ["GET" or "SMEMBERS" or "EXPECT", ..] => Array.Empty<string>(),
-        ["RENAME" or "SMOVE", string from, string to, ..] => [from, to],
-        string[] words => [words[1]],
-    }).Distinct()];
-
-    private static (string Answer, string? Next) RunWhole(Operation unit, string? text)
-    {
         var state = new TransactionState(text);
         var answers = new List<string>();
         foreach (string command in unit.Value!.Split(';'))
@@ -48,28 +33,12 @@ internal static class TransactionModel
         return (string.Join(';', answers), state.ToString());
     }
 
-    /// <summary>The first part decides what all others are to be.</summary>
-    private static (string Answer, string? Next) RunPart(Operation unit, string part, string? text)
-    {
-        var state = new TransactionState(text);
-        if (state.TryMake(unit, part, out bool isOvertaken))
-            return (isOvertaken ? NotSo : unit.Answer ?? "", state.ToString());
-        (string answer, string? next) = RunWhole(unit, text);
-        var after = new TransactionState(next);
-        if (answer == Aborted || after[part] == state[part])
-            return (answer, text);
-        foreach (string other in ChangedBy(unit.Value!).Where(key => key != part))
-            state.Plan(unit, other, after[other]);
-        state[part] = after[part];
-        return (answer, state.ToString());
-    }
-
     private static string Run(string[] words, TransactionState state)
     {
         string? value = state[words[1]];
         switch (words[0])
         {
-            case "GET" or "SMEMBERS":
+            case "GET" or "SMEMBERS" or "LRANGE":
                 return value ?? Nil;
             case "SET":
                 state[words[1]] = words[2];
@@ -90,6 +59,23 @@ internal static class TransactionModel
                 state[words[1]] = Members(value.Split(',').Where(member => member != words[3]));
                 Add(state, words[2], words[3]);
                 return "1";
+            case "MSET":
+                state[words[1]] = words[2];
+                state[words[3]] = words[4];
+                return "OK";
+            case "COPY":
+                state[words[2]] = value ?? state[words[2]];
+                return value is null ? "0" : "1";
+            case "LPUSH":
+                return Push(state, words[1], words[2]).ToString(CultureInfo.InvariantCulture);
+            case "RPOP" or "RPOPLPUSH" when value is null:
+                return Nil;
+            case "RPOP" or "RPOPLPUSH":
+                string[] elements = value.Split(',');
+                state[words[1]] = string.Join(',', elements[..^1]);
+                if (words[0] == "RPOPLPUSH")
+                    Push(state, words[2], elements[^1]);
+                return elements[^1];
             default:
                 throw new ArgumentException($"no model for {words[0]}", nameof(words));
         }
@@ -97,6 +83,13 @@ internal static class TransactionModel
 
     /// <summary>The members of a set as its text; null when there are none.</summary>
     public static string? Members(IEnumerable<string> members) => string.Join(',', members.Order(StringComparer.Ordinal)) is { Length: > 0 } text ? text : null;
+
+    private static int Push(TransactionState state, string key, string element)
+    {
+        string[] elements = [element, .. state[key]?.Split(',') ?? []];
+        state[key] = string.Join(',', elements);
+        return elements.Length;
+    }
 
     private static bool Add(TransactionState state, string key, string member)
     {

@@ -1,78 +1,106 @@
 using System.Globalization;
-using Torc.Base;
 
 namespace Torc.Simulator.Transactions;
 
-/// <summary>What a client does next to a group of keys: accounts a to c, whose sum is 0 at any time; texts x to z, which are renamed; sets s and t, whose members move.</summary>
-/// <param name="Group">Its name. Even ones lie in one partition.</param>
-/// <param name="Commands">As <see cref="TransactionModel"/> knows them.</param>
-/// <param name="IsTransaction">They go between MULTI and EXEC.</param>
-/// <param name="Watched">Keys that are watched and read first; what they hold decides the commands.</param>
-/// <param name="Amount">That moves from the first watched key to the second.</param>
-internal sealed record TransactionPlan(string Group, string Commands, bool IsTransaction, string[] Watched, int Amount)
+/// <summary>How the commands of a <see cref="TransactionPlan"/> are sent.</summary>
+internal enum TransactionForm
 {
-    private const int AmountMax = 9, Members = 3;
-    private static readonly string[] Accounts = ["a", "b", "c"], Texts = ["x", "y", "z"], Sets = ["s", "t"];
+    Command,
+    Multi,
+    Script,
+}
+
+/// <summary>The kinds of groups. Each exists once with a hash tag and once without.</summary>
+internal enum GroupKind
+{
+    Accounts,
+    Texts,
+    Sets,
+    Lists,
+}
+
+/// <summary>One transaction or command on a group of keys. <see cref="TransactionDraws"/> chooses them.</summary>
+/// <param name="Group">The group's name: "u", its number, a dot and a generation. Even numbers have a hash tag.</param>
+/// <param name="Commands">In the notation of <see cref="TransactionModel"/>, where each key is one letter.</param>
+/// <param name="Form">How the commands are sent.</param>
+internal sealed record TransactionPlan(string Group, string Commands, TransactionForm Form)
+{
+    /// <summary>Runs the commands in its arguments, each of which is preceded by its number of words.</summary>
+    private const string Script = """
+        local replies, at = {}, 1
+        while at <= #ARGV do
+            local last = at + tonumber(ARGV[at])
+            replies[#replies + 1] = redis.call(unpack(ARGV, at + 1, last))
+            at = last + 1
+        end
+        return replies
+        """;
+
+    /// <summary>Keys that are watched and read first, because their values decide the commands.</summary>
+    public string[] Watched { get; init; } = [];
+
+    /// <summary>The amount that moves from the first watched key to the second.</summary>
+    public int Amount { get; init; }
+
+    /// <summary>Whether this is a SET outside a transaction, which does not read the key.</summary>
+    public bool IsBlindWrite => Form == TransactionForm.Command && Commands.StartsWith("SET ", StringComparison.Ordinal);
 
     /// <summary>Reads all keys of a group at once.</summary>
-    public static TransactionPlan Reading(string group) => new(
-        group,
-        (NumberOf(group) / 2) switch { 0 => "GET a;GET b;GET c", 1 => "GET x;GET y;GET z", _ => "SMEMBERS s;SMEMBERS t" },
-        IsTransaction: true, [], 0);
+    public static TransactionPlan Reading(string group) =>
+        new(group, string.Join(';', NamesOf(group).Select(name => ReadOf(group, name))), TransactionForm.Multi);
 
-    public static TransactionPlan Draw(SeededRandom random, long epoch, long id)
+    public static string ReadOf(string group, string name) => KindOf(group) switch
     {
-        int number = random.Below(TransactionWorkload.Groups), choice = random.Below(10);
-        string group = string.Create(CultureInfo.InvariantCulture, $"u{number}.{epoch}");
-        if (choice < 3)
-            return Reading(group);
-        string[] keys = number < 2 ? Accounts : number < 4 ? Texts : Sets;
-        int first = random.Below(keys.Length);
-        string from = keys[first], to = keys[(first + 1 + random.Below(keys.Length - 1)) % keys.Length];
-        int amount = 1 + random.Below(AmountMax);
-        string member = "m" + random.Below(Members).ToString(CultureInfo.InvariantCulture);
-        return (number / 2, choice) switch
-        {
-            (0, < 5) => new(group, "", true, [from, to], amount),
-            (0, 5) => One($"GET {from}"),
-            (0, _) => new(group, string.Create(CultureInfo.InvariantCulture, $"INCRBY {from} {-amount};INCRBY {to} {amount}"), true, [], 0),
-            (1, < 6) => new(group, string.Create(CultureInfo.InvariantCulture, $"SET {from} v{id}"), true, [], 0),
-            (1, _) => One($"RENAME {from} {to}"),
-            (_, < 6) => One($"SADD {from} {member}"),
-            _ => One($"SMOVE {from} {to} {member}"),
-        };
+        GroupKind.Sets => $"SMEMBERS {name}",
+        GroupKind.Lists => $"LRANGE {name} 0 -1",
+        _ => $"GET {name}",
+    };
 
-        TransactionPlan One(string command) => new(group, command, false, [], 0);
-    }
+    public static GroupKind KindOf(string group) => (GroupKind)(NumberOf(group) / 2);
 
-    /// <summary>The same once it is known what the watched keys hold.</summary>
+    public static string[] NamesOf(string group) => KindOf(group) switch
+    {
+        GroupKind.Accounts => ["a", "b", "c"],
+        GroupKind.Texts => ["x", "y", "z"],
+        GroupKind.Sets => ["s", "t"],
+        _ => ["p", "q"],
+    };
+
+    /// <summary>A key's name in the store.</summary>
+    public static string Key(string group, string name) => NumberOf(group) % 2 == 0 ? $"{{{group}}}{name}" : group + name;
+
+    public static IEnumerable<string> KeysOf(string group) => NamesOf(group).Select(name => Key(group, name));
+
+    /// <summary>Completes the plan with the values of the watched keys.</summary>
     public TransactionPlan With(string[] found)
     {
         long from = NumberIn(found[0]) - Amount, to = NumberIn(found[1]) + Amount;
-        return this with
-        {
-            Commands = string.Create(CultureInfo.InvariantCulture, $"EXPECT {Watched[0]} {found[0]};EXPECT {Watched[1]} {found[1]};SET {Watched[0]} {from};SET {Watched[1]} {to}"),
-        };
+        string writes = string.Create(CultureInfo.InvariantCulture, $"SET {Watched[0]} {from};SET {Watched[1]} {to}");
+        return this with { Commands = $"EXPECT {Watched[0]} {found[0]};EXPECT {Watched[1]} {found[1]};{writes}" };
     }
 
-    /// <summary>The commands as they are sent, with MULTI and EXEC around them.</summary>
+    /// <summary>The requests to send. The last one's reply is the result.</summary>
     public IReadOnlyList<string[]> Sent()
     {
-        IEnumerable<string[]> commands = Commands.Split(';').Select(static command => command.Split(' ')).Where(static words => words[0] != "EXPECT").Select(words =>
-            words[0] is "RENAME" or "SMOVE" ? [words[0], Key(Group, words[1]), Key(Group, words[2]), .. words[3..]] : (string[])[words[0], Key(Group, words[1]), .. words[2..]]);
-        return IsTransaction ? [["MULTI"], .. commands, ["EXEC"]] : [.. commands];
+        string[][] commands =
+        [
+            .. Commands.Split(';')
+                .Select(command => Array.ConvertAll(command.Split(' '), Expand))
+                .Where(static words => words[0] != "EXPECT"),
+        ];
+        if (Form != TransactionForm.Script)
+            return Form == TransactionForm.Multi ? [["MULTI"], .. commands, ["EXEC"]] : commands;
+        string[] arguments = [.. commands.SelectMany(static words => words.Prepend(CountOf(words)))];
+        string[] keys = [.. arguments.Intersect(KeysOf(Group))];
+        return [["EVAL", Script, CountOf(keys), .. keys, .. arguments]];
     }
 
-    /// <summary>Half of the groups have a hash tag: their units are all or nothing, whatever dies meanwhile.</summary>
-    public static bool IsInOnePartition(string group) => NumberOf(group) % 2 == 0;
+    private string Expand(string word) => word is [>= 'a' and <= 'z'] ? Key(Group, word) : word;
 
-    /// <summary>A key's name in the store.</summary>
-    public static string Key(string group, string name) => IsInOnePartition(group) ? $"{{{group}}}{name}" : group + name;
-
-    /// <summary>The keys of a group, as the store knows them.</summary>
-    public static IEnumerable<string> KeysOf(string group) => ((NumberOf(group) / 2) switch { 0 => Accounts, 1 => Texts, _ => Sets }).Select(name => Key(group, name));
+    private static string CountOf(string[] words) => words.Length.ToString(CultureInfo.InvariantCulture);
 
     private static int NumberOf(string group) => group[1] - '0';
 
-    private static long NumberIn(string found) => found == TransactionModel.Nil ? 0 : long.Parse(found, CultureInfo.InvariantCulture);
+    private static long NumberIn(string found) =>
+        found == TransactionModel.Nil ? 0 : long.Parse(found, CultureInfo.InvariantCulture);
 }

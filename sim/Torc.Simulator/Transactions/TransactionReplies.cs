@@ -12,16 +12,16 @@ internal static class TransactionReplies
 
     /// <summary>Completes a unit; false when it cannot have been answered so.</summary>
     /// <param name="unit">To complete.</param>
-    /// <param name="replies">Of all that was sent; null: there are none.</param>
+    /// <param name="form">How it was sent.</param>
+    /// <param name="last">The reply to its last request, or null if there is none.</param>
     /// <param name="nowMicros">When they came.</param>
-    public static bool TryComplete(Operation unit, RespValue[]? replies, long nowMicros)
+    public static bool TryComplete(Operation unit, TransactionForm form, RespValue? last, long nowMicros)
     {
-        if (replies is null)
+        if (last is null)
         {
             History.Complete(unit, OperationOutcome.Unknown, nowMicros);
             return true;
         }
-        RespValue last = replies[^1];
         string word = last.IsError ? last.Text.Split(' ')[0] : "";
         if (word is "TIMEOUT")
         {
@@ -34,7 +34,11 @@ internal static class TransactionReplies
             History.Complete(unit, OperationOutcome.Refused, nowMicros);
             return true;
         }
-        unit.Answer = replies.Length == 1 ? TextOf(last) : last.IsNull ? TransactionModel.Aborted : string.Join(';', last.Items.Select(TextOf));
+        Func<RespValue, string> textOf = TransactionPlan.KindOf(unit.Key) == GroupKind.Lists ? TextInOrderOf : TextOf;
+        if (form == TransactionForm.Command || last.IsError)
+            unit.Answer = textOf(last);
+        else
+            unit.Answer = last.IsNull ? TransactionModel.Aborted : string.Join(';', last.Items.Select(textOf));
         History.Complete(unit, OperationOutcome.Done, nowMicros);
         return !last.IsError || last.Text == NoSuchKey;
     }
@@ -46,4 +50,8 @@ internal static class TransactionReplies
         RespKind.Array => TransactionModel.Members(reply.Items.Select(static member => member.Text)) ?? TransactionModel.Nil,
         _ => reply.Text == NoSuchKey ? TransactionModel.NoSuchKey : reply.Text,
     };
+
+    private static string TextInOrderOf(RespValue reply) => reply is { Kind: RespKind.Array, Items.Count: > 0 }
+        ? string.Join(',', reply.Items.Select(static element => element.Text))
+        : TextOf(reply);
 }

@@ -5,8 +5,7 @@ namespace Torc.Simulator.Transactions;
 /// <summary>What clients do that send units of commands.</summary>
 public sealed record TransactionWorkload
 {
-    /// <summary>Kinds of groups (<see cref="TransactionPlan"/>), each once with a hash tag and once without.</summary>
-    internal const int Groups = 6;
+    private const int GroupNumbers = 8;
 
     /// <summary>On one group, when nothing delays them: more have too many orders to search them all.</summary>
     private const int UnitsMean = 30;
@@ -14,6 +13,12 @@ public sealed record TransactionWorkload
     private const long GroupLifeMicrosMax = 3_000_000;
 
     public static TransactionWorkload None { get; } = new() { Clients = 0 };
+
+    /// <summary>The numbers of the groups in use (<see cref="TransactionPlan"/>). Fewer mean more contention.</summary>
+    public IReadOnlyList<int> Groups { get; init; } = [.. Enumerable.Range(0, GroupNumbers)];
+
+    /// <summary>Whether clients also send SET outside transactions.</summary>
+    public bool HasBlindWrites { get; init; } = true;
 
     public int Clients { get; init; } = 4;
 
@@ -24,12 +29,13 @@ public sealed record TransactionWorkload
     public long PatienceMs { get; init; } = 6_000;
 
     /// <summary>Groups get new names after this long.</summary>
-    public long GroupLifeMicros => Math.Min(GroupLifeMicrosMax, UnitsMean * PauseMeanMicros * Groups / Math.Max(1, Clients));
+    public long GroupLifeMicros => Math.Min(GroupLifeMicrosMax, UnitsMean * PauseMeanMicros * Groups.Count / Math.Max(1, Clients));
 
     public static TransactionWorkload Draw(SeededRandom random) => new()
     {
         Clients = (int)random.Between(2, 6),
         PauseMeanMicros = random.Between(10_000, 100_000),
         PatienceMs = random.Between(1_000, 12_000),
+        Groups = [.. Enumerable.Range(0, 1 << random.Below(5)).Select(_ => random.Below(GroupNumbers)).Distinct()],
     };
 }

@@ -5,10 +5,9 @@ namespace Torc.Tests.Simulator.Transactions;
 
 public sealed class TransactionCheckerTests
 {
-    private const string Group = "u1.0", Tagged = "u0.0", Read = "GET a;GET b;GET c";
+    private const string Group = "u1.0", Read = "GET a;GET b;GET c";
 
     private readonly History _history = new(3, 0);
-    private string _group = Group;
 
     [Fact]
     public void Whole_units_have_an_order()
@@ -19,7 +18,7 @@ public sealed class TransactionCheckerTests
         Done(31, 32, "EXPECT a -3;EXPECT c -;SET a -4;SET c 1", TransactionModel.Aborted);
         Done(40, 50, Read, "-4;3;1");
 
-        Judge(mayHaveLostNode: false).Violations.ShouldBeEmpty();
+        Judge().ShouldBeEmpty();
     }
 
     [Fact]
@@ -28,7 +27,7 @@ public sealed class TransactionCheckerTests
         Done(0, 10, "INCRBY a -3;INCRBY b 3", "-3;3");
         Done(20, 30, Read, "-3;-;-");
 
-        Judge(mayHaveLostNode: true).Violations.ShouldHaveSingleItem().Key.ShouldBe(Group);
+        Judge().ShouldHaveSingleItem().Key.ShouldBe(Group);
     }
 
     [Fact]
@@ -37,71 +36,53 @@ public sealed class TransactionCheckerTests
         Done(0, 10, "INCRBY a -3;INCRBY b 3", "-3;3");
         Done(20, 30, "EXPECT a -;EXPECT b -;SET a -1;SET b 1", "OK;OK");
 
-        Judge(mayHaveLostNode: true).Violations.ShouldHaveSingleItem();
+        Judge().ShouldHaveSingleItem();
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_unit_without_an_answer_may_be_made_in_part_only_where_a_node_may_have_died(bool mayHaveLostNode)
+    [InlineData("-1;1;-", 0)]
+    [InlineData("-4;4;-", 0)]
+    [InlineData("-4;1;-", 1)]
+    public void A_transaction_without_a_reply_is_applied_entirely_or_not_at_all(string seen, int violations)
     {
         Done(0, 5, "INCRBY a -1;INCRBY b 1", "-1;1");
         Add(10, "INCRBY a -3;INCRBY b 3");
-        Done(20, 30, Read, "-4;1;-");
+        Done(20, 30, Read, seen);
 
-        TransactionChecker checker = Judge(mayHaveLostNode).Checker;
-
-        checker.MadeInPart.ShouldBe(mayHaveLostNode ? 1 : 0);
-        Judge(mayHaveLostNode).Violations.Count.ShouldBe(mayHaveLostNode ? 0 : 1);
+        Judge().Length.ShouldBe(violations);
     }
 
     [Fact]
-    public void A_unit_in_one_partition_is_never_made_in_part()
-    {
-        _group = Tagged;
-        Add(10, "INCRBY a -3;INCRBY b 3");
-        Done(20, 30, Read, "-3;-;-");
-
-        Judge(mayHaveLostNode: true).Violations.ShouldHaveSingleItem().Key.ShouldBe(Tagged);
-    }
-
-    [Fact]
-    public void The_second_part_is_there_before_the_answer()
+    public void Half_of_a_running_transaction_must_not_be_visible()
     {
         Done(0, 40, "INCRBY a -3;INCRBY b 3", "-3;3");
         Done(10, 20, Read, "-3;-;-");
         Done(50, 60, Read, "-3;3;-");
 
-        (TransactionChecker checker, IReadOnlyList<Violation> violations) = Judge(mayHaveLostNode: true);
-
-        violations.ShouldBeEmpty();
-        checker.SeenInPart.ShouldBe(1);
+        Judge().ShouldHaveSingleItem();
     }
 
-    /// <summary>The second part would undo what another unit was told.</summary>
-    [Fact]
-    public void No_part_is_written_over_what_was_not_read()
+    [Theory]
+    [InlineData("e1;-", 0)]
+    [InlineData("-;e1", 0)]
+    [InlineData("e1;e1", 1)]
+    [InlineData("-;-", 1)]
+    public void A_moved_element_is_in_exactly_one_list(string seen, int violations)
     {
-        Add(0, "INCRBY a -3;INCRBY b 3");
-        Done(10, 20, Read, "-3;-;-");
-        Done(30, 40, "INCRBY b 5;INCRBY c -5", "5;-5");
-        Done(50, 60, Read, "-3;3;-5");
+        Done(0, 5, "LPUSH p e1", "1");
+        Add(10, "RPOPLPUSH p q");
+        Done(20, 30, "LRANGE p 0 -1;LRANGE q 0 -1", seen);
 
-        Judge(mayHaveLostNode: true).Violations.ShouldHaveSingleItem();
+        Judge().Length.ShouldBe(violations);
     }
 
-    private (TransactionChecker Checker, IReadOnlyList<Violation> Violations) Judge(bool mayHaveLostNode)
-    {
-        var checker = new TransactionChecker(static (_, _) => long.MaxValue, (_, _) => mayHaveLostNode);
-        Violation[] violations = [.. checker.Check(_history)];
-        return (checker, violations);
-    }
+    private Violation[] Judge() => [.. new TransactionChecker(static (_, _) => long.MaxValue).Check(_history)];
 
     private Operation Add(long fromMicros, string commands) => _history.Invoke(new Operation
     {
         Id = _history.NextId,
         Observer = (int)_history.NextId,
-        Key = _group,
+        Key = Group,
         Kind = OperationKind.Unit,
         Value = commands,
         InvokedMicros = fromMicros,
