@@ -19,7 +19,7 @@ internal sealed class BatchCommit
     private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 4;
 
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
-    private const int ConflictWaitMs = 60;
+    private const int ConflictWaitMs = 15;
 
     /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
     private const int ResendMs = 1_000, ResolveMsMax = 60_000;
