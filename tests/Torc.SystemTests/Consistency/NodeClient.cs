@@ -30,19 +30,37 @@ internal abstract class NodeClient
 
     internal void Start() => _thread.Start();
 
+    /// <summary>Does not wait, so that many clients can finish their last commands at the same time.</summary>
+    internal void RequestStop() => _stop = true;
+
     internal void Stop()
     {
-        _stop = true;
+        RequestStop();
         _thread.Join();
     }
 
     /// <summary>kill -9 of a node, of which its clients know, and a restart. Returns when every copy of the node counts again.</summary>
     internal static void KillAndRestart(TorcNode node, IEnumerable<NodeClient> clients)
     {
+        Kill(node, clients);
+        node.Restart();
+    }
+
+    /// <summary>kill -9 of a node, after telling its clients to expect a lost connection.</summary>
+    internal static void Kill(TorcNode node, IEnumerable<NodeClient> clients)
+    {
         foreach (NodeClient client in clients.Where(client => client.Node == node))
             client._kills++;
         node.Kill();
-        node.Restart();
+    }
+
+    /// <summary>Kills all nodes at once, and restarts them.</summary>
+    internal static void KillAndRestart(TorcCluster cluster, IEnumerable<NodeClient> clients)
+    {
+        foreach (NodeClient client in clients)
+            client._kills++;
+        cluster.KillAll();
+        cluster.StartAll();
     }
 
     /// <summary>Sends some commands and reads all their replies.</summary>

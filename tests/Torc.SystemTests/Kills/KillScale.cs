@@ -1,9 +1,13 @@
 namespace Torc.SystemTests.Kills;
 
 /// <summary>How much the tests that kill nodes do: little in CI, all of it with <c>TORC_KILL_TEST=full</c>.</summary>
-internal sealed record KillScale(int Writes, int SingleKills, int KillsOfAll, int KillsOfCounters, int KillsOfWatched)
+internal sealed record KillScale(
+    int Writes, int SingleKills, int KillsOfAll, int KillsOfCounters, int KillsOfWatched,
+    int Transactions, int TransactionRounds)
 {
-    internal static KillScale Chosen { get; } = Environment.GetEnvironmentVariable("TORC_KILL_TEST") == "full"
-        ? new KillScale(1_000_000, 100, 50, 40, 200)
-        : new KillScale(100_000, 10, 5, 3, 4);
+    internal static bool IsFull => Environment.GetEnvironmentVariable("TORC_KILL_TEST") == "full";
+
+    internal static KillScale Chosen { get; } = IsFull
+        ? new KillScale(1_000_000, 100, 50, 40, 200, Transactions: 100_000, TransactionRounds: 50)
+        : new KillScale(100_000, 10, 5, 3, 4, Transactions: 1_000, TransactionRounds: 4);
 }
