@@ -54,6 +54,9 @@ internal sealed class KeyClaims(Shard shard)
 
     private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
 
+    public bool HasGroup(ulong gateKey) =>
+        HasOlder(gateKey, new Version(ulong.MaxValue, 0), Claimants.Group, Claimants.Group);
+
     public bool IsClaimed(ulong gateKey) => _byKey.ContainsKey(gateKey);
 
     /// <summary>Whether the key has a claim that is older than the priority.</summary>

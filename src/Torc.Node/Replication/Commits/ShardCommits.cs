@@ -45,11 +45,6 @@ internal sealed class ShardCommits(Shard shard)
         commit.Begin();
     }
 
-    /// <summary>Whether batches are queuing for a command's key, so that it should run in a batch too.</summary>
-    public bool IsContended(Request request) =>
-        !Claims.IsEmpty && request.Kind == CommandKind.ReadModifyWrite && !shard.Coalescing.HasLane(request.GateKey)
-        && Claims.HasOlder(request.GateKey, new Version(ulong.MaxValue, 0), Claimants.Group, Claimants.Group);
-
     public bool Coordinates(BatchId batch) => _commits.ContainsKey(batch);
 
     public void Remove(BatchCommit commit) => _commits.Remove(commit.Id);

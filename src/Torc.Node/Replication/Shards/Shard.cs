@@ -422,7 +422,7 @@ public sealed class Shard
 
     private void CoalesceOrRoute(Request request)
     {
-        if (request.IsCrowded || Commits.IsContended(request))
+        if (request.IsCrowded || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
             Coalescing.OnHot(request, Heat.Changes);
         if ((Coalescing.IsEmpty && !request.IsAhead) || !Coalescing.TryTake(request))
             Route(request);

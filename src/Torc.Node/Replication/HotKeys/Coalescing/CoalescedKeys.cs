@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Detection;
 using Torc.Node.Replication.Shards;
@@ -29,12 +30,14 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
 {
     private const uint LanesMax = 1_024;
     private const int SharedOneIn = 16;
+    private const int BurstMin = 12;
 
     private readonly Dictionary<ulong, CoalescedKey> _byId = [];
     private readonly List<CoalescedKey> _all = [];
     private readonly Stack<CoalescedKey> _free = new();
     private readonly Queue<CoalescedKey> _due = new();
     private CoalescingCounts _coalesced;
+    private (ulong Turn, ulong GateKey, int Count) _burst;
 
     /// <summary>
     /// By a part of its id: a key whose lane is open. Sessions read it from their threads, and it may be wrong by the
@@ -57,6 +60,19 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     public bool HasLane(ulong id) => Volatile.Read(ref _lanes[id % LanesMax]) == id;
 
     public void CountCoalesced(int reads, int writes = 0, int increments = 0) => _coalesced += new CoalescingCounts(0, reads, writes, increments);
+
+    /// <summary>
+    /// Whether a read-modify-write should make its key hot without waiting for the sampler: it is part of a burst on
+    /// the key, or batches are already queuing there. Half of the lanes are left for the sampler's keys.
+    /// </summary>
+    public bool NeedsBatches(Request request)
+    {
+        bool continues = _burst.Turn == shard.Turn && _burst.GateKey == request.GateKey;
+        _burst = (shard.Turn, request.GateKey, continues ? _burst.Count + 1 : 1);
+        bool isBusy = _burst.Count == BurstMin || (!continues && shard.Commits.Claims.HasGroup(request.GateKey));
+        return isBusy && (_all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.GateKey))
+            && !CoalescedWrites.MayMerge(request) && CommandSeries.MayRun(shard, request);
+    }
 
     /// <summary>A request for a hot key is about to run.</summary>
     public void OnHot(Request request, Heat heat)

@@ -142,7 +142,7 @@ internal sealed class InDoubtRequests(Shard shard)
 
     /// <summary>Whether this run of this node issued the request, and knows that no attempt can still run.</summary>
     public bool IsSettledHere(ulong gateKey, RequestId id) =>
-        id.Node == shard.View.Self && !IsFromStoppedNode(id)
+        id.Node == shard.View.Self && !IsFromStoppedNode(id) && shard.Gate.HolderOf(gateKey)?.Request.RequestId != id
         && !(_byKey.TryGetValue(gateKey, out OfKey? open)
             && ((open.UnderWay.Count > 0 && id.Number >= open.UnderWay[0]) || open.Repeated.Contains(id.Number)));
 
