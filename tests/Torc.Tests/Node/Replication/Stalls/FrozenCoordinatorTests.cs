@@ -106,12 +106,15 @@ public sealed class FrozenCoordinatorTests
         First.Call("GET", "k").ShouldBe("$4 mine");
     }
 
-    [Fact]
-    public void A_forwarded_read_moves_to_another_replica()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_forwarded_read_moves_to_another_replica(int frozen)
     {
         First.Call("SET", "k", "v").ShouldBe("+OK");
-        Freeze();
-        _nodes[3].Call("GET", "k").ShouldBe("");
+        _cluster.Paused = _nodes[frozen].Index;
+        _nodes[3].Send("GET", "k");
         Await(_nodes[3]).ShouldBe("$1 v");
         _nodes[3].Call("SET", "k", "w").ShouldBe("+OK");
     }
