@@ -29,6 +29,12 @@ public sealed record NodeOptions
     /// <summary>A change on top of this node's last write of a key sends what differs, when the row has so many bytes.</summary>
     public int EditedRowBytesMin { get; init; } = 512;
 
+    /// <summary>
+    /// The most bytes of key and row that a one-round command sends; 0 turns such commands off. Longer rows are cheaper
+    /// at their usual coordinator, which sends only the difference.
+    /// </summary>
+    public int OneRoundBytesMax { get; init; } = 2_048;
+
     /// <summary>A large row of so many bytes is stored in parts; one of half a record always is.</summary>
     public int ChunkedRowBytesMin { get; init; } = 4 << 20;
 

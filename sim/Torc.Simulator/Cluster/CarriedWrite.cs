@@ -16,6 +16,7 @@ internal readonly record struct CarriedWrite(ulong Operation, Version Version)
         {
             PeerMessageKind.Write => WriteMessage.TryRead(message.Body, out write),
             PeerMessageKind.Follow => WriteMessage.TryRead(FollowMessage.WriteBodyOf(message.Body), out write),
+            PeerMessageKind.Proposal => WriteMessage.TryRead(ProposalMessage.WriteBodyOf(message.Body), out write),
             PeerMessageKind.Edit => EditMessage.TryRead(message.Body, out edit),
             PeerMessageKind.Relay => RelayMessage.TryRead(message.Body, out RelayMessage relay) && WriteMessage.TryRead(relay.WriteBody, out write),
             PeerMessageKind.PassedWrite => PassedWriteMessage.TryRead(message.Body, out PassedWriteMessage passed) && WriteMessage.TryRead(passed.WriteBody, out write),

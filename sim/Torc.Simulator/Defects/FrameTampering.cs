@@ -99,8 +99,12 @@ internal abstract class FrameTampering
     }
 
     /// <summary>What is written by a message that may name the write before it, too.</summary>
-    protected static ReadOnlySpan<byte> WriteBodyOf(in PeerMessage message) =>
-        message.Kind == PeerMessageKind.Follow ? FollowMessage.WriteBodyOf(message.Body) : message.Body;
+    protected static ReadOnlySpan<byte> WriteBodyOf(in PeerMessage message) => message.Kind switch
+    {
+        PeerMessageKind.Follow => FollowMessage.WriteBodyOf(message.Body),
+        PeerMessageKind.Proposal => ProposalMessage.WriteBodyOf(message.Body),
+        _ => message.Body,
+    };
 
     /// <summary>The same message for a row that one write made, with another value, and naming other changes.</summary>
     protected static void WriteWhole(ByteWriter to, in PeerMessage message, in WriteMessage write, ReadOnlySpan<byte> value, ReadOnlySpan<byte> changes)

@@ -256,6 +256,7 @@ public sealed record RunSettings
         TombstoneAgeMs = random.Chance(0.15) ? 3_600_000 : random.Between(100, 10_000),
         WatermarkTimeoutMs = (int)random.Between(8_000, 30_000),
         EditedRowBytesMin = (int)random.Between(32, 1 << 10),
+        OneRoundBytesMax = (int)Math.Max(0, random.Fork("one round").Between(-500, 3_000)),
     };
 
     private static StorageOptions DrawStorage(SeededRandom random) => new()

@@ -20,7 +20,7 @@ public class FrozenNumbersTests
             "7 ProbeAnswer", "8 ProbeRequest", "9 NewerMap", "10 Consensus", "11 JoinRequest", "12 JoinAnswer", "13 Map", "14 MapQuestion", "15 Load", "16 Write",
             "17 WriteReply", "18 Read", "19 ReadReply", "20 Scan",
             "21 ScanReply", "22 Forward", "23 ForwardReply", "24 List", "25 ListReply", "26 Hint", "27 HintReply", "28 Relay", "29 PassedWrite", "30 Promise", "31 Follow", "32 NamedForward", "33 Edit", "34 ChangeSet", "35 RowWanted",
-            "38 Ping", "39 Pong",
+            "36 Proposal", "37 ProposalRefusal", "38 Ping", "39 Pong",
             "40 TreeRoots", "41 TreeRootsReply", "42 TreeNodes", "43 TreeNodesReply", "44 Floor", "45 FloorReply", "48 Interest", "49 InterestHeard", "50 Publication",
             "51 Prepare", "52 Vote", "53 Resolve", "54 Resolved", "55 Ballot", "56 BallotReply", "57 Claim", "58 Fetch",
             "59 FetchReply", "60 Wake",

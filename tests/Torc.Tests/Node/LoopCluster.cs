@@ -71,6 +71,9 @@ internal sealed class LoopCluster
     /// <summary>From all nodes to all others.</summary>
     public long BytesSent { get; private set; }
 
+    /// <summary>Options for tests that stage the messages of an update at the key's usual coordinator.</summary>
+    public static NodeOptions TwoRounds { get; } = new() { OneRoundBytesMax = 0 };
+
     public string Host { get; }
     public int Copies { get; }
     public CommandTable Commands { get; }

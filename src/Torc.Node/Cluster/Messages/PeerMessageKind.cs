@@ -44,6 +44,8 @@ public enum PeerMessageKind : byte
 
     /// <summary>A copy cannot follow the edits of a row in parts, and asks for a write of it. The body is that of a read.</summary>
     RowWanted = 35,
+    Proposal = 36,
+    ProposalRefusal = 37,
 
     Ping = 38,
     Pong = 39,

@@ -1,3 +1,4 @@
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Shards;
 
@@ -15,6 +16,7 @@ internal sealed class OperationPool(Shard shard)
     private readonly Stack<WriteOperation> _writes = new();
     private readonly Stack<LocalUpdateOperation> _localUpdates = new();
     private readonly Stack<ReadModifyWriteOperation> _readModifyWrites = new();
+    private readonly Stack<OneRoundOperation> _oneRounds = new();
     private readonly Stack<LockOperation> _locks = new();
 
     public ReadOperation TakeRead() => _reads.TryPop(out ReadOperation? free) ? free : new ReadOperation(shard);
@@ -24,6 +26,9 @@ internal sealed class OperationPool(Shard shard)
     public LocalUpdateOperation TakeLocalUpdate() => _localUpdates.TryPop(out LocalUpdateOperation? free) ? free : new LocalUpdateOperation(shard);
 
     public ReadModifyWriteOperation TakeReadModifyWrite() => _readModifyWrites.TryPop(out ReadModifyWriteOperation? free) ? free : new ReadModifyWriteOperation(shard);
+
+    public OneRoundOperation TakeOneRound() =>
+        _oneRounds.TryPop(out OneRoundOperation? free) ? free : new OneRoundOperation(shard);
 
     public LockOperation TakeLock() => _locks.TryPop(out LockOperation? free) ? free : new LockOperation(shard);
 
@@ -40,6 +45,9 @@ internal sealed class OperationPool(Shard shard)
                 break;
             case WriteOperation write when _writes.Count < FreeMax:
                 _writes.Push(write);
+                break;
+            case OneRoundOperation oneRound when _oneRounds.Count < FreeMax:
+                _oneRounds.Push(oneRound);
                 break;
             case LocalUpdateOperation modify when _localUpdates.Count < FreeMax:
                 _localUpdates.Push(modify);

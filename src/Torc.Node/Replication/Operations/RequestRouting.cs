@@ -3,6 +3,7 @@ using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.LegacyCommits;
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
@@ -66,8 +67,15 @@ internal sealed class RequestRouting(Shard shard)
     /// rewriting the entire row would keep only one of them.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
-        map.Level >= ClusterLevel.ExactChanges && !request.IsLocal && request.Owner is null && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
+        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request) && request.Owner is null && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
         && request.Policy != KeyspacePolicy.Siblings;
+
+    /// <summary>
+    /// Whether the request's level rules out promises. One-round commands bypass the usual coordinator's queue, so only
+    /// promises order other updates with them. Such a cluster has one data center, so a local quorum is a majority.
+    /// </summary>
+    private static bool StaysInDataCenter(ClusterMap map, Request request) =>
+        request.IsLocal && !(request.Kind == CommandKind.ReadModifyWrite && OneRoundCommands.AreEnabled(map));
 
     /// <summary>Runs, forwards or refuses a request.</summary>
     /// <param name="request">A local or forwarded request.</param>

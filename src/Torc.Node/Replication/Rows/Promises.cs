@@ -117,6 +117,21 @@ internal sealed class Promises : IResumable
     /// </summary>
     public Version MinUpdateVersion(in RecordKey key) => Version.Max(Of(key) is { IsNone: false } promised ? promised : _expired.OfKey(GateOf(key)), _expired.Of(key.Partition));
 
+    /// <summary>An upper bound on the key's promises that are no longer tracked individually.</summary>
+    public Version ExpiredBound(in RecordKey key) =>
+        Version.Max(_expired.OfKey(GateOf(key)), _expired.Of(key.Partition));
+
+    /// <summary>Whether a version could be promised without preempting a promise above the given base.</summary>
+    public bool IsFree(in RecordKey key, Version basis, Version version) =>
+        Of(key) <= basis && ExpiredBound(key) <= version;
+
+    /// <summary>Takes back a promise that replaced no other, and under which nothing was or will be written.</summary>
+    public void Withdraw(ulong gate, Version stamp)
+    {
+        if ((_recent.TryGetValue(gate, out Version promised) ? promised : _older.GetValueOrDefault(gate)) == stamp)
+            Forget(gate);
+    }
+
     /// <summary>An upper bound on every promise that this replica has given or inherited for the partition.</summary>
     public Version Highest(ushort partition) => Version.Max(_newest, _expired.Of(partition));
 

@@ -7,6 +7,7 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.LegacyCommits;
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -52,6 +53,7 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Write => TryWrite(from, message, finished),
             PeerMessageKind.Relay => TryRelay(from, message),
             PeerMessageKind.Follow => TryFollow(from, message, finished),
+            PeerMessageKind.Proposal => ProposalAcceptor.TryHandle(shard, from, message),
             PeerMessageKind.Edit => TryEdit(from, message, finished),
             PeerMessageKind.Promise => TryPromise(from, message, finished),
             PeerMessageKind.ChangeSet => _batchRequests.TryHandle(from, message, finished),
@@ -128,10 +130,12 @@ internal sealed class ReplicaRequests(Shard shard)
             PeerMessageKind.Write => WriteMessage.TryReadKey(message.Body, out keyspace, out name),
             PeerMessageKind.Read => ReadMessage.TryReadKey(message.Body, out keyspace, out name),
             PeerMessageKind.Follow => WriteMessage.TryReadKey(FollowMessage.WriteBodyOf(message.Body), out keyspace, out name),
+            PeerMessageKind.Proposal =>
+                WriteMessage.TryReadKey(ProposalMessage.WriteBodyOf(message.Body), out keyspace, out name),
             PeerMessageKind.Edit => WriteMessage.TryReadKey(EditMessage.WriteBodyOf(message.Body), out keyspace, out name),
             _ => false,
         };
-        use = message.Kind is PeerMessageKind.Write or PeerMessageKind.Follow or PeerMessageKind.Edit ? RecordUse.Change : RecordUse.Read;
+        use = known && message.Kind != PeerMessageKind.Read ? RecordUse.Change : RecordUse.Read;
         key = known ? new RecordKey(keyspace, message.Partition, name) : default;
         return known;
     }
@@ -151,7 +155,10 @@ internal sealed class ReplicaRequests(Shard shard)
             AnswerWrite(from, message, write.Operation, new ApplyResult(ApplyOutcome.Promised, false, promised, false, null));
             return true;
         }
-        AnswerApplied(from, message, write.Operation, shard.ApplyReplicated(key, write.Delta, finished));
+        OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
+        ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
+        proposer?.OnPeerWrite(write.Delta, applied);
+        AnswerApplied(from, message, write.Operation, applied);
         return true;
     }
 
@@ -343,6 +350,8 @@ internal sealed class ReplicaRequests(Shard shard)
         shard.Clock.Observe(promise.Stamp);
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         if (!Batches.IsEmpty && Batches.BlocksPromise(Promises.GateOf(key), promise.Change) && TryDefer(from, message, key))
+            return true;
+        if (shard.OneRound.ProposerOf(key)?.TryDeferPromise(from, message) == true)
             return true;
         if (TryWaitForChunks(from, message, key))
             return true;

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
@@ -15,6 +16,7 @@ internal sealed class OperationTable(int operationsMax)
     private readonly Stack<int> _free = new();
     private readonly List<Operation> _walk = [];
     private readonly List<ulong> _prefetched = [];
+    private readonly Dictionary<ulong, int> _forwardsByKey = [];
     private Operation?[] _operations = new Operation?[64];
     private uint[] _generations = new uint[64];
     private int _used;
@@ -45,6 +47,19 @@ internal sealed class OperationTable(int operationsMax)
         operation.IsRegistered = true;
         operation.Number = ++_added;
         Count++;
+        if (operation is ForwardOperation forward)
+            CountForward(forward.Line.GateKey, 1);
+    }
+
+    /// <summary>Whether a request on the key is at another coordinator, or waits to be sent to one.</summary>
+    public bool HasForwardOn(ulong gateKey) => _forwardsByKey.Count > 0 && _forwardsByKey.ContainsKey(gateKey);
+
+    private void CountForward(ulong gateKey, int change)
+    {
+        ref int count = ref CollectionsMarshal.GetValueRefOrAddDefault(_forwardsByKey, gateKey, out _);
+        count += change;
+        if (count == 0)
+            _forwardsByKey.Remove(gateKey);
     }
 
     /// <summary>
@@ -155,6 +170,8 @@ internal sealed class OperationTable(int operationsMax)
         _generations[slot]++;
         _free.Push(slot);
         Count--;
+        if (operation is ForwardOperation forward)
+            CountForward(forward.Line.GateKey, -1);
     }
 
     /// <summary>Time passed: those that are late end, the others may do something about it.</summary>

@@ -24,6 +24,9 @@ internal sealed class PeerReplies(Shard shard)
                 writing?.OnWriteReply(from, write);
                 shard.Pool.Return(writing);
                 break;
+            case PeerMessageKind.ProposalRefusal when ProposalRefusal.TryRead(message.Body, out ProposalRefusal reply):
+                shard.OneRound.OnRefusal(from, message.Partition, reply);
+                break;
             case PeerMessageKind.HintReply when HintReply.TryRead(message.Body, out HintReply hint):
                 OnHintReply(from, hint);
                 break;

@@ -66,6 +66,7 @@ using Torc.Node.Replication.HotKeys.Detection;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
 using Torc.Node.Replication.Operations.Stalls;
 using Torc.Node.Replication.Repair;
@@ -140,6 +141,7 @@ public sealed class Shard
         LockLocations = new LockLocations(this);
         Contacts = new PeerContacts(this);
         InDoubt = new InDoubtRequests(this);
+        OneRound = new OneRoundCommands(this);
         Hints = new HintStore(this);
         Fallbacks = new Fallbacks(this);
         HintReplay = new HintReplay(this);
@@ -172,6 +174,8 @@ public sealed class Shard
     public int RecordBytesMax { get; }
 
     internal bool IsPersistent => _storage.Mode == StorageMode.Log;
+
+    internal bool SyncsBeforeReplies => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
 
     public NodeOptions Options => Node.Options;
 
@@ -327,6 +331,8 @@ public sealed class Shard
 
     internal InDoubtRequests InDoubt { get; }
 
+    internal OneRoundCommands OneRound { get; }
+
     internal RemoteWrites RemoteWrites { get; } = new();
 
     internal LaggingReplicas LaggingReplicas { get; } = new();
@@ -425,6 +431,13 @@ public sealed class Shard
         if (request.IsCrowded || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
             Coalescing.OnHot(request, Heat.Changes);
         if ((Coalescing.IsEmpty && !request.IsAhead) || !Coalescing.TryTake(request))
+            RouteNew(request);
+    }
+
+    /// <summary>Runs a client's request as a one-round command if it qualifies, and otherwise routes it.</summary>
+    internal void RouteNew(Request request)
+    {
+        if (!OneRound.TryTake(request))
             Route(request);
     }
 

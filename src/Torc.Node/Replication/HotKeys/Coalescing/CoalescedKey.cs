@@ -80,7 +80,7 @@ internal sealed class CoalescedKey
         else if (request.Kind == CommandKind.Read)
             Read(request);
         else
-            Shard.Route(request);
+            Shard.RouteNew(request);
     }
 
     /// <summary>Runs a read that nothing is in front of.</summary>
@@ -93,7 +93,8 @@ internal sealed class CoalescedKey
 
     /// <summary>All requests on the key that the shard has not answered, but those that wait in the lane.</summary>
     public IEnumerable<Request> RequestsInProgress() => Shard.Operations.RequestsOn(Id)
-        .Concat(All.Deferred.Where(request => request.GateKey == Id))
+        .Concat(Shard.OneRound.RunningOn(Id)?.Followers ?? [])
+            .Concat(All.Deferred.Where(request => request.GateKey == Id))
         .Concat(_reads.SelectMany(static reads => reads?.Waiting ?? []));
 
     public void Wake() => All.Wake(this);

@@ -106,6 +106,7 @@ internal sealed class InDoubtRequests(Shard shard)
     {
         if (!request.RequestId.IsNone)
             return;
+        Start();
         request.RequestId = NextId();
         request.Attempt.InProgressNumber = request.RequestId.Number;
         ref OfKey? changes = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);

@@ -1,5 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Replication;
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 
@@ -30,6 +32,10 @@ internal static class LastWriter
     {
         Shard shard = operation.Shard;
         if (!row.IsWhole || LocalRows.IsUnstampedDelete(row) || operation.Map.DataCentreCount > 1 || operation.Map.IsPending(operation.Request.Partition))
+            return false;
+        // Acknowledged by this replica alone, the write could lose to a one-round command on the other two.
+        bool isAcknowledgedAlone = operation.Request.WriteLevel is ConsistencyLevel.One or ConsistencyLevel.LocalOne;
+        if (isAcknowledgedAlone && row.Large is null && OneRoundCommands.AreEnabled(operation.Map))
             return false;
         ulong steps = row.MaxVersion.ActorValue - shard.Clock.Actor.Value;
         long ageMs = shard.Now.WallMs - row.MaxVersion.WallMs;

@@ -28,6 +28,9 @@ internal static class PeerMessages
         WriteMessage.WriteBody(body, 14, 0, "key"u8, version, row.Written);
         RelayMessage.Write(buffer, Partition, [4, 5], body.Written);
         PassedWriteMessage.Write(buffer, Partition, 3, body.Written);
+        ProposalMessage.WriteTo(buffer, Partition, 17, 0, "key"u8, view, new ProposalBase(new Version(5, 1), true, 3));
+        WriteMessage.TryRead(body.Written, out WriteMessage refused).ShouldBeTrue();
+        ProposalRefusal.Write(buffer, Partition, refused);
         new WriteReply(2, WriteStatus.Superseded, Complete: true, version).Write(buffer, Partition);
         ReadMessage.Write(buffer, Partition, 3, 15, wantsData: true, "key"u8);
         ReadReply.Write(buffer, Partition, 4, complete: true, withData: true, view);
@@ -78,6 +81,8 @@ internal static class PeerMessages
     {
         PeerMessageKind.Write => WriteMessage.TryRead(message.Body, out _),
         PeerMessageKind.WriteReply => WriteReply.TryRead(message.Body, out _),
+        PeerMessageKind.Proposal => ProposalMessage.TryRead(message.Body, out _),
+        PeerMessageKind.ProposalRefusal => ProposalRefusal.TryRead(message.Body, out _),
         PeerMessageKind.Relay => RelayMessage.TryRead(message.Body, out _),
         PeerMessageKind.PassedWrite => PassedWriteMessage.TryRead(message.Body, out _),
         PeerMessageKind.Hint => HintMessage.TryRead(message.Body, out _),

@@ -9,7 +9,12 @@ namespace Torc.Tests.Node.Replication.Operations;
 public sealed class BatchedUpdateTests
 {
     private const int PerNode = 150;
-    private readonly LoopCluster _cluster = new(3, storage: new StorageOptions { SegmentBytes = 1 << 20, Mode = StorageMode.Memory, LargeRows = new LargeCollections(rowBytesMin: 1_000) });
+    private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds, storage: new StorageOptions
+    {
+        SegmentBytes = 1 << 20,
+        Mode = StorageMode.Memory,
+        LargeRows = new LargeCollections(rowBytesMin: 1_000),
+    });
 
     /// <summary>Each by itself would take a round trip. Its answer shows its place in the one order that there is.</summary>
     [Theory]
@@ -59,7 +64,8 @@ public sealed class BatchedUpdateTests
     [Fact]
     public void Are_not_forgotten_when_the_first_one_has_nothing_to_do_after_all()
     {
-        var cluster = new LoopCluster(3, partitions: 1, shards: 1, storage: new StorageOptions { SegmentBytes = 1 << 14 });
+        var storage = new StorageOptions { SegmentBytes = 1 << 14 };
+        var cluster = new LoopCluster(3, partitions: 1, shards: 1, options: LoopCluster.TwoRounds, storage: storage);
         int here = cluster[0].ReplicasOf("k")[0];
         cluster[here].Call("SET", "k", "5", "PX", "50").ShouldBe("+OK");
         cluster.Run();

@@ -5,7 +5,7 @@ namespace Torc.Tests.Node.Replication.Operations;
 /// <summary>Changes that depend on the old value, among writes and coordinators that know nothing of each other.</summary>
 public sealed class ReadModifyWriteTests
 {
-    private readonly LoopCluster _cluster = new(3);
+    private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
     /// <summary>Node 0 coordinates the key's changes while it is there.</summary>

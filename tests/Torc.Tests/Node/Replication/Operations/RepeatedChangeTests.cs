@@ -10,7 +10,7 @@ namespace Torc.Tests.Node.Replication.Operations;
 /// <summary>Changes that several nodes run, or that a client sends again.</summary>
 public sealed class RepeatedChangeTests
 {
-    private readonly LoopCluster _cluster = new(3);
+    private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
     /// <summary>Node 0 coordinates the key's changes while it is there.</summary>
@@ -52,7 +52,8 @@ public sealed class RepeatedChangeTests
     [InlineData(3)]
     public void A_late_run_finds_a_change_made_that_a_plain_write_replaced_on_one_copy_only(int turns)
     {
-        var cluster = new LoopCluster(3, options: new NodeOptions { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
+        var cluster = new LoopCluster(
+            3, options: LoopCluster.TwoRounds with { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
         cluster[0].Call("SET", _key, "old").ShouldBe("+OK");
         cluster.Cut(1, 0);
         cluster.Cut(0, 1);
@@ -94,7 +95,8 @@ public sealed class RepeatedChangeTests
     [Fact]
     public void A_late_run_does_not_make_again_what_was_flushed()
     {
-        var cluster = new LoopCluster(3, options: new NodeOptions { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
+        var cluster = new LoopCluster(
+            3, options: LoopCluster.TwoRounds with { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
         foreach (int other in (int[])[1, 2])
         {
             cluster.Cut(other, 0);
@@ -118,7 +120,7 @@ public sealed class RepeatedChangeTests
     [Fact]
     public void A_delete_is_made_once_though_its_tombstone_was_collected()
     {
-        var cluster = new LoopCluster(3, options: new NodeOptions { TombstoneAgeMs = 1_000 });
+        var cluster = new LoopCluster(3, options: LoopCluster.TwoRounds with { TombstoneAgeMs = 1_000 });
         cluster[0].Call("SET", _key, "old").ShouldBe("+OK");
         cluster[0].Call("TORC.REQUEST", "a", "GETDEL", _key).ShouldBe("$3 old");
         cluster.Elapse(10_000);

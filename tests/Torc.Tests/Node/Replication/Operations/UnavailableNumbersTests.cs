@@ -8,7 +8,7 @@ public sealed class UnavailableNumbersTests
     [InlineData("INCR")]
     public void A_replica_that_came_back_too_late_is_not_counted_as_available(string command)
     {
-        var cluster = new LoopCluster(3);
+        var cluster = new LoopCluster(3, options: LoopCluster.TwoRounds);
         string key = KeyCoordinatedByFirstNode(cluster);
         cluster.Kill(2);
         cluster.Cut(0, 1);

@@ -63,7 +63,7 @@ public sealed class RenewedPromiseTests
     [Fact]
     public void A_blocked_reader_does_not_keep_a_remaining_replica_from_catching_up()
     {
-        var cluster = new LoopCluster(3);
+        var cluster = new LoopCluster(3, options: LoopCluster.TwoRounds);
         ushort[] replicas = cluster[0].ReplicasOf(Key);
         (ushort coordinator, ushort behind, ushort dead) = (replicas[0], replicas[1], replicas[2]);
         cluster.Cut(coordinator, behind);

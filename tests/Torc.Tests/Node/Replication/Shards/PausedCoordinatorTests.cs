@@ -5,7 +5,7 @@ namespace Torc.Tests.Node.Replication.Shards;
 /// <summary>A node that is paused finds requests when it wakes that were given up long ago.</summary>
 public sealed class PausedCoordinatorTests
 {
-    private readonly LoopCluster _cluster = new(3);
+    private readonly LoopCluster _cluster = new(3, options: LoopCluster.TwoRounds);
 
     [Theory]
     [InlineData(":1", "DEL")]

@@ -1,0 +1,90 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+
+namespace Torc.Node.Cluster.Messages;
+
+/// <summary>The row that a one-round command ran on, as far as a replica needs it for a comparison.</summary>
+/// <param name="Version">The row's version, or none if the row is absent.</param>
+/// <param name="IsDeleted">The row is absent or a tombstone.</param>
+/// <param name="GcWatermark">The GC watermark of the row's partition on the coordinator.</param>
+public readonly record struct ProposalBase(Version Version, bool IsDeleted, ulong GcWatermark);
+
+/// <summary>
+/// Both Paxos phases of a one-round command, from cluster level 7 on:
+/// <c>base version 16 | base is deleted u8 | GC watermark u64 | write message</c>. A replica that stores the row
+/// answers with a <see cref="WriteReply"/>, and any other with a <see cref="ProposalRefusal"/>.
+/// </summary>
+public readonly ref struct ProposalMessage
+{
+    private const int BaseBytes = 25;
+
+    public ProposalBase Base { get; private init; }
+
+    public WriteMessage Write { get; private init; }
+
+    public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) =>
+        body.Length < BaseBytes ? default : body[BaseBytes..];
+
+    public static void WriteTo(
+        PeerBuffer to, ushort partition, ulong operation, byte keyspace, ReadOnlySpan<byte> key, in RowView row,
+        in ProposalBase basis)
+    {
+        ByteWriter body = to.Begin(PeerMessageKind.Proposal, partition);
+        body.WriteVersion(basis.Version);
+        body.WriteByte(basis.IsDeleted ? (byte)1 : (byte)0);
+        body.WriteUInt64(basis.GcWatermark);
+        WriteMessage.WriteBody(body, operation, keyspace, key, row.MaxVersion, row.Encoded);
+        to.End();
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> body, out ProposalMessage message)
+    {
+        message = default;
+        if (!WriteMessage.TryRead(WriteBodyOf(body), out WriteMessage write))
+            return false;
+        var reader = new ByteReader(body);
+        var basis = new ProposalBase(reader.ReadVersion(), reader.ReadByte() != 0, reader.ReadUInt64());
+        message = new ProposalMessage { Base = basis, Write = write };
+        Version version = write.Delta.MaxVersion;
+        return basis.Version < version && basis.GcWatermark < version.Stamp;
+    }
+}
+
+/// <summary>
+/// A replica has not accepted a <see cref="ProposalMessage"/>, and never will:
+/// <c>operation u64 | keyspace u8 | proposed version 16 | key blob</c>. It names the key because the command may have
+/// committed on the other replicas and ended, in which case the coordinator still owes this replica the row.
+/// </summary>
+public readonly ref struct ProposalRefusal
+{
+    public ulong Operation { get; private init; }
+
+    public byte Keyspace { get; private init; }
+
+    public Version Proposed { get; private init; }
+
+    public ReadOnlySpan<byte> Key { get; private init; }
+
+    public static void Write(PeerBuffer to, ushort partition, in WriteMessage refused)
+    {
+        ByteWriter body = to.Begin(PeerMessageKind.ProposalRefusal, partition);
+        body.WriteUInt64(refused.Operation);
+        body.WriteByte(refused.Keyspace);
+        body.WriteVersion(refused.Delta.MaxVersion);
+        body.WriteBlob(refused.Key);
+        to.End();
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> body, out ProposalRefusal message)
+    {
+        var reader = new ByteReader(body);
+        message = new ProposalRefusal
+        {
+            Operation = reader.ReadUInt64(),
+            Keyspace = reader.ReadByte(),
+            Proposed = reader.ReadVersion(),
+            Key = reader.ReadBlob(),
+        };
+        return reader.Complete && message.Keyspace < KeyspaceSettings.UserKeyspacesMax;
+    }
+}

@@ -1,0 +1,140 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Operations.OneRound;
+
+/// <summary>
+/// Decides which requests of this node's clients run as a <see cref="OneRoundOperation"/>, before they are routed.
+/// </summary>
+/// <remarks>
+/// A session lets its writes of a key overlap, because it expects all of them to go to the key's usual coordinator. To
+/// keep their order, a command runs here only if this node has forwarded nothing on its key, and later writes wait
+/// until it has either committed or been forwarded.
+/// </remarks>
+internal sealed class OneRoundCommands(Shard shard)
+{
+    /// <summary>With three replicas, the coordinator and any one peer are a majority.</summary>
+    public const int ReplicaCount = 3;
+
+    /// <summary>After a refusal, commands on the key go to its usual coordinator for this long.</summary>
+    private const int ContendedMs = 1_000;
+
+    private const int ContendedSlots = 256;
+
+    private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
+
+    /// <summary>The limit for a key and its row together.</summary>
+    public int RowBytesMax { get; } = Math.Min(shard.Options.OneRoundBytesMax, shard.RecordBytesMax / 2);
+
+    /// <summary>A scratch buffer for the request IDs of a new row.</summary>
+    public ByteWriter RequestIds { get; } = new();
+
+    /// <summary>Whether the nodes of this cluster run one-round commands.</summary>
+    public static bool AreEnabled(ClusterMap map) =>
+        map is { Level: >= ClusterLevel.OneRoundCommands, ReplicasPerPartition: ReplicaCount, DataCentreCount: 1 };
+
+    /// <summary>Starts or queues a new request. Returns false if the caller must route it.</summary>
+    public bool TryTake(Request request)
+    {
+        bool isUpdate = request.Kind == CommandKind.ReadModifyWrite;
+        if ((!isUpdate && shard.Gate.IsEmpty) || !ForwardLine.IsOrdered(request))
+            return false;
+        KeyOperation? holder = shard.Gate.HolderOf(request.GateKey);
+        if (holder is OneRoundOperation running)
+        {
+            running.AddFollower(request);
+            return true;
+        }
+        if (!isUpdate || holder is not null || !IsEligible(request))
+            return false;
+        OneRoundOperation operation = shard.Pool.TakeOneRound();
+        operation.Begin(request);
+        shard.Pool.Return(operation);
+        return true;
+    }
+
+    /// <summary>The one-round command that this node is running on a key, if any.</summary>
+    public OneRoundOperation? RunningOn(ulong gateKey) => shard.Gate.HolderOf(gateKey) as OneRoundOperation;
+
+    /// <summary>The same, if its proposal is undecided and still has this replica's promise.</summary>
+    public OneRoundOperation? ProposerOf(in RecordKey key) =>
+        RunningOn(Promises.GateOf(key)) is { HoldsPromise: true } proposer ? proposer : null;
+
+    /// <summary>Whether this replica may take part in a one-round command on the key, in either role.</summary>
+    public bool IsOpen(in RecordKey key) =>
+        shard.View is { Refusal: null, Map: { HasFences: false } map }
+        && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
+        && shard.IsInSync(key.Partition)
+        && (shard.Batches.IsEmpty || !shard.Batches.BlocksPromise(Promises.GateOf(key), RequestId.None));
+
+    /// <summary>Passes a refusal to its operation, or sends the row if the command has committed meanwhile.</summary>
+    public void OnRefusal(ushort from, ushort partition, in ProposalRefusal refusal)
+    {
+        if (partition >= shard.ClusterPartitionCount)
+            return;
+        var key = new RecordKey(refusal.Keyspace, partition, refusal.Key);
+        ulong gateKey = Promises.GateOf(key);
+        _contended[gateKey % ContendedSlots] = (gateKey, shard.Deadline(ContendedMs));
+        if (shard.Operations.Find(refusal.Operation) is OneRoundOperation operation)
+        {
+            operation.OnRefusal(from);
+            shard.Pool.Return(operation);
+        }
+        else if (IsOpen(key) && shard.View.Map!.IsMember(partition, from))
+        {
+            FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _);
+            if (found == FindOutcome.Found && row.MaxVersion == refusal.Proposed)
+                SendCommitted(from, key, row.MaxVersion, row.Encoded);
+        }
+    }
+
+    /// <summary>Sends a committed row to a replica that has not accepted it, or a hint if that node is down.</summary>
+    public void SendCommitted(ushort node, in RecordKey key, Version version, ReadOnlySpan<byte> row)
+    {
+        const ulong noReply = HintMessage.NoOperation;
+        if (shard.View.IsUp(node))
+        {
+            PeerBuffer to = shard.Outbox.Immediate(node);
+            WriteMessage.Write(to, key.Partition, noReply, key.Keyspace, key.Key, version, row);
+        }
+        else if (shard.Fallbacks.Choose(shard.View.Map!, key.Partition, node, []) is not Fallbacks.None and int keeper)
+        {
+            PeerBuffer to = shard.Outbox.Immediate((ushort)keeper);
+            HintMessage.Write(to, key.Partition, noReply, node, key.Keyspace, key.Key, version, row);
+        }
+    }
+
+    /// <summary>
+    /// Only a first attempt qualifies. A request that has an ID may have been applied, and only a quorum can tell.
+    /// </summary>
+    private bool IsEligible(Request request) =>
+        shard.View.Map is { } map && AreEnabled(map)
+        && request is { RequestId.IsNone: true, WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
+        && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
+        && request.Arguments.ArgumentBytes <= RowBytesMax
+        && !request.Spec.Has(CommandFlags.Internal)
+        && CanCoordinate(map, request.Partition)
+        && !IsContended(request.GateKey)
+        && !shard.Operations.HasForwardOn(request.GateKey);
+
+    private bool CanCoordinate(ClusterMap map, ushort partition) =>
+        !map.IsPending(partition)
+        && map.ReplicasOf(partition).Length == ReplicaCount
+        && map.IsReplica(partition, shard.View.Self)
+        && shard.View.ClockIsTrusted
+        && shard.View.ReluctanceOf(shard.View.Self) == 0
+        && !shard.IsStorageFull()
+        && !shard.Operations.IsFull;
+
+    private bool IsContended(ulong gateKey)
+    {
+        (ulong contendedKey, long untilMicros) = _contended[gateKey % ContendedSlots];
+        return contendedKey == gateKey && shard.Now.MonotonicMicros < untilMicros;
+    }
+}

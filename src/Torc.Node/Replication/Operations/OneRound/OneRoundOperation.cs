@@ -1,0 +1,445 @@
+// A read-modify-write that the client's node commits in one round trip. With three replicas, this node and either peer
+// are a majority, so both phases of Paxos fit in one message. docs/internals/read-modify-write.md has the argument.
+//
+//   1. Promise a new version locally, and run the command on the local row, the base. Do not store the result.
+//   2. Propose the new row to both peers (ProposalAcceptor). A peer stores it if it has nothing newer than the base.
+//   3. On the first acceptance, store the row and reply.
+//
+// Storing first would be wrong: if the base is stale, the new row still has the newest version, and repair would spread
+// it over acknowledged writes. A command that changes nothing proposes nothing, and a quorum read confirms its base.
+//
+// The operation makes a single attempt, and otherwise falls back to ReadModifyWriteOperation at the key's usual
+// coordinator. If every peer has refused, the row exists nowhere, and the command starts afresh. If not, the command is
+// in doubt, keeps its request ID, and may end with TIMEOUT should a plain write erase the evidence. Three rules keep
+// mere contention from causing doubt: a refusal is not acted on before the other peer has answered, competing promise
+// requests wait, and a newer write that arrives here in the meantime counts as following the proposed row.
+
+using Torc.Core.Cells;
+using Torc.Core.Replication;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Operations.OneRound;
+
+internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IReadPhaseOwner
+{
+    /// <summary>How long a silent peer may delay the fallback after a refusal, or a competing promise.</summary>
+    private const int PatienceMs = 150;
+
+    /// <summary>An upper bound on what a record takes besides its key and row.</summary>
+    private const int RecordOverheadBytes = 64;
+
+    private const int Majority = 2;
+
+    private readonly ByteWriter _row = new();
+    private readonly ByteWriter _reply = new();
+    private List<Request>? _followers;
+    private List<ParkedMessage>? _deferredPromises;
+    private ReadPhase? _read;
+    private Phase _phase;
+    private Version _version;
+    private ReplicaSet _outstanding, _accepted, _refused;
+    private KeyEventList _events;
+    private long _patientUntilMicros;
+    private int _reservedBytes;
+    private bool? _lookupHit;
+    private bool _isInDoubt;
+    private bool _wasOverwritten;
+
+    private enum Phase
+    {
+        /// <summary>No answer is expected.</summary>
+        Idle,
+
+        /// <summary>The command changes nothing, and a quorum read is checking the base.</summary>
+        Confirming,
+
+        /// <summary>The row has been proposed, and is not stored here yet.</summary>
+        Proposing,
+
+        /// <summary>A majority has the row. The second peer's answer would save waiting for the local sync.</summary>
+        Stored,
+    }
+
+    /// <summary>The writes of this node's clients that wait for this command, in order.</summary>
+    public IReadOnlyList<Request> Followers => _followers ?? [];
+
+    /// <summary>Nothing newer has been promised or stored here since the proposal.</summary>
+    public bool HoldsPromise => _phase == Phase.Proposing && Shard.Promises.Of(RecordKey) == _version;
+
+    protected override bool IsUnstarted => false;
+
+    private bool IsPatient => Shard.Now.MonotonicMicros < _patientUntilMicros;
+
+    public void AddFollower(Request request)
+    {
+        _followers ??= [];
+        if (_followers.Count < Shard.Options.WaitersPerKeyMax)
+            _followers.Add(request);
+        else
+            Shard.Replies.Error(request, CommandErrors.KeyBusy, refused: true);
+    }
+
+    /// <summary>Delays another coordinator's promise request until the proposal is decided.</summary>
+    public bool TryDeferPromise(ushort from, in PeerMessage message)
+    {
+        if (!IsPatient || Shard.Replicas.Parked >= Shard.Options.ParkedMessagesMax)
+            return false;
+        Shard.Replicas.Parked++;
+        (_deferredPromises ??= []).Add(new ParkedMessage(Shard, from, message));
+        return true;
+    }
+
+    /// <summary>
+    /// Reports a peer's write that arrived while <see cref="HoldsPromise"/> was true. If it is newer, this replica
+    /// is in the same state as if it had stored the proposed row just before, so it counts as having done so.
+    /// </summary>
+    public void OnPeerWrite(in RowView written, in ApplyResult applied)
+    {
+        if (applied.Outcome != ApplyOutcome.Applied || written.BaseVersion < _version)
+            return;
+        _wasOverwritten = true;
+        if (!written.NamesChanges)
+            Shard.ReplacedRequests.Add(RecordKey, ProposedRow().Changes);
+    }
+
+    public override void Prefetch()
+    {
+        base.Prefetch();
+        CpuCache.Prefetch(_row, PrefetchBytes);
+    }
+
+    protected override void Reset()
+    {
+        _row.ClearAndKeep(RetainedBytesMax);
+        _reply.ClearAndKeep(RetainedBytesMax);
+        _outstanding = _accepted = _refused = ReplicaSet.Empty;
+        _events = default;
+        _isInDoubt = _wasOverwritten = false;
+    }
+
+    protected override void OnStart()
+    {
+        ReplicaSet peers = InSyncReplicas.Without(LocalIndex);
+        if (peers.IsEmpty || !Shard.OneRound.IsOpen(RecordKey) || !TryPromise())
+        {
+            FallBack();
+        }
+        else if (!TryReadBase(out RowView basis) || !TryRun(basis, peers))
+        {
+            Shard.Promises.Withdraw(GateKey, _version);
+            FallBack();
+        }
+    }
+
+    /// <summary>Promises a new version, unless another command has a promise or a transaction has a lock.</summary>
+    private bool TryPromise()
+    {
+        RecordKey key = RecordKey;
+        if (!Shard.Promises.Of(key).IsNone)
+            return false;
+        _version = Shard.Clock.Stamp(Shard.Now, Shard.Promises.ExpiredBound(key));
+        return Shard.Promises.Give(key, _version, null, Shard.Outbox, out _) == PromiseOutcome.Given;
+    }
+
+    /// <summary>Reads the local row. Its version must identify it, so a merge of several writes is no base.</summary>
+    private bool TryReadBase(out RowView basis)
+    {
+        FindOutcome found = Shard.Rows.Read(RecordKey, null, Shard.Outbox, out basis, out _);
+        if (found == FindOutcome.Damaged)
+            Shard.OnDamagedRecord(Request.Partition);
+        Shard.Clock.Observe(basis.MaxVersion);
+        return found is FindOutcome.Found or FindOutcome.NotFound
+            && (basis.IsAbsent || (basis.IsWhole && !basis.LacksValue && !basis.HasTotals))
+            && IsSmall(basis)
+            && basis.MaxVersion < _version;
+    }
+
+    private bool IsSmall(in RowView row) =>
+        row.Large is null && Request.Key.Length + row.Length <= Shard.OneRound.RowBytesMax;
+
+    private bool TryRun(in RowView basis, ReplicaSet peers)
+    {
+        Shard.Delta.Clear();
+        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Shard.Delta, _reply)
+        {
+            WritesFullRow = true,
+            AllowsEdits = true,
+            Chunks = Shard.Chunks,
+        };
+        context.Found = basis;
+        context.RunHandler(_version);
+        _lookupHit = context.IsLookUp ? context.IsLive : null;
+        if (!context.Changed)
+        {
+            Confirm(basis);
+            return true;
+        }
+        if (!context.TryDelta(out RowView changed) || !IsSmall(changed) || changed.BaseVersion != _version)
+            return false;
+        if (Shard.WantedEvents != KeyEventKinds.None)
+            _events = KeyEvents.Of(context, changed);
+        Shard.InDoubt.AssignId(Request);
+        AppliedRequests.Write(Shard, Request, basis, _reply, Shard.OneRound.RequestIds);
+        RowWriter.WithChanges(_row, changed, Shard.OneRound.RequestIds.Written);
+        RowView proposed = ProposedRow();
+        if (!IsSmall(proposed) || !TryReserveSpace(addsKey: basis.IsDeleted))
+            return false;
+        ulong watermark = Shard.GcWatermarks.InEffect(Request.Partition);
+        Propose(proposed, new ProposalBase(basis.MaxVersion, basis.IsDeleted, watermark), peers);
+        return true;
+    }
+
+    private RowView ProposedRow()
+    {
+        bool isRow = RowView.TryDecode(_version, _row.Written, out RowView row);
+        Check.That(isRow);
+        return row;
+    }
+
+    /// <summary>Once a peer has the row, it is too late to answer OOM or DISKFULL.</summary>
+    private bool TryReserveSpace(bool addsKey)
+    {
+        int bytes = RecordOverheadBytes + Request.Key.Length + _row.Length;
+        if (Shard.Store.Space.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
+            return false;
+        Shard.Store.Space.Reserve(bytes);
+        _reservedBytes = bytes;
+        return true;
+    }
+
+    private void Propose(in RowView proposed, in ProposalBase basis, ReplicaSet peers)
+    {
+        Shard.Gate.Acquire(this);
+        Register();
+        _phase = Phase.Proposing;
+        _outstanding = peers;
+        _patientUntilMicros = Shard.Deadline(PatienceMs);
+        Shard.TraceStamped(Request, _version, _version);
+        // The local promise counts toward the majority, so it must survive a restart before a peer relies on it.
+        bool isPromiseSafe = Shard.IsLogSafe(Shard.Promises.EndOffset);
+        ReadOnlySpan<ushort> replicas = Replicas;
+        foreach (int peer in peers)
+        {
+            PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(replicas[peer]) : Shard.Outbox.Gated(replicas[peer]);
+            ProposalMessage.WriteTo(to, Request.Partition, Id, Request.Keyspace, Request.Key, proposed, basis);
+        }
+    }
+
+    private void Confirm(in RowView basis)
+    {
+        Shard.Promises.Withdraw(GateKey, _version);
+        Shard.Gate.Acquire(this);
+        _phase = Phase.Confirming;
+        _read ??= new ReadPhase(this, this);
+        _read.Begin(basis, RuleOf(ConsistencyLevel.Quorum));
+    }
+
+    public override void OnReadReply(ushort from, in ReadReply reply)
+    {
+        if (_phase == Phase.Confirming)
+            _read!.OnReply(from, reply);
+    }
+
+    void IReadPhaseOwner.OnRow(in RowView row)
+    {
+        if (_read!.IsAgreed)
+            Reply(isReady: false);
+        else
+            FallBack();
+    }
+
+    void IReadPhaseOwner.OnReadFailed(int required) => FallBack();
+
+    void IReadPhaseOwner.OnValueOutOfReach() => FallBack();
+
+    void IReadPhaseOwner.OnPreempted(Version promised) => FallBack();
+
+    void IReadPhaseOwner.OnAlreadyApplied(ReadOnlySpan<byte> answer) =>
+        throw new InvariantException("a read without a request ID was reported as applied");
+
+    public override void OnWriteReply(ushort from, in WriteReply reply)
+    {
+        if (_phase == Phase.Confirming)
+        {
+            _read!.OnRepairReply(from, reply);
+        }
+        else if (TryTakeAnswer(from, out int peer))
+        {
+            _isInDoubt = true;
+            if (reply is { Status: WriteStatus.Applied, Complete: true })
+                _accepted = _accepted.With(peer);
+            Decide();
+        }
+    }
+
+    public void OnRefusal(ushort from)
+    {
+        if (!TryTakeAnswer(from, out int peer))
+            return;
+        _refused = _refused.With(peer);
+        Decide();
+    }
+
+    public override void OnPeerDown(ushort node)
+    {
+        if (_phase == Phase.Confirming)
+        {
+            _read!.OnPeerDown(node);
+        }
+        else if (TryTakeAnswer(node, out _))
+        {
+            _isInDoubt = true;
+            Decide();
+        }
+    }
+
+    private bool TryTakeAnswer(ushort from, out int peer)
+    {
+        peer = Replicas.IndexOf(from);
+        if (peer < 0 || !_outstanding.Contains(peer))
+            return false;
+        _outstanding = _outstanding.Without(peer);
+        return true;
+    }
+
+    public override void OnTick()
+    {
+        if (_phase == Phase.Confirming)
+            _read!.OnTick();
+        else if (_phase == Phase.Stored)
+            Commit();
+        else if (!IsPatient && !_refused.IsEmpty && !_outstanding.IsEmpty)
+            FallBack();
+        else if (!IsPatient)
+            ResumePromises();
+    }
+
+    public override void OnTimeout()
+    {
+        if (_phase == Phase.Stored)
+            Commit();
+        else if (_phase == Phase.Confirming)
+            AnswerTimeout("quorum read before the write", _read!.Answered, Majority);
+        else
+            AnswerTimeout(RequestNoun, acknowledged: 1, Majority);
+    }
+
+    protected override void OnResume(ColdRead? finished) => Decide();
+
+    protected override void OnMoved() => FallBack();
+
+    protected override void OnMovedAway() => FallBack();
+
+    private void Decide()
+    {
+        if (_phase == Phase.Proposing && !_accepted.IsEmpty && !IsParked)
+            Store();
+        if (IsParked)
+            return;
+        if (_accepted.Count < Majority)
+        {
+            if (_outstanding.IsEmpty)
+                FallBack();
+        }
+        else if (Shard.SyncsBeforeReplies && IsSecondPeerDue())
+        {
+            ResumePromises();
+        }
+        else
+        {
+            Commit();
+        }
+    }
+
+    private bool IsSecondPeerDue() =>
+        !_outstanding.IsEmpty && Shard.View.ReluctanceOf(Replicas[_outstanding.First]) == 0;
+
+    /// <summary>Stores the row, and counts this replica unless a newer promise or a transaction came first.</summary>
+    private void Store()
+    {
+        Shard.Rows.Author = Request.Author;
+        Shard.Store.Space.IsSpending = true;
+        ApplyResult applied = Shard.ApplyReplicated(RecordKey, ProposedRow(), CompletedRead);
+        Shard.Store.Space.IsSpending = false;
+        Shard.Rows.Author = 0;
+        if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
+        {
+            Park(applied.Cold);
+            return;
+        }
+        bool counts = applied.Outcome == ApplyOutcome.Applied && (applied.Reflected || _wasOverwritten);
+        if (!counts || !Shard.IsInSync(Request.Partition))
+            return;
+        RememberObserved();
+        _accepted = _accepted.With(LocalIndex);
+        _phase = Phase.Stored;
+    }
+
+    private void Commit()
+    {
+        int local = LocalIndex;
+        ReplicaSet peers = ReplicaSet.FirstOf(OneRoundCommands.ReplicaCount).Without(local);
+        foreach (int peer in peers.Except(_accepted).Except(_outstanding))
+            Shard.OneRound.SendCommitted(Replicas[peer], RecordKey, _version, _row.Written);
+        int required = Levels.Required(Request.WriteLevel, OneRoundCommands.ReplicaCount);
+        long ageMicros = Shard.Deadline(PatienceMs) - _patientUntilMicros;
+        Shard.TraceLevelMet(Request, Map, _version, _accepted, required, ageMicros: ageMicros);
+        Shard.Keys.Change();
+        Shard.Notify(Request, _events);
+        Reply(isReady: _accepted.Without(local).Count == Majority);
+    }
+
+    /// <summary>Ends the command. A ready reply does not wait for the local log.</summary>
+    private void Reply(bool isReady)
+    {
+        if (_lookupHit is { } isHit)
+            Shard.Keys.LookedUp(isHit);
+        Shard.Replies.Send(Request, _reply.Written, refused: false, isReady);
+        End();
+    }
+
+    private void FallBack()
+    {
+        if (_isInDoubt || !_outstanding.IsEmpty)
+        {
+            Request.MayBeApplied = true;
+        }
+        else if (!Request.RequestId.IsNone)
+        {
+            Shard.Promises.Withdraw(GateKey, _version);
+            Shard.InDoubt.Ended(Request);
+            Request.RequestId = RequestId.None;
+        }
+        (_followers ??= []).Insert(0, Request);
+        End();
+    }
+
+    /// <summary>Routes the followers to the usual coordinator, which can batch them.</summary>
+    protected override void OnEnded()
+    {
+        _phase = Phase.Idle;
+        Shard.Store.Space.Release(_reservedBytes);
+        _reservedBytes = 0;
+        ResumePromises();
+        if (_followers is null)
+            return;
+        foreach (Request request in _followers)
+            Shard.Route(request);
+        _followers.Clear();
+    }
+
+    private void ResumePromises()
+    {
+        if (_deferredPromises is not { } messages)
+            return;
+        _deferredPromises = null;
+        foreach (ParkedMessage message in messages)
+            message.Resume(null);
+    }
+}
