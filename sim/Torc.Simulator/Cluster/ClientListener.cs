@@ -108,7 +108,7 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
                 {
                     if (index == brought)
                         brought += target.Prefetcher.Prefetch(batch.AsSpan(index));
-                    target.Execute(batch[index]);
+                    host.Execute(target, batch[index]);
                 }
             });
         }

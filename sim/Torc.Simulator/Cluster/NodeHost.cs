@@ -6,6 +6,7 @@ using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Defects;
 using Torc.Simulator.Disks;
@@ -208,6 +209,14 @@ internal sealed class NodeHost
             if ((shards & (1UL << index)) != 0)
                 TurnOnFrame(index, from, messages);
         }
+    }
+
+    public void Execute(Shard shard, Request request)
+    {
+        if (_tampering is null)
+            shard.Execute(request);
+        else
+            _tampering.Execute(shard, request);
     }
 
     public Outbox RentOutbox() => _freeOutboxes.TryPop(out Outbox? free) ? free : new Outbox();

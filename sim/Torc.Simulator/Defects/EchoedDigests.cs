@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Simulator.Cluster;
 using Torc.Storage;
 using Version = Torc.Core.Clocks.Version;
@@ -12,11 +13,16 @@ internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : F
 {
     private readonly Dictionary<(int Shard, ulong Operation), (ulong Digest, Version Version)> _own = [];
 
+    /// <summary>Affects only the reads that confirm a one-round command without effect.</summary>
+    public bool OnlyOneRound { get; init; }
+
     protected override void OnSent(in PeerMessage message)
     {
         if (message.Kind != question || !TryRead(message, out ReadMessage read) || read.WantsData)
             return;
         int shard = host.Node.ShardOf(message.Partition);
+        if (OnlyOneRound && host.Shards[shard].Shard.Operations.Find(read.Operation) is not OneRoundOperation)
+            return;
         var key = new RecordKey(read.Keyspace, message.Partition, read.Key);
         FindOutcome outcome = host.Shards[shard].Shard.Store.Find(key, null, out RecordView record, out _);
         if (outcome == FindOutcome.NotFound)

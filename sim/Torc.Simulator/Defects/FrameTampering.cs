@@ -1,6 +1,8 @@
 using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Runs;
 using Version = Torc.Core.Clocks.Version;
@@ -35,12 +37,17 @@ internal abstract class FrameTampering
         Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.ScoreKept or Defect.FieldKept => new WrongElements(defect),
         Defect.EntryLost or Defect.DeliveryForgotten => new WrongStreams(defect),
         Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
+        >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
+        Defect.NoEffectNotConfirmed => new EchoedDigests(host, PeerMessageKind.Read) { OnlyOneRound = true },
         Defect.IndexEntryKept => new KeptEntries(host),
         Defect.QueryMarksAlwaysMatch => new EchoedMarks(host),
         Defect.RoundJoinedLate => new LateJoins(host),
         Defect.SetTorn => new TornBatches(),
         _ => null,
     };
+
+    /// <summary>Passes a client's request to its shard, within a turn.</summary>
+    public virtual void Execute(Shard shard, Request request) => shard.Execute(request);
 
     /// <summary>Frames, with their headers, as they leave for a peer.</summary>
     public void Sent(ReadOnlySpan<byte> frames)

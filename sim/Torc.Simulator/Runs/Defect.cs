@@ -158,6 +158,27 @@ public enum Defect
     /// <summary>A watcher is told of new keys, and not of new values.</summary>
     WatchOmitsValues,
 
+    /// <summary>The coordinator of a one-round command stores the row before a peer has accepted it.</summary>
+    ProposalStoredFirst,
+
+    /// <summary>The coordinator of a one-round command gives no promise of its own.</summary>
+    ProposalNotPromised,
+
+    /// <summary>A replica accepts a proposal although its row is newer than the base.</summary>
+    ProposalBaseIgnored,
+
+    /// <summary>A proposed row records no request IDs, so a fallback applies the command again.</summary>
+    ProposalWithoutRequestIds,
+
+    /// <summary>Commands take one round on five replicas, of which two are no majority.</summary>
+    ProposalToFiveReplicas,
+
+    /// <summary>A pipelined command is forwarded while an earlier one on its key is still proposed.</summary>
+    ProposalOvertaken,
+
+    /// <summary>A one-round command that changes nothing trusts the local row.</summary>
+    NoEffectNotConfirmed,
+
     /// <summary>A node that restarts has forgotten what it promised.</summary>
     PromiseNotLogged,
 

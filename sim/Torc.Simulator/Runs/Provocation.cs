@@ -61,6 +61,8 @@ internal static class Provocation
         Defect.QueryMarksAlwaysMatch => Queries(drawn, FaultKind.CutBothWays, FaultKind.Isolate, FaultKind.CutOneWay),
         Defect.RoundJoinedLate => HotReads(drawn),
         Defect.WatchOmitsDeletes or Defect.WatchOmitsValues => Watched(Queries(drawn, FaultKind.Pause)),
+        Defect.ProposalToFiveReplicas => Proposals(drawn) with { Nodes = 5, Copies = 5 },
+        >= Defect.ProposalStoredFirst and <= Defect.NoEffectNotConfirmed => Proposals(drawn),
         >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };
@@ -77,6 +79,19 @@ internal static class Provocation
         Defect.SiblingsDropped => Registers(Strict(drawn, FaultKind.CutBothWays)) with { SiblingClients = 3, Ordered = OrderedCommands.None },
         _ => Registers(Coordinators(drawn, FaultKind.CutBothWays, FaultKind.Isolate)),
     };
+
+    /// <summary>Keys are short-lived and never hot, so that all nodes keep proposing, often on stale rows.</summary>
+    private static RunSettings Proposals(RunSettings drawn)
+    {
+        RunSettings settings = Coordinators(drawn, FaultKind.CutOneWay, FaultKind.SlowLink, FaultKind.BreakConnections);
+        return settings with
+        {
+            Storage = settings.Storage with { LargeRows = null },
+            Node = settings.Node with { OneRoundBytesMax = 2_048, HotKeys = new() { Coalesces = false } },
+            Faults = settings.Faults with { IntervalMeanMicros = SecondMicros / 3, DurationMicrosMax = SecondMicros },
+            OrderedWorkload = settings.OrderedWorkload with { Clients = 8, Keys = 2, KeyLifeMicros = 200_000 },
+        };
+    }
 
     private static RunSettings Registers(RunSettings settings) => PolicyRuns.WithPolicies(settings with
     {

@@ -31,7 +31,7 @@ public class PeerFrameTests
             kinds.Add(message.Kind);
         }
         reader.Failed.ShouldBeFalse();
-        kinds.Count.ShouldBe(25);
+        kinds.Count.ShouldBe(27);
     }
 
     [Fact]

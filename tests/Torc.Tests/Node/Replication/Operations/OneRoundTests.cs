@@ -127,7 +127,7 @@ public sealed class OneRoundTests
         for (ulong seed = 1; seed <= 300; seed++)
         {
             string[] replies = Race(seed, "INCR k", "INCR k", "INCR k", "INCR k", "INCR k", "INCR k");
-            replies.Order(StringComparer.Ordinal).ShouldBe([":1", ":2", ":3", ":4", ":5", ":6"], $"seed {seed}");
+            string.Join(' ', replies.Order(StringComparer.Ordinal)).ShouldBe(":1 :2 :3 :4 :5 :6", $"seed {seed}");
         }
     }
 
