@@ -8,9 +8,10 @@
 // queue (KeyGate).
 //
 // EVERY REQUEST starts the same way. A Session parses the command into a Request, and the host passes it to Execute.
-// Unless the key is hot (CoalescedKeys), RequestRouting asks Router for a coordinator. If that is another node, a
-// ForwardOperation sends the request there and relays the reply. At the coordinator, RequestDispatcher starts the
-// operation that fits the CommandKind. The operation ends by passing its reply to RequestReplies.
+// Unless the key is hot (CoalescedKeys) or OneRoundCommands takes the request, RequestRouting asks Router for a
+// coordinator. If that is another node, a ForwardOperation sends the request there and relays the reply. At the
+// coordinator, RequestDispatcher starts the operation that fits the CommandKind. The operation ends by passing its
+// reply to RequestReplies.
 //
 // SET key value (any in-sync replica coordinates; one round trip):
 //
@@ -30,7 +31,14 @@
 //   3. If the digests differ, it fetches and merges the rows, and repairs stale replicas before it answers.
 //   4. The command's handler (ReadContext) turns the row into the reply.
 //
-// INCR key (the first healthy replica coordinates; Paxos on one key, with timestamps as ballots):
+// INCR key (Paxos on one key, with timestamps as ballots; one round trip if this node is one of three replicas):
+//
+//   1. OneRoundOperation promises a new version locally, and runs the handler on the local row, the base.
+//   2. It proposes the new row to both peers. ProposalAcceptor stores it unless the peer has stored or promised
+//      something newer than the base.
+//   3. On the first acceptance, the operation stores the row in LocalRows and replies.
+//
+// INCR key, if the proposal is refused or the key is hot or large (the first healthy replica coordinates):
 //
 //   1. ReadModifyWriteOperation takes the key in the KeyGate, and gets a request ID from InDoubtRequests.
 //   2. ReadPhase reads the row from a quorum, and each replica promises to accept nothing older (Promises). A
