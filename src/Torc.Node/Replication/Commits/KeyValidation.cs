@@ -60,6 +60,8 @@ internal sealed class KeyValidation(Shard shard)
             return KeyVote.Conflict;
         if (shard.Batches.BlocksPromise(key.GateKey, RequestId.None) || shard.Commits.Claims.Refuses(prepare, key))
             return KeyVote.Conflict;
+        if (key.IsWrite && shard.OneRound.RunningOn(key.GateKey) is { HoldsPromise: true })
+            return KeyVote.Conflict; // preempting the proposal would leave its command in doubt
         Version bound = key.IsWrite || key.IsPromised ? LowerBoundOf(key.RecordKey) : Version.None;
         if (bound <= key.Entry.Stamp)
             return KeyVote.Prepared;

@@ -21,6 +21,8 @@ internal sealed class WaitingWrites(Shard shard)
 
     public bool IsEmpty => _queues.Count == 0;
 
+    public bool HasQueue(ulong gateKey) => _queues.ContainsKey(gateKey);
+
     /// <summary>Queues a write if transactions or other queued writes are ahead of it.</summary>
     public bool TryDefer(Request request)
     {

@@ -106,7 +106,8 @@ internal sealed class ReplicaRequests(Shard shard)
     {
         if (message.Kind == PeerMessageKind.Promise && PromiseMessage.TryRead(message.Body, out PromiseMessage promise))
             return shard.Locks.HolderOf(Request.GateKeyOf(promise.Read.Keyspace, StableHash.Hash64(promise.Read.Key)));
-        if (!TryKeyOf(message, out RecordKey key, out _))
+        // A proposal does not wait, because a refusal tells its coordinator for certain that nothing was applied.
+        if (message.Kind == PeerMessageKind.Proposal || !TryKeyOf(message, out RecordKey key, out _))
             return null;
         bool isRead = message.Kind == PeerMessageKind.Read;
         PreparedPart? holder = shard.Locks.HolderOf(Promises.GateOf(key), onlyWrites: isRead);

@@ -183,8 +183,6 @@ public sealed class Shard
 
     internal bool IsPersistent => _storage.Mode == StorageMode.Log;
 
-    internal bool SyncsBeforeReplies => DurabilityGate.ModeFor(_storage) == GateMode.UntilSynced;
-
     public NodeOptions Options => Node.Options;
 
     public CommandTable Commands => Node.Commands;

@@ -71,6 +71,7 @@ internal sealed class OneRoundCommands(Shard shard)
         shard.View is { Refusal: null, Map: { HasFences: false } map }
         && map.PolicyAt(key.Keyspace) == KeyspacePolicy.Lww
         && shard.IsInSync(key.Partition)
+        && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
         && (shard.Batches.IsEmpty || !shard.Batches.BlocksPromise(Promises.GateOf(key), RequestId.None));
 
     /// <summary>Passes a refusal to its operation, or sends the row if the command has committed meanwhile.</summary>
@@ -86,11 +87,11 @@ internal sealed class OneRoundCommands(Shard shard)
             operation.OnRefusal(from);
             shard.Pool.Return(operation);
         }
-        else if (IsOpen(key) && shard.View.Map!.IsMember(partition, from))
+        else if (shard.View.Map?.IsMember(partition, from) == true)
         {
             FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _);
             if (found == FindOutcome.Found && row.MaxVersion == refusal.Proposed)
-                SendCommitted(from, key, row.MaxVersion, row.Encoded);
+                shard.Replicas.SendRow(from, key, row);
         }
     }
 
@@ -131,6 +132,11 @@ internal sealed class OneRoundCommands(Shard shard)
         && shard.View.ReluctanceOf(shard.View.Self) == 0
         && !shard.IsStorageFull()
         && !shard.Operations.IsFull;
+
+    private bool IsWantedByTransactions(ulong gateKey) =>
+        shard.Locks.HolderOf(gateKey) is not null
+        || shard.Commits.Claims.IsClaimed(gateKey)
+        || shard.Commits.Writes.HasQueue(gateKey);
 
     private bool IsContended(ulong gateKey)
     {

@@ -347,7 +347,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             if (_outstanding.IsEmpty)
                 FallBack();
         }
-        else if (Shard.SyncsBeforeReplies && IsSecondPeerDue())
+        else if (Shard.WaitsForSync && IsSecondPeerDue())
         {
             ResumePromises();
         }

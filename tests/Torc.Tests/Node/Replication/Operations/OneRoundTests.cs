@@ -146,6 +146,17 @@ public sealed class OneRoundTests
         }
     }
 
+    [Fact]
+    public void Scripts_and_increments_on_one_key_get_distinct_numbers_in_any_message_order()
+    {
+        const string script = "EVAL return(redis.call('INCR',KEYS[1])) 1 k";
+        for (ulong seed = 1; seed <= 300; seed++)
+        {
+            string[] replies = Race(seed, "INCR k", script, "INCR k", script, "INCR k", "INCR k");
+            string.Join(' ', replies.Order(StringComparer.Ordinal)).ShouldBe(":1 :2 :3 :4 :5 :6", $"seed {seed}");
+        }
+    }
+
     /// <summary>Only the usual coordinator has a promise left, so it refuses a row that the others commit.</summary>
     [Theory]
     [InlineData(0)]
