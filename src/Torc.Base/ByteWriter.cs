@@ -9,6 +9,9 @@ namespace Torc.Base;
 /// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 {
+    private const int PrefetchBytesMax = 256;
+    private const int ArrayHeaderBytes = 16;
+
     private byte[] _bytes;
 
     public ByteWriter(int capacity = 256) => _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(capacity, 16));
@@ -103,6 +106,9 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
             Written[count..].CopyTo(_bytes);
         Length -= count;
     }
+
+    /// <summary>Starts loading the first bytes into the CPU cache.</summary>
+    public void Prefetch() => CpuCache.Prefetch(_bytes, Math.Min(Length, PrefetchBytesMax) + ArrayHeaderBytes);
 
     public void Clear() => Length = 0;
 

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Torc.Base;
 
 /// <summary>Numbers of up to 63 bits, seven in each byte, the lowest first. A set high bit says that more follow. Each number has one spelling.</summary>
@@ -21,6 +23,35 @@ public static class Varint
         }
         from.Take(-1);
         return 0;
+    }
+
+    /// <summary>Takes a number off the front of a span, which the compiler can keep in registers.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryRead(scoped ref ReadOnlySpan<byte> from, out ulong value)
+    {
+        value = 0;
+        for (int index = 0; index < from.Length && index < BytesMax; index++)
+        {
+            byte part = from[index];
+            value |= (ulong)(part & 0x7F) << (7 * index);
+            if ((part & 0x80) != 0)
+                continue;
+            from = from[(index + 1)..];
+            return part != 0 || index == 0;
+        }
+        return false;
+    }
+
+    /// <summary>Takes a length and that many bytes off the front of a span.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryReadBytes(scoped ref ReadOnlySpan<byte> from, out ReadOnlySpan<byte> bytes)
+    {
+        bytes = default;
+        if (!TryRead(ref from, out ulong length) || length > (ulong)from.Length)
+            return false;
+        bytes = from[..(int)length];
+        from = from[(int)length..];
+        return true;
     }
 
     public static void Write(ByteWriter to, ulong value)

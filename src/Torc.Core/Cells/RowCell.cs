@@ -6,6 +6,10 @@ namespace Torc.Core.Cells;
 /// </summary>
 public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Version version, bool isTombstone, ReadOnlySpan<byte> value)
 {
+    /// <summary>By kind, the hash of the place of a cell that has no sub-key and is no tombstone.</summary>
+    private static readonly ulong[] WholePlaces =
+        [.. Enumerable.Range(0, RowCodec.KindMask + 1).Select(static kind => StableHash.Hash64([], (ulong)kind << 1))];
+
     public RowKind Kind { get; } = kind;
 
     /// <summary>Empty where the cell is all of a value.</summary>
@@ -39,6 +43,10 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
             order = left.IsTombstone.CompareTo(right.IsTombstone);
         return order != 0 ? order : left.Value.SequenceCompareTo(right.Value);
     }
+
+    /// <summary>The <see cref="Digest"/> of a cell in a <see cref="SimpleRow"/>.</summary>
+    internal static ulong DigestOfWhole(RowKind kind, Version version) =>
+        StableHash.Combine(StableHash.Combine(WholePlaces[(int)kind], version.Stamp), version.ActorValue);
 
     /// <summary>What this cell adds to the row's digest: place, version and whether it is a tombstone, never the value.</summary>
     internal ulong Digest()

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells;
 
@@ -42,6 +43,8 @@ public readonly ref struct RowChange(RequestId name, long writtenMs, ReadOnlySpa
 /// <remarks><c>node u16 | number u64 | unless the number tells: written ms u64 | varint length | answer</c>, one behind the other.</remarks>
 public static class RowChanges
 {
+    private const int IdBytes = sizeof(ushort) + sizeof(ulong);
+
     public static void Write(ByteWriter to, in RowChange change)
     {
         to.WriteUInt16(change.Name.Node);
@@ -53,15 +56,26 @@ public static class RowChanges
     }
 
     /// <summary>Takes the first change off; false at the end, or when what is left is none.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryRead(scoped ref ReadOnlySpan<byte> changes, out RowChange change)
     {
-        var reader = new ByteReader(changes);
-        var name = new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
-        long writtenMs = name.HasTime ? (long)(name.Number >> Version.CounterBits) : reader.ReadInt64();
-        change = new RowChange(name, writtenMs, Varint.ReadBytes(ref reader));
-        if (reader.Failed || name.IsNone)
+        change = default;
+        if (changes.Length < IdBytes)
             return false;
-        changes = reader.TakeRest();
+        ulong number = BinaryPrimitives.ReadUInt64LittleEndian(changes[sizeof(ushort)..]);
+        var name = new RequestId(BinaryPrimitives.ReadUInt16LittleEndian(changes), number);
+        ReadOnlySpan<byte> rest = changes[IdBytes..];
+        long writtenMs = (long)(number >> Version.CounterBits);
+        if (!name.HasTime)
+        {
+            if (!BinaryPrimitives.TryReadInt64LittleEndian(rest, out writtenMs))
+                return false;
+            rest = rest[sizeof(long)..];
+        }
+        if (name.IsNone || !Varint.TryReadBytes(ref rest, out ReadOnlySpan<byte> answer))
+            return false;
+        change = new RowChange(name, writtenMs, answer);
+        changes = rest;
         return true;
     }
 
@@ -82,7 +96,7 @@ public static class RowChanges
     /// <summary>False: the change is not in the row. Far quicker than <see cref="TryFind"/> among many.</summary>
     public static bool MayName(ReadOnlySpan<byte> changes, RequestId name)
     {
-        Span<byte> bytes = stackalloc byte[sizeof(ushort) + sizeof(ulong)];
+        Span<byte> bytes = stackalloc byte[IdBytes];
         BinaryPrimitives.WriteUInt16LittleEndian(bytes, name.Node);
         BinaryPrimitives.WriteUInt64LittleEndian(bytes[sizeof(ushort)..], name.Number);
         // The search goes by the first and the last byte, and the first byte of the number differs most between names.

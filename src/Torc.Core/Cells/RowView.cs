@@ -179,8 +179,8 @@ public ref struct RowView
                 Read(out _, out ByteReader header, out _);
                 return Large.Whole[(_encoded.Length - header.Remaining)..];
             }
-            if (SimpleRow.ValueStartOf(_encoded) is > 0 and int start)
-                return _encoded[start..];
+            if (SimpleRow.TrySplit(_encoded, out _, out ReadOnlySpan<byte> value))
+                return value;
             if (IsShort && Kind != RowKind.None)
             {
                 Read(out _, out ByteReader rest, out _);
@@ -257,7 +257,7 @@ public ref struct RowView
             row = default;
             return max.IsNone && bytes.IsEmpty;
         }
-        if (!max.IsValid || (bytes[0] != RowCodec.PlainString && SimpleRow.ValueStartOf(bytes) < 0
+        if (!max.IsValid || (bytes[0] != RowCodec.PlainString && !SimpleRow.IsValid(bytes)
             && !IsCanonical(max, bytes)))
         {
             row = default;
@@ -303,9 +303,9 @@ public ref struct RowView
 
     private readonly ulong SimpleDigest()
     {
-        ulong cells = new RowCell(Kind, default, MaxVersion, false, default).Digest();
+        ulong cells = RowCell.DigestOfWhole(Kind, MaxVersion);
         if (RowCodec.HasChanges(_encoded[0]))
-            cells += new RowCell(RowKind.None, default, MaxVersion, false, default).Digest();
+            cells += RowCell.DigestOfWhole(RowKind.None, MaxVersion);
         Version expiry = RowCodec.HasExpiry(_encoded[0]) ? MaxVersion : Version.None;
         return DigestOf(Kind, MaxVersion, expiry, SimpleRow.DeadlineOf(_encoded), cells);
     }
@@ -361,7 +361,7 @@ public ref struct RowView
             return false;
         if (RowCodec.HasChanges(_encoded[0]))
         {
-            if (SimpleRow.ValueStartOf(_encoded) < 0)
+            if (!SimpleRow.TrySplit(_encoded, out changes, out _))
                 Read(out _, out _, out changes);
             return true;
         }

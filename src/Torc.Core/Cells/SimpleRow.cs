@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Torc.Core.Cells;
 
 /// <summary>
@@ -10,43 +12,29 @@ internal static class SimpleRow
     private const int Mask =
         RowCodec.GeneralForm | (RowCodec.BaseAtMax << RowCodec.BaseTagShift) | (2 << RowCodec.ExpiryTagShift);
 
-    private const int VarintBytesMax = 9;
-
     public static bool Is(ReadOnlySpan<byte> row) =>
         !row.IsEmpty && (row[0] & Mask) == RowCodec.BaseAtMax << RowCodec.BaseTagShift
         && (row[0] & RowCodec.KindMask) != 0 && !RowCodec.IsExtended(row[0]);
 
     public static long DeadlineOf(ReadOnlySpan<byte> row)
     {
-        long deadlineMs = 0;
-        for (int at = RowCodec.HasExpiry(row[0]) ? EndOfVarint(row, 1) - 1 : 0; at > 0; at--)
-            deadlineMs = (deadlineMs << 7) | (row[at] & 0x7FL);
-        return deadlineMs;
+        ReadOnlySpan<byte> rest = row[1..];
+        return RowCodec.HasExpiry(row[0]) && Varint.TryRead(ref rest, out ulong deadlineMs) ? (long)deadlineMs : 0;
     }
 
-    /// <summary>
-    /// The offset of the value in a well-formed row without request IDs. Returns -1 for all other bytes, which only
-    /// the general decoder can judge.
-    /// </summary>
-    public static int ValueStartOf(ReadOnlySpan<byte> row)
+    /// <summary>Whether the bytes are a well-formed simple row. Only the general decoder can judge others.</summary>
+    public static bool IsValid(ReadOnlySpan<byte> row) =>
+        TrySplit(row, out ReadOnlySpan<byte> changes, out _) && (changes.IsEmpty || RowChanges.IsValid(changes));
+
+    /// <summary>Finds the request IDs and the value. Returns false unless the row has a valid simple head.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TrySplit(ReadOnlySpan<byte> row, out ReadOnlySpan<byte> changes, out ReadOnlySpan<byte> value)
     {
+        changes = value = default;
         if (!Is(row))
-            return -1;
-        int at = RowCodec.HasExpiry(row[0]) ? EndOfVarint(row, 1) : 1;
-        if (!RowCodec.HasChanges(row[0]))
-            return at;
-        return (uint)at < (uint)row.Length && row[at] == 0 ? at + 1 : -1;
-    }
-
-    /// <summary>Returns -1 unless a canonical varint begins at the offset.</summary>
-    private static int EndOfVarint(ReadOnlySpan<byte> row, int start)
-    {
-        int end = Math.Min(row.Length, start + VarintBytesMax);
-        for (int at = start; at < end; at++)
-        {
-            if (row[at] < 0x80)
-                return row[at] == 0 && at > start ? -1 : at + 1;
-        }
-        return -1;
+            return false;
+        value = row[1..];
+        return (!RowCodec.HasExpiry(row[0]) || Varint.TryRead(ref value, out _))
+            && (!RowCodec.HasChanges(row[0]) || Varint.TryReadBytes(ref value, out changes));
     }
 }

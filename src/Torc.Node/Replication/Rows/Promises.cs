@@ -88,8 +88,13 @@ internal sealed class Promises : IResumable
         if (IsEmpty)
             return Version.None;
         ulong gate = GateOf(key);
-        return Version.Max(_recent.TryGetValue(gate, out Version promised) ? promised : _older.GetValueOrDefault(gate), _pinned.GetValueOrDefault(gate));
+        return _pinned.Count == 0 ? Unpinned(gate) : Version.Max(Unpinned(gate), _pinned.GetValueOrDefault(gate));
     }
+
+    private Version Unpinned(ulong gate) =>
+        _recent.TryGetValue(gate, out Version promised) || (_older.Count > 0 && _older.TryGetValue(gate, out promised))
+            ? promised
+            : Version.None;
 
     /// <summary>While eviction is on: commands with a promise from this timestamp on may still be running.</summary>
     public ulong? ProtectsValuesFrom { get; set; }
@@ -128,7 +133,7 @@ internal sealed class Promises : IResumable
     /// <summary>Takes back a promise that replaced no other, and under which nothing was or will be written.</summary>
     public void Withdraw(ulong gate, Version stamp)
     {
-        if ((_recent.TryGetValue(gate, out Version promised) ? promised : _older.GetValueOrDefault(gate)) == stamp)
+        if (Unpinned(gate) == stamp)
             Forget(gate);
     }
 
@@ -165,7 +170,8 @@ internal sealed class Promises : IResumable
             return PromiseOutcome.Waits;
         outbox.Observe(EndOffset);
         ulong gate = GateOf(key);
-        _older.Remove(gate);
+        if (_older.Count > 0)
+            _older.Remove(gate);
         _recent[gate] = stamp;
         _newest = Version.Max(_newest, stamp);
         return PromiseOutcome.Given;
@@ -226,9 +232,10 @@ internal sealed class Promises : IResumable
 
     private void Forget(ulong gate)
     {
-        _recent.Remove(gate);
-        _older.Remove(gate);
-        _bypassed.Remove(gate);
+        if (!_recent.Remove(gate))
+            _older.Remove(gate);
+        if (_bypassed.Count > 0)
+            _bypassed.Remove(gate);
     }
 
     private bool TryReserve(ulong stamp, ColdRead? finished, out ColdRead? cold)

@@ -15,7 +15,6 @@ internal sealed class OperationTable(int operationsMax)
 {
     private readonly Stack<int> _free = new();
     private readonly List<Operation> _walk = [];
-    private readonly List<ulong> _prefetched = [];
     private readonly Dictionary<ulong, int> _forwardsByKey = [];
     private Operation?[] _operations = new Operation?[64];
     private uint[] _generations = new uint[64];
@@ -127,28 +126,6 @@ internal sealed class OperationTable(int operationsMax)
     {
         uint slot = (uint)id;
         return slot < (uint)_used && _generations[slot] == (uint)(id >> 32) ? _operations[slot] : null;
-    }
-
-    /// <summary>
-    /// An answer for it is about to be handled: begins to bring it towards the processor. <see cref="FinishPrefetch"/>
-    /// follows.
-    /// </summary>
-    public void Prefetch(ulong id)
-    {
-        if (Find(id) is not { } operation)
-            return;
-        CpuCache.Prefetch(operation, Operation.PrefetchBytes);
-        _prefetched.Add(id);
-    }
-
-    /// <summary>Goes on with all that <see cref="Prefetch"/> began.</summary>
-    public void FinishPrefetch()
-    {
-        if (_prefetched.Count == 0)
-            return;
-        foreach (ulong id in _prefetched)
-            Find(id)?.Prefetch();
-        _prefetched.Clear();
     }
 
     /// <summary>Gives an operation a new id: answers to what it asked so far no longer reach it.</summary>

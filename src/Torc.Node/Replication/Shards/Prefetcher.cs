@@ -2,6 +2,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
@@ -21,6 +22,8 @@ public sealed class Prefetcher
 
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];
+    private readonly ulong[] _answered = new ulong[BatchMax];
+    private int _answeredCount;
 
     internal Prefetcher(Shard shard) => _shard = shard;
 
@@ -59,7 +62,8 @@ public sealed class Prefetcher
                 Begin(message, ref approaches[count]);
         }
         _shard.Store.FinishPrefetch(approaches[..count]);
-        _shard.Operations.FinishPrefetch();
+        if (_answeredCount > 0)
+            PrefetchAnswered();
         _shard.Rows.Observers.FinishPrefetch();
         return count;
     }
@@ -83,7 +87,36 @@ public sealed class Prefetcher
         else if (message.Kind == PeerMessageKind.NamedForward && ForwardMessage.TryReadKey(IdentifiedForwardMessage.ForwardBodyOf(message.Body), out byte keyspace, out ReadOnlySpan<byte> name))
             Begin(new RecordKey(keyspace, message.Partition, name), RecordUse.Change, ref approach);
         else if (PeerReplies.TryOperationOf(message, out ulong operation))
-            _shard.Operations.Prefetch(operation);
+            BeginAnswered(operation);
+    }
+
+    private void BeginAnswered(ulong id)
+    {
+        if (_shard.Operations.Find(id) is not { } operation)
+            return;
+        CpuCache.Prefetch(operation, Operation.PrefetchBytes);
+        _answered[_answeredCount++] = id;
+    }
+
+    /// <summary>Loads what the answered operations refer to, and then the records that they will replace.</summary>
+    private void PrefetchAnswered()
+    {
+        ReadOnlySpan<ulong> answered = _answered.AsSpan(0, _answeredCount);
+        _answeredCount = 0;
+        foreach (ulong id in answered)
+            _shard.Operations.Find(id)!.Prefetch();
+        int count = 0;
+        foreach (ulong id in answered)
+        {
+            if (_shard.Operations.Find(id) is OneRoundOperation proposer && proposer.PrefetchForStore())
+                _answered[count++] = id;
+        }
+        for (int index = 0; index < count; index++)
+        {
+            var proposer = (OneRoundOperation)_shard.Operations.Find(_answered[index])!;
+            Begin(proposer.RecordKey, RecordUse.Change, ref _prefetches[index]);
+        }
+        _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
     }
 
     private void Begin(in RecordKey key, RecordUse use, ref RecordPrefetch approach)

@@ -7,6 +7,36 @@ namespace Torc.Tests.Core.Cells;
 
 public sealed class RowViewTests
 {
+    /// <summary>Replicas of different versions compare digests, so the shortcut must give the same number.</summary>
+    [Fact]
+    public void The_shortcuts_for_simple_rows_agree_with_the_general_decoder()
+    {
+        var version = new Version(0x1234_5678_9ABC, 77);
+        byte[] ids = [13, 1, 0, 9, 0, 0, 0, 0, 0, 0, 0, 2, 5, 6];
+        byte[] simpleFlags = [.. Enumerable.Range(0, 256).Select(i => (byte)i).Where(flags => SimpleRow.Is([flags]))];
+        simpleFlags.Length.ShouldBe(24);
+        foreach (byte flags in simpleFlags)
+        {
+            byte[] deadline = RowCodec.HasExpiry(flags) ? [0x85, 0x03] : [];
+            byte[] bytes = [flags, .. deadline, .. RowCodec.HasChanges(flags) ? ids : [], 42];
+            for (int length = 1; length <= bytes.Length; length++)
+            {
+                var reader = new ByteReader(bytes.AsSpan(0, length));
+                RowView.TryDecode(version, bytes.AsSpan(0, length), out _)
+                    .ShouldBe(RowCodec.TryReadHead(ref reader, version, out _, out _, out _));
+            }
+            RowView.TryDecode(version, bytes, out RowView row).ShouldBeTrue();
+            ulong cells = 0;
+            foreach (RowCell cell in row.Cells)
+                cells += cell.Digest();
+            RowHead head = row.Head;
+            ulong[] versions = [head.Base.Stamp, head.Base.ActorValue, head.Expiry.Stamp, head.Expiry.ActorValue];
+            ulong[] words = [.. versions, (ulong)head.DeadlineMs, cells];
+            row.Digest.ShouldBe(words.Aggregate((ulong)head.Kind + 1, StableHash.Combine));
+            row.Value.ToArray().ShouldBe([42]);
+        }
+    }
+
     /// <summary>The bytes on disk and wire, frozen: docs/internals/formats/row.md.</summary>
     [Fact]
     public void Encodings_are_frozen()

@@ -35,9 +35,10 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private const int RecordOverheadBytes = 64;
 
     private const int Majority = 2;
+    private const int SmallObjectBytes = 64;
 
-    private readonly ByteWriter _row = new();
-    private readonly ByteWriter _reply = new();
+    private readonly ByteWriter _row = new(capacity: 64);
+    private readonly ByteWriter _reply = new(capacity: 16);
     private List<Request>? _followers;
     private List<ParkedMessage>? _deferredPromises;
     private ReadPhase? _read;
@@ -46,6 +47,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private ReplicaSet _outstanding, _accepted, _refused;
     private KeyEventList _events;
     private long _patientUntilMicros;
+    private int _local; // this node's index among the replicas
     private int _reservedBytes;
     private bool? _lookupHit;
     private bool _isInDoubt;
@@ -111,7 +113,18 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     public override void Prefetch()
     {
         base.Prefetch();
-        CpuCache.Prefetch(_row, PrefetchBytes);
+        CpuCache.Prefetch(_row, SmallObjectBytes);
+        CpuCache.Prefetch(_reply, SmallObjectBytes);
+    }
+
+    /// <summary>Prefetches what an acceptance needs. Returns false if the next answer will store no row.</summary>
+    public bool PrefetchForStore()
+    {
+        _row.Prefetch();
+        _reply.Prefetch();
+        CpuCache.Prefetch(Request.Arguments, SmallObjectBytes);
+        CpuCache.Prefetch(Request.Attempt, PrefetchBytes);
+        return _phase == Phase.Proposing;
     }
 
     protected override void Reset()
@@ -125,7 +138,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     protected override void OnStart()
     {
-        ReplicaSet peers = InSyncReplicas.Without(LocalIndex);
+        ReplicaSet peers = VotingPeers();
         if (peers.IsEmpty || !Shard.OneRound.IsOpen(RecordKey) || !TryPromise())
         {
             FallBack();
@@ -135,6 +148,21 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             Shard.Promises.Withdraw(GateKey, _version);
             FallBack();
         }
+    }
+
+    /// <summary>A stalled peer is not asked, because its silence would leave a refused command in doubt.</summary>
+    private ReplicaSet VotingPeers()
+    {
+        ReplicaSet peers = ReplicaSet.Empty;
+        ReadOnlySpan<ushort> replicas = Replicas;
+        for (int replica = 0; replica < replicas.Length; replica++)
+        {
+            if (replicas[replica] == Shard.View.Self)
+                _local = replica;
+            else if (CanAsk(replica) && !Shard.View.IsStalled(replicas[replica]))
+                peers = peers.With(replica);
+        }
+        return peers;
     }
 
     /// <summary>Promises a new version, unless another command has a promise or a transaction has a lock.</summary>
@@ -184,7 +212,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             return false;
         if (Shard.WantedEvents != KeyEventKinds.None)
             _events = KeyEvents.Of(context, changed);
-        Shard.InDoubt.AssignId(Request);
+        Shard.InDoubt.AssignUnlistedId(Request);
         AppliedRequests.Write(Shard, Request, basis, _reply, Shard.OneRound.RequestIds);
         RowWriter.WithChanges(_row, changed, Shard.OneRound.RequestIds.Written);
         RowView proposed = ProposedRow();
@@ -195,12 +223,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         return true;
     }
 
-    private RowView ProposedRow()
-    {
-        bool isRow = RowView.TryDecode(_version, _row.Written, out RowView row);
-        Check.That(isRow);
-        return row;
-    }
+    private RowView ProposedRow() => RowView.OfDecoded(_version, _row.Written);
 
     /// <summary>Once a peer has the row, it is too late to answer OOM or DISKFULL.</summary>
     private bool TryReserveSpace(bool addsKey)
@@ -377,14 +400,13 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (!counts || !Shard.IsInSync(Request.Partition))
             return;
         RememberObserved();
-        _accepted = _accepted.With(LocalIndex);
+        _accepted = _accepted.With(_local);
         _phase = Phase.Stored;
     }
 
     private void Commit()
     {
-        int local = LocalIndex;
-        ReplicaSet peers = ReplicaSet.FirstOf(OneRoundCommands.ReplicaCount).Without(local);
+        ReplicaSet peers = ReplicaSet.FirstOf(OneRoundCommands.ReplicaCount).Without(_local);
         foreach (int peer in peers.Except(_accepted).Except(_outstanding))
             Shard.OneRound.SendCommitted(Replicas[peer], RecordKey, _version, _row.Written);
         int required = Levels.Required(Request.WriteLevel, OneRoundCommands.ReplicaCount);
@@ -392,7 +414,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Shard.TraceLevelMet(Request, Map, _version, _accepted, required, ageMicros: ageMicros);
         Shard.Keys.Change();
         Shard.Notify(Request, _events);
-        Reply(isReady: _accepted.Without(local).Count == Majority);
+        Reply(isReady: _accepted.Without(_local).Count == Majority);
     }
 
     /// <summary>Ends the command. A ready reply does not wait for the local log.</summary>
@@ -409,11 +431,11 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (_isInDoubt || !_outstanding.IsEmpty)
         {
             Request.MayBeApplied = true;
+            Shard.InDoubt.List(Request);
         }
         else if (!Request.RequestId.IsNone)
         {
             Shard.Promises.Withdraw(GateKey, _version);
-            Shard.InDoubt.Ended(Request);
             Request.RequestId = RequestId.None;
         }
         (_followers ??= []).Insert(0, Request);

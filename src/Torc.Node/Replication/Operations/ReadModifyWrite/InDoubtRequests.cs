@@ -106,12 +106,27 @@ internal sealed class InDoubtRequests(Shard shard)
     {
         if (!request.RequestId.IsNone)
             return;
+        AssignUnlistedId(request);
+        List(request);
+    }
+
+    /// <summary>
+    /// Assigns an ID to a request that holds its key, which is enough to report it as unsettled. Call
+    /// <see cref="List"/> if it releases the key without being answered.
+    /// </summary>
+    public void AssignUnlistedId(Request request)
+    {
         Start();
         request.RequestId = NextId();
+    }
+
+    /// <summary>Lists a request's ID as in progress until <see cref="Ended"/>.</summary>
+    public void List(Request request)
+    {
         request.Attempt.InProgressNumber = request.RequestId.Number;
         ref OfKey? changes = ref CollectionsMarshal.GetValueRefOrAddDefault(_byKey, request.GateKey, out _);
         changes ??= _free.TryPop(out OfKey? free) ? free : new OfKey();
-        changes.UnderWay.Add(request.RequestId.Number);
+        changes.UnderWay.Insert(~changes.UnderWay.BinarySearch(request.RequestId.Number), request.RequestId.Number);
     }
 
     /// <summary>No run has made the change, and it goes on as if it had just come.</summary>
