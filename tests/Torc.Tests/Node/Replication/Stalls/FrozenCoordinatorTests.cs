@@ -7,7 +7,7 @@ public sealed class FrozenCoordinatorTests
 {
     private const int WaitMsMax = 300;
 
-    private readonly IndexedCluster _indexed = new(5);
+    private readonly IndexedCluster _indexed = new(5, options: LoopCluster.TwoRounds);
     private readonly LoopCluster _cluster;
     private readonly LoopNode[] _nodes; // the key's replicas in order of preference, and then the others
 
