@@ -35,7 +35,6 @@ public sealed class NodeLayerTests
 
         // Parts of transactions and of scatter-gather queries that run inside a shard.
         "Replication/Operations/RequestRouting.cs",
-        "Replication/Transactions/RemoteRunCommand.cs",
 
         // Hides hot keys from users who may not read them.
         "Replication/HotKeys/HotKey.cs",

@@ -1,10 +1,8 @@
 using System.Text;
-using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.LegacyCommits;
-using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;

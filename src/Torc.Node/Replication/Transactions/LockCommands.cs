@@ -2,7 +2,6 @@ using System.Globalization;
 using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Clients.Plans;
-using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 

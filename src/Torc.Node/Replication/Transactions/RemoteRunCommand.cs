@@ -1,5 +1,4 @@
 using Torc.Core.Cells;
-using Torc.Node.Clients.Transactions;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
