@@ -8,7 +8,7 @@ namespace Torc.Node.Replication.Commits;
 /// <summary>
 /// One key of a write batch: the rows that a replica may have for the batch to be valid, and the new row, if any.
 /// <code>
-/// partition u16 | epoch u64 | below 16 | digest u64 | keyspace u8 | version 16 | patched version 16
+/// partition u16 | epoch u64 | below 16 | digest u64 | promised u8 | keyspace u8 | version 16 | patched version 16
 ///     | key blob | row blob
 /// </code>
 /// </summary>
@@ -19,12 +19,12 @@ namespace Torc.Node.Replication.Commits;
 /// <param name="Entry">The key and its new row. The row is empty if the key was only read.</param>
 internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version Below, ulong Digest, BatchEntry Entry)
 {
-    public const int HeaderBytes = 75;
+    public const int HeaderBytes = 76;
 
     public bool IsWrite => Entry.Row.Length > 0;
 
     /// <summary>A quorum promised the entry's version when the key was read.</summary>
-    public bool IsPromised => Below == Entry.Stamp;
+    public bool IsPromised { get; init; }
 
     public ulong GateKey => Entry.GateKey;
 
@@ -38,11 +38,12 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
         ulong epoch = from.ReadUInt64();
         Version below = from.ReadVersion();
         ulong digest = from.ReadUInt64();
+        bool isPromised = from.ReadByte() != 0;
         byte keyspace = from.ReadByte();
         Version stamp = from.ReadVersion();
         Version patched = from.ReadVersion();
         var entry = new BatchEntry(keyspace, from.ReadBlob().ToArray(), stamp, from.ReadBlob().ToArray(), patched);
-        key = new BatchKey(partition, epoch, below, digest, entry);
+        key = new BatchKey(partition, epoch, below, digest, entry) { IsPromised = isPromised };
         return !from.Failed && stamp.IsValid && keyspace < KeyspaceSettings.UserKeyspacesMax
             && (key.IsWrite ? RowView.TryDecode(stamp, entry.Row, out _) : patched.IsNone);
     }
@@ -53,6 +54,7 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
         to.WriteUInt64(Epoch);
         to.WriteVersion(Below);
         to.WriteUInt64(Digest);
+        to.WriteByte(IsPromised ? (byte)1 : (byte)0);
         to.WriteByte(Entry.Keyspace);
         to.WriteVersion(Entry.Stamp);
         to.WriteVersion(Entry.Base);

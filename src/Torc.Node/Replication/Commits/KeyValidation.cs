@@ -78,7 +78,7 @@ internal sealed class KeyValidation(Shard shard)
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsFor(row)))
             return KeyVote.Prepared;
         // For a key that is only read, an optimistic batch sends the version that it read as the entry's version.
-        bool isBehind = isValid || (!key.IsWrite && version < key.Entry.Stamp);
+        bool isBehind = isValid || (!key.IsWrite && !key.IsPromised && version < key.Entry.Stamp);
         // On a first attempt, a small difference is usually a write that is still on its way.
         if (isBehind && (key.IsWrite || prepare.Attempt > 0))
             RequestRow(prepare.Batch.Node, key, isLarge: key.IsWrite || row.Large is not null);

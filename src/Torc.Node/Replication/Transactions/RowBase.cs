@@ -2,6 +2,7 @@ using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -22,6 +23,9 @@ namespace Torc.Node.Replication.Transactions;
 internal readonly record struct RowBase(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
 {
+    /// <summary>See <see cref="BatchKey.IsPromised"/>.</summary>
+    public bool IsPromised { get; private init; }
+
     /// <summary>
     /// For one replica's row that no other has confirmed. A write is valid on any row that this one covers. A read
     /// is valid only on the same row, because otherwise this one may be an incomplete write.
@@ -45,7 +49,10 @@ internal readonly record struct RowBase(
     public static byte[] Encode(Shard shard, in RecordKey key, in RowView row, Version promised)
     {
         using var bytes = new ByteWriter();
-        bytes.WriteVersion(promised);
+        // The promise can expire before the batch arrives, so it does not rule out rows that the quorum has not seen.
+        Version collected = GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed);
+        Version unseen = Version.Max(row.MaxVersion, collected).Next;
+        bytes.WriteVersion(unseen < promised ? unseen : promised);
         bytes.WriteUInt64(row.Digest);
         bytes.Write(RequestIdsOf(shard, key, row));
         return bytes.Written.ToArray();
@@ -55,8 +62,11 @@ internal readonly record struct RowBase(
     public static RowBase Decode(ReadOnlySpan<byte> bytes, Version stamp)
     {
         var from = new ByteReader(bytes);
-        Version promised = from.ReadVersion();
-        return new RowBase(promised, promised, stamp, from.ReadUInt64(), from.TakeRest().ToArray());
+        Version below = from.ReadVersion();
+        return new RowBase(below, below, stamp, from.ReadUInt64(), from.TakeRest().ToArray())
+        {
+            IsPromised = !below.IsNone,
+        };
     }
 
     private static byte[] RequestIdsOf(Shard shard, in RecordKey key, in RowView row)

@@ -264,7 +264,10 @@ internal sealed class TransactionRow : ITurnRow
     {
         RowBase read = Base!.Value;
         if (!IsToBeWritten)
-            return new((ushort)Partition, 0, read.ReadBelow, read.Digest, new(Place, Key.ToArray(), read.ReadVersion, []));
+        {
+            var unchanged = new BatchEntry(Place, Key.ToArray(), read.ReadVersion, []);
+            return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged) { IsPromised = read.IsPromised };
+        }
         LockedValue value = ValueAt(wallMs);
         _delta.Clear();
         bool isRow = RowView.TryDecode(value.WriteRow(_delta, _change), _delta.Written, out RowView row);
@@ -272,7 +275,7 @@ internal sealed class TransactionRow : ITurnRow
         scratch.Clear();
         RowWriter.WithChanges(scratch, row, read.RequestIds);
         var entry = new BatchEntry(Place, Key.ToArray(), _change, scratch.Written.ToArray(), value.Base);
-        return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry);
+        return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry) { IsPromised = read.IsPromised };
     }
 
     public LockedValue ValueAt(long wallMs) => _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);
