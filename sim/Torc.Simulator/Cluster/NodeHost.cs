@@ -99,7 +99,13 @@ internal sealed class NodeHost
     {
         ControlTurn((control, outbox) => control.Start(Now, outbox));
         foreach (ShardHost shard in _shards)
-            shard.Turn(target => target.OnViewChanged(Node.View));
+        {
+            shard.Turn(target =>
+            {
+                target.OnViewChanged(Node.View);
+                _tampering?.OnStarted(target, _machine.Disks[target.Index]);
+            });
+        }
         Network.Listen(PeerAddress(Id), _links.Accept);
         Network.Listen(ClientAddress(Id), _door.Accept);
         _isServing = true;
@@ -313,8 +319,12 @@ internal sealed class NodeHost
         {
             if (message == brought)
                 brought += shard.Prefetcher.Prefetch(ref ahead);
-            if (shard.IsFor(next))
+            if (!shard.IsFor(next))
+                continue;
+            if (_tampering is null)
                 shard.OnPeerMessage(from, next);
+            else
+                _tampering.Deliver(shard, from, next);
         }
     });
 

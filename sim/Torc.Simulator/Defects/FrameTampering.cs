@@ -5,6 +5,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Runs;
+using Torc.Storage.Disk;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
@@ -43,6 +44,15 @@ internal abstract class FrameTampering
         Defect.QueryMarksAlwaysMatch => new EchoedMarks(host),
         Defect.RoundJoinedLate => new LateJoins(host),
         Defect.SetTorn => new TornBatches(),
+        _ => ForCommits(defect),
+    };
+
+    /// <summary>The defects of the commit protocol, which need no simulated host.</summary>
+    public static FrameTampering? ForCommits(Defect defect) => defect switch
+    {
+        >= Defect.BaseUnchecked and <= Defect.CommittedKeyDropped => new BrokenPrepares(defect),
+        >= Defect.ReadKeyNotLocked and <= Defect.LocksNotLogged => new IgnoredLocks(defect),
+        >= Defect.CommitNotFenced and <= Defect.RecoveryNeedsSyncedReplicas => new BrokenCommitRecords(defect),
         _ => null,
     };
 
@@ -50,7 +60,7 @@ internal abstract class FrameTampering
     public virtual void Execute(Shard shard, Request request) => shard.Execute(request);
 
     /// <summary>Frames, with their headers, as they leave for a peer.</summary>
-    public void Sent(ReadOnlySpan<byte> frames)
+    public virtual void Sent(ReadOnlySpan<byte> frames)
     {
         while (!frames.IsEmpty)
         {
@@ -73,12 +83,29 @@ internal abstract class FrameTampering
         return changed.Written.ToArray();
     }
 
+    /// <summary>Passes a message to its shard, within a turn.</summary>
+    public virtual void Deliver(Shard shard, ushort from, in PeerMessage message) => shard.OnPeerMessage(from, message);
+
+    /// <summary>Runs in a shard's first turn after a start.</summary>
+    public virtual void OnStarted(Shard shard, IDisk disk)
+    {
+    }
+
     protected virtual void OnSent(in PeerMessage message)
     {
     }
 
     /// <summary>Writes what the node is to see of a message, with one of the <c>Write</c> members; nothing leaves it out.</summary>
-    protected abstract void OnReceived(ushort from, in PeerMessage message, ByteWriter to);
+    protected virtual void OnReceived(ushort from, in PeerMessage message, ByteWriter to) =>
+        Write(to, message, message.Body);
+
+    /// <summary>Hands the shard a message of the commit protocol that its sender never sent.</summary>
+    protected static void Inject(Shard shard, ushort from, PeerMessageKind kind, Action<ByteWriter> write)
+    {
+        using var body = new ByteWriter();
+        write(body);
+        shard.Commits.Handle(from, new PeerMessage(kind, (ushort)shard.Index, 0, body.Written));
+    }
 
     /// <summary>The message with another body.</summary>
     protected static void Write(ByteWriter to, in PeerMessage message, ReadOnlySpan<byte> body)

@@ -208,4 +208,85 @@ public enum Defect
 
     /// <summary>Replicas store the last put in the place of all siblings.</summary>
     SiblingsDropped,
+
+    /// <summary>A replica prepares a write although its row is newer than the one that was read.</summary>
+    BaseUnchecked,
+
+    /// <summary>The same for a key that the transaction holds.</summary>
+    HeldBaseUnchecked,
+
+    /// <summary>A replica prepares a write below a promise.</summary>
+    PrepareIgnoresPromise,
+
+    /// <summary>A replica confirms a read of a row that it does not have yet.</summary>
+    MinorityReadAccepted,
+
+    /// <summary>A read-only batch is answered from local rows, whatever the replicas say.</summary>
+    ReadsNotValidated,
+
+    /// <summary>A read-only batch on several keys skips its second validation round.</summary>
+    ReadsValidatedOnce,
+
+    /// <summary>The vote of a replica that is catching up counts toward a batch's quorum.</summary>
+    UnsyncedVoteCounts,
+
+    /// <summary>A vote counts although its replica has begun to catch up since.</summary>
+    WipedVoteCounts,
+
+    /// <summary>A replica prepares a batch from an older epoch of the partition.</summary>
+    StaleEpochPrepared,
+
+    /// <summary>While a partition moves, a batch does not wait for the votes of its new replicas.</summary>
+    BatchInOneSet,
+
+    /// <summary>Replicas apply only some keys of a committed batch.</summary>
+    CommittedKeyDropped,
+
+    /// <summary>A batch does not lock the keys that it only reads.</summary>
+    ReadKeyNotLocked,
+
+    /// <summary>A replica answers a read of a key that a prepared batch writes.</summary>
+    GetIgnoresLock,
+
+    /// <summary>A replica stores a write of a locked key.</summary>
+    WriteIgnoresLock,
+
+    /// <summary>A replica promises a locked key.</summary>
+    PromiseIgnoresLock,
+
+    /// <summary>A replica lets a peer catch up before its own locks are resolved.</summary>
+    CatchUpIgnoresLock,
+
+    /// <summary>A replica that restarts has forgotten its prepared batches.</summary>
+    LocksNotLogged,
+
+    /// <summary>A coordinator commits although a recovery has a newer promise on the commit record.</summary>
+    CommitNotFenced,
+
+    /// <summary>A recovery proposes an abort although an acceptor reports the coordinator's commit.</summary>
+    AcceptedCommitIgnored,
+
+    /// <summary>A recovery acts on a proposal that no quorum has stored.</summary>
+    RecoveryNotAccepted,
+
+    /// <summary>A coordinator aborts without a recovery although its commit may have been accepted.</summary>
+    CoordinatorAbortsAlone,
+
+    /// <summary>A commit record is reused before a quorum has applied its batch.</summary>
+    RecordReusedEarly,
+
+    /// <summary>A replica that never prepared a batch counts as having applied it.</summary>
+    NonVoterConfirms,
+
+    /// <summary>An acceptance counts although its replica has begun to catch up since.</summary>
+    WipedAcceptorCounts,
+
+    /// <summary>A replica keeps the locks of a batch whose commit record has been reused.</summary>
+    FinishedBatchKept,
+
+    /// <summary>A move's new replicas do not count for a commit record until they are in sync.</summary>
+    NewcomerNotCounted,
+
+    /// <summary>A recovery waits for replicas to catch up, although they wait for its locks.</summary>
+    RecoveryNeedsSyncedReplicas,
 }

@@ -63,6 +63,7 @@ internal static class Provocation
         Defect.WatchOmitsDeletes or Defect.WatchOmitsValues => Watched(Queries(drawn, FaultKind.Pause)),
         Defect.ProposalToFiveReplicas => Proposals(drawn) with { Nodes = 5, Copies = 5 },
         >= Defect.ProposalStoredFirst and <= Defect.NoEffectNotConfirmed => Proposals(drawn),
+        >= Defect.BaseUnchecked and <= Defect.RecoveryNeedsSyncedReplicas => CommitProvocation.Of(defect),
         >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };

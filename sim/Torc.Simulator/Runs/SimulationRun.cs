@@ -5,6 +5,7 @@ using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Node;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Simulator.Caches;
 using Torc.Simulator.Changes;
@@ -30,6 +31,7 @@ namespace Torc.Simulator.Runs;
 public sealed class SimulationRun
 {
     private const long ConvergenceMicrosMax = 60_000_000;
+    private const long DelayedMessageMicrosMax = 3_000_000;
     private const long StepMicros = 100_000;
     private const int ViolationsPerCheckerMax = 4;
     private const int ConvergenceInvariant = 10, WatchInvariant = 19;
@@ -195,6 +197,13 @@ public sealed class SimulationRun
 
     private bool HasNoHints() => _machines.Members.All(machine => machine.Host is { } host && host.Shards.All(shard => shard.Shard.HintBytes.Count == 0));
 
+    /// <summary>Only then do all nodes choose the same coordinator, which <see cref="ServingTrial"/> requires.</summary>
+    private bool IsHealthy() => _queue.NowMicros >= _plan.DurationMicros + DelayedMessageMicrosMax
+        && _machines.Members.All(static machine => machine.Host?.Node.View is { Map: { } map } view
+            && view.Peers.All(peer => peer.Responsiveness == Responsiveness.Responsive
+                && Enumerable.Range(0, map.PartitionCount).All(partition =>
+                    !map.IsReplica(partition, peer.Node.Id) || view.IsPeerComplete(peer.Node.Id, partition))));
+
     private bool HasNoLocks() => _machines.Members.All(static machine => machine.Host is { } host
         && host.Shards.All(static shard => shard.Shard.Commits is { IsIdle: true, Parts.IsEmpty: true, Writes.IsEmpty: true }));
 
@@ -202,6 +211,8 @@ public sealed class SimulationRun
     {
         _history.HintsDeliveredMicros = _queue.NowMicros;
         if (!ReadKeys(_history) || !ReadKeys(_ordered) || !ReadUnits() || !Converge("clients wait for ever", () => _lists.IsQuiet && _counts.IsQuiet && _siblings.IsQuiet))
+            return;
+        if (_plan.Settings.WaitingClients > 0 && !Converge("nodes did not see each other as healthy", IsHealthy))
             return;
         _lists.Finish([.. _machines.Members], _injector.ClockErrorMsMax);
         _counts.Read();

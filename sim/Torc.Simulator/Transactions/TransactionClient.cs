@@ -113,9 +113,13 @@ internal sealed class TransactionClient
     /// <summary>Sends one plan, or a pipeline of plans that have one request each.</summary>
     private void Run(TransactionPlan[] plans, Action<Operation> answered)
     {
-        Operation[] units = Array.ConvertAll(plans, Invoke);
+        // A superseded SET is sent again with a new timestamp, so it can take effect twice before it is answered.
+        Operation? firstAttempt = plans is [{ IsBlindWrite: true } write] ? Record(write) : null;
+        Operation[] units = Array.ConvertAll(plans, Record);
         _caller.Call([.. plans.SelectMany(static plan => plan.Sent())], PatienceMicros, replies =>
         {
+            if (firstAttempt is not null)
+                TransactionReplies.TryComplete(firstAttempt, plans[0].Form, replies?[0], _context.Queue.NowMicros);
             for (int index = 0; index < units.Length; index++)
             {
                 RespValue? reply = replies?[^(units.Length - index)];
@@ -124,14 +128,6 @@ internal sealed class TransactionClient
             }
             answered(units[^1]);
         });
-    }
-
-    private Operation Invoke(TransactionPlan plan)
-    {
-        // A superseded SET is sent again with a new timestamp, although a reader may have seen its first attempt.
-        if (plan.IsBlindWrite)
-            History.Complete(Record(plan), OperationOutcome.Unknown, _context.Queue.NowMicros);
-        return Record(plan);
     }
 
     private Operation Record(TransactionPlan plan) => _history.Invoke(new Operation

@@ -10,6 +10,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
+using Torc.Simulator.Defects;
 using Torc.Simulator.Disks;
 using Torc.Storage;
 using Torc.Storage.Disk;
@@ -60,6 +61,9 @@ internal sealed class LoopNode
     private Instant Now => _cluster.Now with { WallMs = _cluster.WallMs + ClockErrorMs };
 
     public TorcNode Node { get; }
+
+    /// <summary>Sees the frames that this node sends, and decides what its shards receive.</summary>
+    public FrameTampering? Interceptor { get; set; }
 
     /// <summary>Of the shards, when storage is not in memory.</summary>
     public IReadOnlyList<CrashableDisk> Disks { get; }
@@ -282,13 +286,17 @@ internal sealed class LoopNode
         }
         Shard shard = Node.Shards[Node.ShardOf(message.Partition)];
         shard.BeginTurn(Now, _outbox);
-        shard.OnPeerMessage(from, message);
+        if (Interceptor is null)
+            shard.OnPeerMessage(from, message);
+        else
+            Interceptor.Deliver(shard, from, message);
         shard.EndTurn();
         Perform(shard);
     }
 
     private void Send(ushort node, ReadOnlySpan<byte> frames)
     {
+        Interceptor?.Sent(frames);
         if (node == Index)
             _ownFrames.Enqueue(frames.ToArray());
         else

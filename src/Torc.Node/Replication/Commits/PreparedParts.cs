@@ -128,7 +128,8 @@ internal sealed class PreparedParts(Shard shard)
         }
     }
 
-    private IEnumerable<PreparedPart> Holders(ushort? partition) =>
+    /// <summary>The parts that have locks in the partition, or in any partition if it is null.</summary>
+    public IEnumerable<PreparedPart> Holders(ushort? partition) =>
         _parts.Values.Where(part => part.LockedKeys.Any(key => partition is null || key.Partition == partition));
 
     private bool IsOverdue(PreparedPart part)

@@ -1,4 +1,5 @@
 using Torc.Simulator.Runs;
+using Torc.Tests.Node.Replication.Commits;
 
 namespace Torc.Tests.Simulator.Runs;
 
@@ -86,9 +87,14 @@ public class DefectTests
         [Defect.AcceptanceNotLogged] = ([5], 1),
         [Defect.PolicyIgnored] = ([5], 1),
         [Defect.SiblingsDropped] = ([20], 1),
+        [Defect.BaseUnchecked] = ([12], 1),
+        [Defect.ReadsNotValidated] = ([12], 1),
+        [Defect.CommittedKeyDropped] = ([12], 1),
+        [Defect.LocksNotLogged] = ([12], 1),
     };
 
-    public static TheoryData<Defect> Defects => [.. Enum.GetValues<Defect>().Where(defect => defect != Defect.None)];
+    public static TheoryData<Defect> Defects =>
+        [.. Enum.GetValues<Defect>().Where(defect => defect != Defect.None && !StagedDefectTests.Covers(defect))];
 
     [Theory]
     [MemberData(nameof(Defects))]

@@ -1,0 +1,72 @@
+using Torc.Base;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Shards;
+using Torc.Simulator.Runs;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Simulator.Defects;
+
+/// <summary>Proposers and acceptors that break one rule of commit records.</summary>
+internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
+{
+    private readonly List<(ushort Node, VoteMessage Vote)> _votes = [];
+
+    public override void Deliver(Shard shard, ushort from, in PeerMessage message)
+    {
+        var body = new ByteReader(message.Body);
+        if (message.Kind == PeerMessageKind.BallotReply)
+            DeliverReply(shard, from, BallotReply.Read(ref body));
+        else if (message.Kind != PeerMessageKind.Ballot || !TryPretend(shard, from, BallotMessage.Read(ref body)))
+            shard.OnPeerMessage(from, message);
+        if (message.Kind == PeerMessageKind.Vote)
+            _votes.Add((from, VoteMessage.Read(message.Body)!));
+        _votes.RemoveAll(one => one.Vote.Batch.Shard == shard.Index && !shard.Commits.Coordinates(one.Vote.Batch));
+        bool isFromNonVoter = message.Kind == PeerMessageKind.Resolved && !_votes.Exists(one => one.Node == from);
+        if (defect == Defect.RecordReusedEarly || (defect == Defect.NonVoterConfirms && isFromNonVoter))
+            ConfirmEarly(shard);
+    }
+
+    /// <summary>Grants a recovery's proposal without storing it.</summary>
+    private bool TryPretend(Shard shard, ushort from, BallotMessage request)
+    {
+        if (defect != Defect.RecoveryNotAccepted || !request.IsAccept || request.Proposal == Proposals.FirstCommit)
+            return false;
+        new BallotReply(request, IsGranted: true, IsInSync: true, Version.None, Version.None, [])
+            .Write(shard.Commits.Links.BeginReply(from, PeerMessageKind.BallotReply, request.Shard));
+        shard.Commits.Links.End();
+        return true;
+    }
+
+    private void DeliverReply(Shard shard, ushort from, BallotReply reply)
+    {
+        BatchId batch = reply.Request.Batch;
+        switch (defect)
+        {
+            case Defect.CommitNotFenced when reply.Request.Proposal == Proposals.FirstCommit:
+                reply = reply with { IsGranted = true, Promised = Version.None, Accepted = Version.None };
+                break;
+            case Defect.AcceptedCommitIgnored when reply.Accepted == new Version(batch.Sequence, Proposals.FirstCommit):
+                reply = reply with { Accepted = Version.None };
+                break;
+            case Defect.WipedAcceptorCounts:
+                reply = reply with { CatchUps = [] };
+                break;
+            case Defect.CoordinatorAbortsAlone when !reply.Request.IsAccept && shard.Commits.Coordinates(batch):
+                shard.Commits.OnDecided(batch, isCommitted: false);
+                return;
+            case Defect.FinishedBatchKept when Version.Max(reply.Promised, reply.Accepted).Stamp > batch.Sequence:
+            case Defect.NewcomerNotCounted when !reply.IsInSync && shard.View.Map!.IsNewcomer(batch.Home, from):
+            case Defect.RecoveryNeedsSyncedReplicas when !reply.IsInSync:
+                return;
+        }
+        Inject(shard, from, PeerMessageKind.BallotReply, reply.Write);
+    }
+
+    /// <summary>Tells a coordinator that every voter has applied its part, which counts as soon as it commits.</summary>
+    private void ConfirmEarly(Shard shard)
+    {
+        foreach ((ushort node, VoteMessage vote) in _votes)
+            Inject(shard, node, PeerMessageKind.Resolved, new ResolveMessage(vote.Batch, vote.Part, true, 0).Write);
+    }
+}

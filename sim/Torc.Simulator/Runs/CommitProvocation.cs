@@ -1,0 +1,53 @@
+using Torc.Node;
+using Torc.Simulator.Changes;
+using Torc.Simulator.Clients;
+using Torc.Simulator.Faults;
+using Torc.Simulator.Network;
+using Torc.Simulator.Transactions;
+
+namespace Torc.Simulator.Runs;
+
+/// <summary>
+/// The <see cref="Provocation"/> for defects of the commit protocol. Transactions compete for a few untagged keys, and
+/// messages are often so late that replicas recover a batch while its coordinator is still at work.
+/// </summary>
+internal static class CommitProvocation
+{
+    private const int Accounts = 1, Texts = 3;
+
+    public static RunSettings Of(Defect defect) => defect switch
+    {
+        Defect.MinorityReadAccepted => On(Texts, FaultKind.Isolate),
+        Defect.WriteIgnoresLock => On(Texts, FaultKind.CutBothWays),
+        Defect.HeldBaseUnchecked or Defect.ReadsValidatedOnce or Defect.RecordReusedEarly or Defect.RecoveryNotAccepted =>
+            On(Accounts, FaultKind.CutBothWays, FaultKind.BreakConnections) with { Nodes = 5 },
+        Defect.UnsyncedVoteCounts or Defect.CatchUpIgnoresLock => On(Accounts, FaultKind.Wipe, FaultKind.CutBothWays),
+        Defect.StaleEpochPrepared or Defect.BatchInOneSet => On(Accounts, FaultKind.CutBothWays) with
+        {
+            Nodes = 4,
+            Changes = new ChangeOptions
+            {
+                Kinds = [ChangeKind.Join, ChangeKind.Leave],
+                IntervalMeanMicros = 1_000_000,
+                NodesMin = 3,
+                NodesMax = 6,
+            },
+        },
+        Defect.LocksNotLogged => On(Accounts, FaultKind.PowerLossEverywhere, FaultKind.CutBothWays),
+        Defect.RecoveryNeedsSyncedReplicas => On(Accounts, FaultKind.Wipe, FaultKind.PowerLossEverywhere),
+        Defect.FinishedBatchKept => On(Accounts, FaultKind.Kill),
+        _ => On(Accounts, FaultKind.CutBothWays, FaultKind.Pause),
+    };
+
+    private static RunSettings On(int group, params FaultKind[] kinds) => new()
+    {
+        Shards = 1,
+        Node = new NodeOptions { TracesPromises = true, OperationTimeoutMs = 600, HeartbeatIntervalMs = 100 },
+        Storage = new() { SegmentBytes = 1 << 17, Durability = Storage.Durability.Always },
+        Network = new NetworkOptions { DelayMeanMicros = 1_000, SpikeChance = 0.01, SpikeMicrosMax = 400_000 },
+        Faults = new FaultOptions { Kinds = kinds, IntervalMeanMicros = 600_000, DurationMicrosMax = 500_000 },
+        Workload = new WorkloadOptions { Clients = 0 },
+        Ordered = OrderedCommands.None,
+        Units = new TransactionWorkload { Clients = 8, PauseMeanMicros = 40_000, Groups = [group] },
+    };
+}

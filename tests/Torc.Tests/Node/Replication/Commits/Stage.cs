@@ -1,0 +1,125 @@
+using Torc.Core.Changes;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
+using Torc.Simulator.Defects;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Node.Replication.Commits;
+
+/// <summary>
+/// A cluster in which a test delays chosen messages between shards, while heartbeats keep flowing. Keys have five replicas
+/// on five nodes, and three otherwise. Keys a, b and c start at 0. Nodes are addressed by their role in the schedule.
+/// </summary>
+internal sealed class Stage
+{
+    private readonly List<(int From, int To, PeerMessageKind Kind, Action<Shard> Deliver)> _delayed = [];
+    private readonly int[] _nodes;
+    private readonly Defect _defect;
+    private Func<int, int, PeerMessageKind, bool> _isDelayed = static (_, _, _) => false;
+
+    public Stage(int[] nodes, Defect defect = Defect.None)
+    {
+        _nodes = nodes;
+        _defect = defect;
+        Cluster = new LoopCluster(nodes.Length, partitions: 4, shards: 1, copies: nodes.Length == 5 ? 5 : 3);
+        Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs)); // recent catch-ups prevent early commits
+        foreach (string key in (string[])["a", "b", "c"])
+            Call(0, $"SET {key} 0").ShouldBe("+OK");
+        for (int role = 0; role < nodes.Length; role++)
+            Intercept(role);
+    }
+
+    public LoopCluster Cluster { get; }
+
+    public LoopNode this[int role] => Cluster[_nodes[role]];
+
+    /// <summary>Gives each node each role, because a key's coordinator and a read's peers depend on node IDs.</summary>
+    public static IEnumerable<int[]> Casts(int nodes) =>
+        from first in Enumerable.Range(0, nodes)
+        from step in (int[])[1, nodes - 1]
+        select Enumerable.Range(0, nodes).Select(role => (first + (role * step)) % nodes).ToArray();
+
+    public Shard ShardOf(int role) => this[role].Node.Shards[0];
+
+    /// <summary>Sends a command on a new connection. Returns "" if it has to wait.</summary>
+    public string Call(int role, string command)
+    {
+        this[role].Reconnect();
+        return this[role].CallTogether(command);
+    }
+
+    /// <summary>The same for a transaction.</summary>
+    public string Exec(int role, params string[] commands)
+    {
+        this[role].Reconnect();
+        this[role].CallTogether(["MULTI", .. commands]);
+        return this[role].CallTogether("EXEC");
+    }
+
+    /// <summary>Delays the messages that match by sender, receiver and kind, and delivers all others.</summary>
+    public void Delay(Func<int, int, PeerMessageKind, bool> isDelayed)
+    {
+        _isDelayed = isDelayed;
+        while (_delayed.FindIndex(one => !isDelayed(one.From, one.To, one.Kind)) is >= 0 and int index)
+        {
+            (_, int to, _, Action<Shard> deliver) = _delayed[index];
+            _delayed.RemoveAt(index);
+            this[to].ShardTurn(0, deliver);
+        }
+        Cluster.Run();
+    }
+
+    public void Heal() => Delay(static (_, _, _) => false);
+
+    public void LoseDelayed() => _delayed.Clear();
+
+    public void Kill(int role)
+    {
+        Cluster.Kill(_nodes[role]);
+        _delayed.RemoveAll(one => one.From == role || one.To == role);
+    }
+
+    public void Wipe(int role)
+    {
+        Kill(role);
+        Cluster.RestartEmpty(_nodes[role], wiped: false, starts: 2);
+        Intercept(role);
+    }
+
+    public void BeginLeave(int role)
+    {
+        var request = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([(ushort)_nodes[role]])));
+        this[0].ControlTurn((control, outbox) => control.Ask(request, Cluster.Now, outbox));
+        Cluster.Elapse(1_000);
+    }
+
+    private void Intercept(int role) =>
+        this[role].Interceptor = new Interceptor(this, role, FrameTampering.ForCommits(_defect));
+
+    private sealed class Interceptor(Stage stage, int role, FrameTampering? defect) : FrameTampering
+    {
+        public override void Sent(ReadOnlySpan<byte> frames) => defect?.Sent(frames);
+
+        public override void Deliver(Shard shard, ushort from, in PeerMessage message)
+        {
+            (PeerMessageKind kind, ushort partition, ulong epoch) = (message.Kind, message.Partition, message.Epoch);
+            byte[] body = message.Body.ToArray();
+            int sender = Array.IndexOf(stage._nodes, (int)from);
+            bool isProbe = kind is PeerMessageKind.Ping or PeerMessageKind.Pong;
+            if (sender != role && !isProbe && stage._isDelayed(sender, role, kind))
+                stage._delayed.Add((sender, role, kind, Pass));
+            else
+                Pass(shard);
+
+            void Pass(Shard target)
+            {
+                var copy = new PeerMessage(kind, partition, epoch, body);
+                if (defect is null)
+                    target.OnPeerMessage(from, copy);
+                else
+                    defect.Deliver(target, from, copy);
+            }
+        }
+    }
+}

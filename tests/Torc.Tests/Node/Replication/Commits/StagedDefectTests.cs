@@ -1,0 +1,273 @@
+using Torc.Simulator.Runs;
+using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
+
+namespace Torc.Tests.Node.Replication.Commits;
+
+/// <summary>
+/// Rules of the commit protocol whose absence random faults rarely reveal. Each schedule returns whether its anomaly
+/// occurred, which must happen with the deliberate defect and never without it.
+/// </summary>
+public sealed class StagedDefectTests
+{
+    private const string Zero = "$1 0", One = "$1 1", Ok = "+OK", SetBoth = "MSET a 1 b 1";
+
+    /// <summary>Long enough for a request to time out, and for a replica to recover a lock that nobody waits for.</summary>
+    private const int TimeoutMs = 3_000;
+
+    private static readonly Dictionary<Defect, (int Nodes, Func<Stage, bool> HasAnomaly)> Schedules = new()
+    {
+        [Defect.PrepareIgnoresPromise] = (5, LosesUpdateBelowPromise),
+        [Defect.HeldBaseUnchecked] = (5, LosesWriteAfterPromiseExpired),
+        [Defect.MinorityReadAccepted] = (3, ReadsWriteThatIsLost),
+        [Defect.ReadsValidatedOnce] = (3, static stage => ReadsImpossibleState(stage, "GET c", "SET a 1")),
+        [Defect.WriteIgnoresLock] = (3, static stage => ReadsImpossibleState(stage, "SET c 1", "SET a 1")),
+        [Defect.ReadKeyNotLocked] = (3, static stage => ReadsImpossibleState(stage, "SET c 1", "MSET a 1 d 1")),
+        [Defect.GetIgnoresLock] = (3, static stage => AfterUnappliedCommit(stage).Call(2, "GET a") == Zero),
+        [Defect.PromiseIgnoresLock] = (3, LosesUnappliedCommit),
+        [Defect.UnsyncedVoteCounts] = (3, ReadsThroughWipedReplica),
+        [Defect.CatchUpIgnoresLock] = (3, CatchesUpWithoutCommit),
+        [Defect.WipedVoteCounts] = (5, static stage => CountsWipedReplica(stage, Kind.Prepare)),
+        [Defect.WipedAcceptorCounts] = (5, static stage => CountsWipedReplica(stage, Kind.Ballot)),
+        [Defect.StaleEpochPrepared] = (3, LocksForOldEpoch),
+        [Defect.BatchInOneSet] = (4, static stage => DuringMove(stage, isNewcomerLate: true) == Ok),
+        [Defect.NewcomerNotCounted] = (4, static stage => DuringMove(stage, isNewcomerLate: false) == ""),
+        [Defect.CommitNotFenced] = (5, CommitsAbortedBatch),
+        [Defect.AcceptedCommitIgnored] = (5, AbortsCommittedBatch),
+        [Defect.RecoveryNotAccepted] = (5, RecoveriesDisagree),
+        [Defect.CoordinatorAbortsAlone] = (3, RunsTwice),
+        [Defect.RecordReusedEarly] = (3, DiscardsCommitAfterReuse),
+        [Defect.NonVoterConfirms] = (3, DiscardsCommitAfterReuse),
+        [Defect.FinishedBatchKept] = (3, KeepsOutlivedLock),
+        [Defect.RecoveryNeedsSyncedReplicas] = (3, DeadlocksWithCatchUp),
+    };
+
+    public static TheoryData<Defect> Defects => [.. Schedules.Keys];
+
+    internal static bool Covers(Defect defect) => Schedules.ContainsKey(defect);
+
+    [Theory]
+    [MemberData(nameof(Defects))]
+    public void An_anomaly_occurs_only_with_its_defect(Defect defect)
+    {
+        (int nodes, Func<Stage, bool> hasAnomaly) = Schedules[defect];
+
+        Stage.Casts(nodes).Where(cast => hasAnomaly(new Stage(cast))).ShouldBeEmpty();
+        Stage.Casts(nodes).Any(cast => hasAnomaly(new Stage(cast, defect))).ShouldBeTrue();
+    }
+
+    private static bool LosesUpdateBelowPromise(Stage stage)
+    {
+        stage.Delay(static (from, to, kind) => from == 0 || to == 0 || kind is Kind.Write or Kind.Edit);
+        stage.Exec(0, "INCR a", "INCR b");
+        stage.Cluster.Elapse(20);
+        stage.Call(1, "INCR a");
+        stage.Delay(static (_, _, kind) => kind is Kind.Write or Kind.Edit);
+        stage.Heal();
+        return stage[0].TakeOutput() == "*2 :1 :1" && stage[1].TakeOutput() == ":1";
+    }
+
+    /// <summary>A write that the hold has missed spreads once its promise has expired, and a client reads it.</summary>
+    private static bool LosesWriteAfterPromiseExpired(Stage stage)
+    {
+        WriteOnlyAtFirstNode(stage);
+        stage.Delay(static (from, to, kind) => from == 0 || to == 0 || kind == Kind.Prepare);
+        stage[1].CallTogether("TORC.CONSISTENCY WRITE EACH_QUORUM", "MULTI", "INCRBY b 5", "EXEC"); // takes a hold
+        foreach (long laterMicros in (long[])[TimeSpan.MicrosecondsPerHour, TimeSpan.MicrosecondsPerDay])
+        {
+            for (int role = 1; role < 5; role++)
+                stage.ShardOf(role).Promises.OnTick(stage.Cluster.Now with { MonotonicMicros = laterMicros });
+        }
+        stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
+        bool isSeen = stage.Call(3, "GET b") == One;
+        stage.Heal();
+        return isSeen && stage[1].TakeOutput() == "*1 :5";
+    }
+
+    private static bool ReadsWriteThatIsLost(Stage stage)
+    {
+        WriteOnlyAtFirstNode(stage);
+        stage.Delay(static (_, _, kind) => kind is not (Kind.Prepare or Kind.Vote));
+        string seen = stage.Exec(0, "GET a", "GET b");
+        stage.Kill(0);
+        stage.Heal();
+        return seen == $"*2 {Zero} {One}" && stage.Call(1, "GET b") == Zero;
+    }
+
+    /// <summary>Key a becomes 1 before b does, yet a transaction sees only b changed.</summary>
+    private static bool ReadsImpossibleState(Stage stage, string lastCommand, string writeOfA)
+    {
+        WriteOnlyAtFirstNode(stage);
+        stage.Delay(static (from, to, kind) => from == 0 && !(to == 1 && kind == Kind.Prepare));
+        stage.Exec(0, "GET a", "GET b", lastCommand).ShouldBeEmpty();
+        bool isOrdered = stage.Call(2, writeOfA) == Ok && stage.Call(2, "GET b") == Zero;
+        stage.Heal();
+        return isOrdered && stage[0].TakeOutput().StartsWith($"*3 {Zero} {One}", StringComparison.Ordinal);
+    }
+
+    private static void WriteOnlyAtFirstNode(Stage stage)
+    {
+        stage.Delay(static (from, _, _) => from == 0);
+        stage.Call(0, "SET b 1").ShouldBeEmpty();
+        stage.Cluster.Elapse(TimeoutMs);
+    }
+
+    /// <summary>Node 0 has acknowledged a batch, node 1 has only prepared it, and node 2 knows nothing.</summary>
+    private static Stage AfterUnappliedCommit(Stage stage)
+    {
+        stage.Delay(static (from, to, kind) => from == 0 && (to == 2 || kind == Kind.Resolve));
+        stage.Call(0, SetBoth).ShouldBe(Ok);
+        return stage;
+    }
+
+    private static bool LosesUnappliedCommit(Stage stage)
+    {
+        AfterUnappliedCommit(stage).Cluster.Elapse(20);
+        string reply = stage.Call(2, "INCR a");
+        stage.Heal();
+        return reply + stage[2].TakeOutput() == ":1";
+    }
+
+    private static bool ReadsThroughWipedReplica(Stage stage)
+    {
+        stage.Delay(static (_, to, _) => to == 2);
+        stage.Call(0, "MSET d 1 e 1").ShouldBe(Ok);
+        stage.LoseDelayed();
+        stage.Delay(static (from, _, kind) => from == 0 || kind is not (Kind.Prepare or Kind.Vote));
+        stage.Wipe(1);
+        stage.Cluster.Elapse(1_000);
+        return stage.Exec(2, "GET d", "GET e") == "*2 $-1 $-1";
+    }
+
+    private static bool CatchesUpWithoutCommit(Stage stage)
+    {
+        AfterUnappliedCommit(stage).Wipe(0);
+        stage.Delay(static (_, _, kind) => kind == Kind.Ballot);
+        stage.Cluster.Elapse(TimeoutMs);
+        return stage.Call(2, "GET a") == Zero;
+    }
+
+    /// <summary>Node 1 answers, and then asks node 2 for a catch-up before the same request has reached node 2.</summary>
+    private static bool CountsWipedReplica(Stage stage, Kind request)
+    {
+        stage.Delay((_, to, kind) => kind == request && to > 1);
+        stage.Call(0, SetBoth).ShouldBeEmpty();
+        stage.Cluster.Elapse(20);
+        stage.ShardOf(2).Commits.CatchUps.Add((ushort)stage[2].PartitionOf("a"), (ushort)stage[1].Index);
+        stage.Delay((_, to, kind) => kind == request && to > 2);
+        return stage[0].TakeOutput() == Ok;
+    }
+
+    private static bool LocksForOldEpoch(Stage stage)
+    {
+        stage.Delay(static (from, _, _) => from == 0);
+        stage.Call(0, SetBoth).ShouldBeEmpty();
+        stage.BeginLeave(2);
+        stage.Delay(static (_, _, kind) => kind != Kind.Prepare);
+        return !stage.ShardOf(1).Locks.IsEmpty;
+    }
+
+    /// <summary>A partition moves from node 1 to node 3 while node 2 is silent. Null if node 3 already has it.</summary>
+    private static string? DuringMove(Stage stage, bool isNewcomerLate)
+    {
+        if (stage[0].ReplicasOf("a").Contains((ushort)stage[3].Index))
+            return null;
+        stage.Delay(static (_, _, kind) => kind == Kind.TreeRoots);
+        stage.BeginLeave(1);
+        stage[0].Node.View.Map!.IsPending(stage[0].PartitionOf("a")).ShouldBeTrue();
+        stage.Delay((_, to, kind) => kind == Kind.TreeRoots || to == 2 || (isNewcomerLate && (to, kind) is (3, Kind.Prepare)));
+        return stage.Call(0, "MSET a 1 {a}b 1");
+    }
+
+    private static bool CommitsAbortedBatch(Stage stage)
+    {
+        stage.Delay(static (from, to, kind) => kind == Kind.Ballot && (from == 0 || to == 0));
+        stage.Call(0, SetBoth).ShouldBeEmpty();
+        for (int role = 1; role < 5; role++)
+            stage.Call(role, "GET a");
+        stage.Cluster.Elapse(1_000);
+        stage.Heal();
+        return stage[0].TakeOutput() == Ok && IsLostWithFirstNode(stage);
+    }
+
+    private static bool AbortsCommittedBatch(Stage stage)
+    {
+        stage.Delay(static (_, to, kind) => kind == Kind.Resolve || (kind == Kind.Ballot && to > 2));
+        stage.Call(0, SetBoth).ShouldBe(Ok);
+        stage.Kill(0);
+        stage.Delay(static (from, _, kind) => kind == Kind.Ballot && from <= 2);
+        stage.Cluster.Elapse(1_000);
+        return IsLostWithFirstNode(stage);
+    }
+
+    /// <summary>Only node 0 has accepted the commit. Node 1 recovers with its help, and then node 2 without.</summary>
+    private static bool RecoveriesDisagree(Stage stage)
+    {
+        stage.Delay(static (from, to, kind) => kind == Kind.Ballot && !(from == 1 && to <= 2));
+        stage.Call(0, SetBoth).ShouldBeEmpty();
+        stage.Call(1, "GET a");
+        stage.Cluster.Elapse(200);
+        stage.ShardOf(1).Locks.IsEmpty.ShouldBeTrue();
+        stage[1].Reconnect();
+        stage[1].CallTogether("TORC.CONSISTENCY READ ONE", "GET b").ShouldBe($"{Ok} {One}");
+        stage.Kill(1);
+        return IsLostWithFirstNode(stage);
+    }
+
+    /// <summary>The peers commit early and recover the batch, while the coordinator waits for their votes.</summary>
+    private static bool RunsTwice(Stage stage)
+    {
+        stage.Delay(static (_, to, kind) => to == 0 && kind != Kind.BallotReply);
+        stage.Exec(0, "INCR a", "INCR b").ShouldBeEmpty();
+        stage.Call(1, "GET a");
+        stage.Cluster.Elapse(stage.Cluster.Options.OperationTimeoutMs + 40);
+        stage.Heal();
+        stage.Cluster.Elapse(TimeoutMs);
+        return stage[0].TakeOutput() != "*2 :1 :1";
+    }
+
+    private static bool DiscardsCommitAfterReuse(Stage stage)
+    {
+        stage.Delay(static (_, to, kind) => (to, kind) is (2, Kind.Prepare) or (1, Kind.Resolve));
+        stage.Call(0, SetBoth).ShouldBe(Ok);
+        stage.Cluster.Elapse(40);
+        stage.Call(0, "MSET c 1 d 1").ShouldBe(Ok);
+        return IsLostWithFirstNode(stage);
+    }
+
+    private static bool KeepsOutlivedLock(Stage stage)
+    {
+        stage.Delay(static (_, to, kind) => to == 2 && kind == Kind.Resolve);
+        stage.Call(0, SetBoth).ShouldBe(Ok);
+        stage.Cluster.Elapse(40);
+        stage.Delay(static (_, to, _) => to == 2);
+        stage.Call(0, "MSET c 1 d 1").ShouldBe(Ok);
+        return StaysLocked(stage, 2);
+    }
+
+    private static bool DeadlocksWithCatchUp(Stage stage)
+    {
+        stage.Delay(static (_, _, kind) => kind != Kind.Prepare);
+        stage.Call(0, SetBoth).ShouldBeEmpty();
+        for (int role = 0; role < 3; role++)
+            stage[role].ShardTurn(0, shard => shard.OnDamagedRecord((ushort)stage[0].PartitionOf("a")));
+        return StaysLocked(stage, 1);
+    }
+
+    private static bool StaysLocked(Stage stage, int role)
+    {
+        stage.LoseDelayed();
+        stage.Delay(static (_, _, kind) => kind is not (Kind.Ballot or Kind.BallotReply));
+        stage.Cluster.Elapse(3 * TimeoutMs);
+        return !stage.ShardOf(role).Locks.IsEmpty;
+    }
+
+    private static bool IsLostWithFirstNode(Stage stage)
+    {
+        stage.Kill(0);
+        stage.Heal();
+        stage.Cluster.Elapse(TimeoutMs);
+        string found = stage.Call(2, "GET b");
+        found.ShouldBeOneOf(Zero, One);
+        return found == Zero;
+    }
+}
