@@ -68,9 +68,17 @@ public sealed class LargeDraft(LargeRow row)
         var pieces = new LargePieces(difference, row.Summary);
         for (int moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
         {
-            byte[] removed = new byte[pieces.Removed];
+            int offset = pieces.Offset + moved;
+            // A change within the bytes that the previous one added is undone with it, as in a run of pushes.
+            if (_made.TryPeek(out (int Offset, int Added, byte[] Removed) last)
+                && offset >= last.Offset && offset + pieces.Removed <= last.Offset + last.Added)
+            {
+                _made.Push(_made.Pop() with { Added = last.Added + pieces.Added.Length - pieces.Removed });
+                continue;
+            }
+            byte[] removed = pieces.Removed == 0 ? [] : new byte[pieces.Removed];
             row.Content.CopyTo(pieces.Offset, removed);
-            _made.Push((pieces.Offset + moved, pieces.Added.Length, removed));
+            _made.Push((offset, pieces.Added.Length, removed));
         }
         row.ApplyUnrecorded(difference);
     }
