@@ -110,7 +110,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _cpuNanos = 0;
         _context.Reply.Clear();
         _commands = new TransactionExecutor(unit);
-        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= (int)(_startedMicros + _context.Call.Ticket));
+        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= _context.NewSeed());
         TransactionOutcome outcome = Handle(_run.Start(_commands, _context.Reply));
         if (unit.IsInTurn)
             EndRun(); // the next script of the group reuses the machine

@@ -72,6 +72,7 @@ internal sealed class ScriptRun : IDisposable
     public ScriptWait Start(TransactionExecutor commands, ByteWriter reply)
     {
         Request.Keyspace = _keyspace;
+        Request.Part = (int)StableHash.Combine((ulong)_session.Id, (ulong)_seed);
         Lua.Limits = _session.Node.Options.Scripts;
         _step = _script.Start(Lua, _call, _seed);
         return GoOn(commands, reply);
@@ -131,6 +132,7 @@ internal sealed class ScriptRun : IDisposable
         }
         if (_step == ScriptStep.Paused)
             return Pause(commands);
+        commands.Transaction.Workspace?.Charge(Lua.StepsTaken, Lua.Reply.Length);
         reply.Write(Lua.Reply);
         return Lua.HasExceededLimit && !commands.IsIncomplete ? ScriptWait.Limit : ScriptWait.None;
     }
@@ -180,6 +182,7 @@ internal sealed class ScriptRun : IDisposable
     {
         Request.Arguments.CopyFrom(Lua.Command);
         Request.Protocol = Lua.CommandProtocol;
+        Request.Part++; // SPOP and similar commands draw from this number
         CommandSpec? spec = _session.FindCommand(Request.Arguments[0]);
         CommandSpec? called = Request.Arguments.Count > 1 ? spec?.FindSubcommand(Request.Arguments[1]) ?? spec : spec;
         ReadOnlySpan<byte> problem = spec is null || spec.Has(CommandFlags.Internal) ? "ERR Unknown Redis command called from script"u8

@@ -303,10 +303,20 @@ internal sealed class LoopNode
             _cluster.Send(Index, node, frames);
     }
 
+    /// <summary>Frames between the node's own shards wait for <see cref="CarryOwnFrame"/>.</summary>
+    public bool HoldsOwnFrames { get; set; }
+
+    public bool CarryOwnFrame()
+    {
+        if (_ownFrames.TryDequeue(out byte[]? frames))
+            Receive((ushort)Index, frames);
+        return frames is not null;
+    }
+
     /// <summary>Frames between the node's own shards arrive in order, right after the turn that sent them.</summary>
     private void DeliverOwnFrames()
     {
-        if (_isDeliveringOwnFrames)
+        if (_isDeliveringOwnFrames || HoldsOwnFrames)
             return;
         _isDeliveringOwnFrames = true;
         while (_ownFrames.TryDequeue(out byte[]? frames))

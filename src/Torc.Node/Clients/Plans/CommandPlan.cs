@@ -150,6 +150,10 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
 
     internal void Answered() => Outstanding--;
 
+    /// <summary>A seed for scripts that differs between calls, even if they run in the same turn.</summary>
+    internal int NewSeed() => (int)StableHash.Combine(
+        StableHash.Combine((ulong)Session.Now.MonotonicMicros, (ulong)Session.Id), (ulong)Call.Ticket);
+
     /// <summary>Hands work to this node's shard for a partition; returns its part number.</summary>
     internal int SendWork(IShardWork work, int partition)
     {

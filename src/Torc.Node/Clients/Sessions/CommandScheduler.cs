@@ -99,7 +99,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     {
         var plan = new PlanContext(session, request, request.Spec.NewPlan(request, session.View.Map!));
         request.Plan = plan;
-        if (Pipeline.Count > 0 || (plan.IsExclusive && MayPipeline(request.Spec)))
+        if (Pipeline.Count > 0 || (plan.IsExclusive && MayPipeline(request.Spec, request)))
             Pipeline.Enqueue(plan);
         else
             StartOrWait(request, mayStart: !plan.IsExclusive || IsFirst(request));
@@ -108,7 +108,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>Keeps a command that cannot join the pipeline until the pipeline has run.</summary>
     public bool TryHold(Request request)
     {
-        if (Pipeline.Count == 0 || (Pipeline.Count < PipelineMax && MayPipeline(session.FindCommand(request.Arguments[0]))))
+        if (Pipeline.Count == 0)
+            return false;
+        if (Pipeline.Count < PipelineMax && MayPipeline(session.FindCommand(request.Arguments[0]), request))
             return false;
         _held = request;
         return true;
@@ -136,8 +138,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         return true;
     }
 
-    private bool MayPipeline(CommandSpec? spec) =>
-        spec is { Kind: CommandKind.Plan, KindFor: null, Blocking: null }
+    private bool MayPipeline(CommandSpec? spec, Request request) =>
+        spec is { Blocking: null } && spec.AcceptsArgumentCount(request.Arguments.Count)
+        && (spec.KindFor?.Invoke(request.Arguments) ?? spec.Kind) == CommandKind.Plan
         && (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum))
         && session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;
 

@@ -54,7 +54,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         }
         _queued = transaction;
-        _seed = (int)session.Now.MonotonicMicros;
+        _seed = context.NewSeed();
         session.MultiQueue = null;
         bool hasWatchFailed = session.Watched.HasFailed;
         (_watched, session.Watched.Keys) = (session.Watched.Keys, _watched);

@@ -13,11 +13,14 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class HeldCommit : IShardWork
 {
     private readonly BatchProposal _proposal;
+    private readonly Transaction _transaction;
+    private Departures _departures;
     private Shard _shard = null!;
     private Request _request = null!;
 
     public HeldCommit(Transaction transaction, int attempts, int slowAttempts)
     {
+        _transaction = transaction;
         using var scratch = new ByteWriter();
         BatchKey[] keys =
         [
@@ -39,6 +42,12 @@ internal sealed class HeldCommit : IShardWork
 
     /// <summary>Null if the shard refused the request, whose reply then has the error.</summary>
     public BatchResult? Result { get; private set; }
+
+    public void Abandon()
+    {
+        if (_departures.IsLast() && Result!.Outcome == BatchOutcome.Committed)
+            _transaction.Context.Session.Broker.AddEvents(_transaction.PendingEvents);
+    }
 
     public void Start(Shard shard, Request request)
     {
@@ -67,6 +76,8 @@ internal sealed class HeldCommit : IShardWork
     private void OnEnded(BatchResult result)
     {
         Result = result;
+        if (_departures.IsLast() && result.Outcome == BatchOutcome.Committed)
+            _shard.Outbox.KeyEvents.Write(_transaction.PendingEvents);
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _shard.WaitsForSync);
     }
 }

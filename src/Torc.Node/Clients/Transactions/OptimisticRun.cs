@@ -25,7 +25,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     private Request _request = null!;
     private int _unknown;
     private int? _betterShard;
-    private volatile bool _isAbandoned;
+    private Departures _departures;
 
     private OptimisticRun(List<Transaction> transactions, bool isOnlyReplica)
     {
@@ -37,7 +37,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     /// <summary>The number of the request that is answered when the run has ended.</summary>
     public int Part { get; private set; }
 
-    public override bool IsAbandoned => _isAbandoned;
+    public override bool IsAbandoned => _departures.HasAny;
 
     /// <summary>Whether a committed transaction has messages or notifications to publish.</summary>
     public bool Publishes => _transactions.Take(Committed).Any(static transaction => transaction.Publishes);
@@ -69,7 +69,11 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         return run;
     }
 
-    public void Abandon() => _isAbandoned = true;
+    public void Abandon()
+    {
+        if (_departures.IsLast())
+            WriteEvents(_transactions[0].Context.Session.Broker.EventWriter());
+    }
 
     /// <summary>Records each transaction's outcome. The session calls this when the request is answered.</summary>
     public void Finish()
@@ -107,6 +111,12 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         return _betterShard is not null;
     }
 
+    private void WriteEvents(ByteWriter to)
+    {
+        foreach (Transaction transaction in _transactions.Take(Committed))
+            to.Write(transaction.PendingEvents);
+    }
+
     private static bool MayCommitInBatch(Transaction transaction) => transaction.WriteLevel == ConsistencyLevel.Quorum
         && transaction.Context.Session.View.Map!.Level >= ClusterLevel.AtomicCommits;
 
@@ -116,6 +126,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     public override void OnEnded(int unknown)
     {
         _unknown = unknown;
+        if (_departures.IsLast())
+            WriteEvents(_shard.Outbox.KeyEvents);
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _isOnlyReplica || _shard.WaitsForSync);
     }
 }

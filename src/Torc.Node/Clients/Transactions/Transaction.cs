@@ -85,6 +85,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public ConsistencyLevel WriteLevel => Levels.AtLeastQuorumOfAll(context.Call.WriteLevel);
 
+    public ReadOnlySpan<byte> PendingEvents => _events is null ? default : _events.Written;
+
     public bool Publishes => _messages.Count > 0 || _events is { Length: > 0 };
 
     private KeyPositions.Places KeysOfCall =>
@@ -230,6 +232,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         _afterFlush?.Close();
         _optimistic?.Abandon();
+        _heldCommit?.Abandon();
         if (_commit is not null || context.IsShared)
             return;
         foreach (TransactionRow row in _asked)
@@ -412,7 +415,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         {
             var rows = new RowsAfterFlush(_rows.ToBeWritten, Now.WallMs, End, body);
             ReleaseLocks();
-            _afterFlush = new Transaction(context, rows);
+            _afterFlush = new Transaction(context, rows) { OptimisticOutcome = BatchOutcome.Rejected };
             rows.Begin(_afterFlush);
             return;
         }

@@ -40,10 +40,8 @@ internal readonly record struct ShardAddress(ushort Node, ushort Shard);
 
 internal sealed class KeyClaims(Shard shard)
 {
-    private const int LifetimeMs = 150, RenewalMs = 50;
-
-    /// <summary>Bounds the cost of renewals when a transaction has very many keys.</summary>
-    private const int KeysMax = 1024;
+    /// <summary>Claims last longer when there are very many, which bounds the cost of renewing them.</summary>
+    private const int LifetimeMsMin = 150, KeysPerLifetimeMs = 5, RenewalsPerLifetime = 3;
 
     /// <summary>By this time a claim has reached every replica that has a link to its node.</summary>
     private const int PropagationMs = 10;
@@ -51,6 +49,8 @@ internal sealed class KeyClaims(Shard shard)
     private readonly Dictionary<ulong, List<Claim>> _byKey = [];
 
     public bool IsEmpty => _byKey.Count == 0;
+
+    private int LifetimeMs => LifetimeMsMin + (_byKey.Count / KeysPerLifetimeMs);
 
     private ShardAddress Self => new(shard.View.Self, (ushort)shard.Index);
 
@@ -106,13 +106,12 @@ internal sealed class KeyClaims(Shard shard)
     public bool Add(ClaimedKey key, Claimants claimant, Version priority, bool isShared = true)
     {
         Claim? claim = Find(key.GateKey, Self, claimant);
-        bool isFull = claim is null && claimant != Claimants.Writes && _byKey.Count >= KeysMax;
-        if (isFull || claim?.Priority < priority)
+        if (claim?.Priority < priority)
             return false;
         claim ??= Insert(key.GateKey, Self, claimant);
         bool isNew = claim.Priority != priority;
         claim.Priority = priority;
-        if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-RenewalMs) : isShared)
+        if (claim.SentMicros is { } sent ? isNew || sent < shard.Deadline(-LifetimeMs / RenewalsPerLifetime) : isShared)
         {
             claim.SentMicros = shard.Now.MonotonicMicros;
             Send(key, claimant, priority);
@@ -160,13 +159,17 @@ internal sealed class KeyClaims(Shard shard)
 
     public void OnTick()
     {
-        long expiredMicros = shard.Deadline(-LifetimeMs);
+        long expiredMicros = shard.Deadline(-LifetimeMs), doubtedMicros = shard.Deadline(-LifetimeMsMin);
         foreach ((ulong gateKey, List<Claim> claims) in _byKey)
         {
             for (int index = claims.Count - 1; index >= 0; index--)
             {
-                if (claims[index].Owner != Self && claims[index].SentMicros < expiredMicros)
-                    Delete(gateKey, claims[index]);
+                Claim claim = claims[index];
+                if (claim.Owner == Self || claim.SentMicros >= doubtedMicros)
+                    continue;
+                ushort node = claim.Owner.Node;
+                if (claim.SentMicros < expiredMicros || !shard.View.IsUp(node) || shard.View.IsStalled(node))
+                    Delete(gateKey, claim);
             }
         }
     }

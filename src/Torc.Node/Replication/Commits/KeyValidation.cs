@@ -74,7 +74,9 @@ internal sealed class KeyValidation(Shard shard)
     {
         // A missing row may be a collected tombstone, of any version up to the watermark.
         Version version = row.IsDeleted ? Version.Max(row.MaxVersion, WatermarkOf(key.Partition)) : row.MaxVersion;
-        bool isValid = version < key.Below || row.Digest == key.Digest;
+        // An only replica never lags, and may delete or evict a row without leaving a tombstone.
+        bool mayLag = shard.View.Map!.MembersOf(key.Partition).Length > 1;
+        bool isValid = (mayLag && version < key.Below) || row.Digest == key.Digest;
         if (isValid && (!key.Entry.IsPatch || key.Entry.IsFor(row)))
             return KeyVote.Prepared;
         // For a key that is only read, an optimistic batch sends the version that it read as the entry's version.

@@ -21,6 +21,8 @@ internal sealed class WaitingWrites(Shard shard)
 
     public bool IsEmpty => _queues.Count == 0;
 
+    public bool HasWaiting(ulong gateKey) => _queues.GetValueOrDefault(gateKey)?.Waiting.Count > 0;
+
     public bool HasQueue(ulong gateKey) => _queues.ContainsKey(gateKey);
 
     /// <summary>Queues a write if transactions or other queued writes are ahead of it.</summary>

@@ -21,6 +21,9 @@ internal sealed class TransactionGroups
     private const int GroupSizeMax = 1024, TransactionsPerTurnMax = 2048;
     private const int ImmediateRetriesMax = 5, AbortsMax = 10;
 
+    /// <summary>A transaction with so many keys would meet another conflict on each attempt, so it claims all.</summary>
+    private const int WideKeysMin = 64;
+
     /// <summary>A script learns its undeclared keys one run at a time, and holds cope better with many of them.</summary>
     private const int DiscoveriesMax = 4;
 
@@ -233,6 +236,7 @@ internal sealed class TransactionGroups
 
     private void OnEnded((Waiter Waiter, int Count)[] members, BatchKey[] keys, BatchResult result)
     {
+        bool isWide = keys.Length >= WideKeysMin * members.Sum(static member => member.Count);
         Fetched.Release(keys);
         Rescan();
         if (result.Outcome == BatchOutcome.Committed)
@@ -243,7 +247,7 @@ internal sealed class TransactionGroups
         {
             // One conflict aborts the whole group, so groups shrink until most of them commit.
             _sizeMax = Math.Max(1, _sizeMax / 2);
-            IEnumerable<BatchKey> refused = result.Refusals.Select(static refusal => refusal.Key);
+            IEnumerable<BatchKey> refused = isWide ? keys : result.Refusals.Select(static refusal => refusal.Key);
             Claim(members[0].Waiter, [.. refused.Select(static key => new ClaimedKey(key.Partition, key.GateKey))], true);
         }
         foreach ((Waiter waiter, int count) in members)
@@ -251,7 +255,7 @@ internal sealed class TransactionGroups
             if (result.Outcome == BatchOutcome.Committed)
                 OnCommitted(waiter, count);
             else if (result.Outcome is BatchOutcome.Conflict or BatchOutcome.TooSlow)
-                OnAborted(waiter, result.Outcome);
+                OnAborted(waiter, result.Outcome, isWide);
             else
                 End(waiter, unknown: result.Outcome == BatchOutcome.Unknown ? count : 0);
         }
@@ -268,10 +272,11 @@ internal sealed class TransactionGroups
             End(waiter);
     }
 
-    private void OnAborted(Waiter waiter, BatchOutcome outcome)
+    private void OnAborted(Waiter waiter, BatchOutcome outcome, bool waitsForClaims)
     {
+        waiter.DeadlineMicros = Deadline;
         waiter.SlowAborts += outcome == BatchOutcome.TooSlow ? 1 : 0;
-        waiter.State = ++waiter.Aborts > ImmediateRetriesMax ? State.BackingOff : State.Waiting;
+        waiter.State = ++waiter.Aborts > ImmediateRetriesMax || waitsForClaims ? State.BackingOff : State.Waiting;
         if (waiter.Aborts >= AbortsMax || waiter.Series.IsAbandoned)
             End(waiter);
     }

@@ -123,7 +123,7 @@ internal sealed class TransactionRow : ITurnRow
         (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
-        IsLocked = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
+        IsRegister = IsLocked = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
         FreeList<TransactionRow>.Return(this);
     }
 

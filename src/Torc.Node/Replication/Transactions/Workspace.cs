@@ -38,7 +38,7 @@ internal enum Obstacle
 internal sealed class Workspace(Shard shard, FetchedRows fetched)
 {
     /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
-    private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16;
+    private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
 
     private readonly Dictionary<ulong, TransactionRow> _byKey = [];
     private readonly List<TransactionRow> _rows = [];
@@ -123,6 +123,13 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         _bytes += request.Arguments.ArgumentBytes + reply.Length - replyStart + (row.Bytes / RowBytesPerByte);
         HasChangedSharedRow |= request.Kind != CommandKind.Read && row.IsLocked && row.Number < _rowsBefore;
         return events;
+    }
+
+    /// <summary>Counts a script's own work toward the limits of the group.</summary>
+    public void Charge(long steps, int replyBytes)
+    {
+        _commands += (int)Math.Min(steps / StepsPerCommand, CommandsMax);
+        _bytes += replyBytes;
     }
 
     /// <summary>Drops the rows that only the current transaction has used.</summary>

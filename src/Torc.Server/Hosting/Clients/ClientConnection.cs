@@ -340,12 +340,16 @@ internal sealed class ClientConnection : IRequestSource
     /// <summary>Under the lock.</summary>
     private void Take(ReadOnlySpan<byte> bytes, ReadOnlySpan<SessionReply> replies, Instant now)
     {
+        bool wasClosing = _session.CloseAfterOutput;
         while (!replies.IsEmpty)
         {
             replies = replies[_session.Deliver(bytes, replies, now)..];
             if (!replies.IsEmpty)
                 SendOutput();
         }
+        // A QUIT that waited behind a pipeline has run. The reader must wake up, but not under this lock.
+        if (_session.CloseAfterOutput && !wasClosing)
+            ThreadPool.QueueUserWorkItem(static connection => connection.Finish(), this, preferLocal: false);
         _memcached?.OnDelivered(now);
     }
 

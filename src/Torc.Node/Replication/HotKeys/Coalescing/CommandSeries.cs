@@ -32,7 +32,8 @@ internal sealed class CommandSeries : TransactionSeries
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
-        && shard.IsInSync(request.Partition);
+        && shard.IsInSync(request.Partition)
+        && request.Session?.Broker.Reads is null; // NOLOOP needs to know the author of each write
 
     public override void DeclareKeys(int index, Workspace workspace)
     {

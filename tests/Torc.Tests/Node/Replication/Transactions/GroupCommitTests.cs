@@ -1,5 +1,7 @@
 using System.Text;
 using Torc.Base;
+using Torc.Node;
+using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 
@@ -84,6 +86,111 @@ public sealed class GroupCommitTests
             Run(cluster, 0, [$"{Increment} a"]).ShouldBe($":{count}");
 
         cluster[1].LiveRecords().ShouldBeLessThan(10);
+    }
+
+    [Fact]
+    public void Pipelined_deletes_commit_together()
+    {
+        var cluster = new LoopCluster(3, shards: 1);
+        Send(cluster[0], ["MSET a 1 b 1", "DEL a c", "DEL a b"]);
+        cluster.Carry(0, 1);
+        cluster.Carry(1, 0);
+        cluster[0].TakeOutput().ShouldBe("+OK :1 :1");
+    }
+
+    [Fact]
+    public void Scripts_that_compute_a_lot_do_not_all_run_in_one_turn()
+    {
+        var cluster = new LoopCluster(3, shards: 1);
+        string script = "for i = 1, 20 do for j = 1, 20000 do end redis.call('INCR', KEYS[1]) end return 1";
+        Send(cluster[0], Enumerable.Repeat($"EVAL \"{script}\" 1 a", 100));
+        cluster.Carry(0, 1);
+        cluster.Carry(1, 0);
+        cluster[0].TakeOutput().ShouldBeEmpty();
+        cluster.Run();
+        cluster[1].Call("GET", "a").ShouldBe("$4 2000");
+    }
+
+    [Fact]
+    public void Scripts_in_one_group_draw_different_elements()
+    {
+        LoopCluster cluster = Open(1, 1);
+        Run(cluster, 0, [$"SADD set {string.Join(' ', Enumerable.Range(100, 100))}"]).ShouldBe(":100");
+        string draw = "EVAL \"return tonumber(redis.call('SRANDMEMBER', KEYS[1]))\" 1 set";
+        Run(cluster, 0, [.. Enumerable.Repeat(draw, 10)]).Split(' ').Distinct().Count().ShouldBeGreaterThan(5);
+    }
+
+    [Theory]
+    [InlineData("QUORUM")]
+    [InlineData("ALL")]
+    public void A_commit_is_announced_although_its_client_has_left(string level)
+    {
+        KeyEventKinds events = KeyEventKinds.ToKeys | KeyEventKinds.String;
+        var cluster = new LoopCluster(3, shards: 1, options: new NodeOptions { KeyEvents = events });
+        cluster[1].CallPatiently("SUBSCRIBE", "__keyspace@0__:a");
+        cluster[0].Call("TORC.CONSISTENCY", "WRITE", level);
+        Send(cluster[0], ["MSET a 1 b 1"]);
+        while (cluster[0].Node.Shards[0].Locks.IsEmpty)
+            cluster.RunOnce().ShouldBeTrue();
+        cluster[0].Reconnect();
+        cluster.Elapse(100);
+        cluster[1].TakeOutput().ShouldBe("*3 $7 message $16 __keyspace@0__:a $3 set");
+    }
+
+    [Fact]
+    public void A_transaction_on_many_keys_is_not_starved_by_plain_writes()
+    {
+        const int Keys = 3_000;
+        var cluster = new LoopCluster(3, shards: 1);
+        var random = new SeededRandom(1);
+        cluster[0].Send(["MSET", .. Enumerable.Range(0, 2 * Keys).Select(static index => $"{index / 2}")]);
+        for (int step = 0; step < 8; step++)
+        {
+            // Each write reaches a quorum before the next message of the transaction arrives.
+            Send(cluster[1], [$"SET {random.Below(Keys)} x"]);
+            while (cluster.Carry(1, 2) | cluster.Carry(2, 1))
+            {
+            }
+            Exchange(cluster);
+            cluster[0].Tick();
+        }
+        cluster[0].TakeOutput().ShouldBe("+OK");
+    }
+
+    /// <summary>A second client acts after each frame of a transaction between the shards of a single node.</summary>
+    [Theory]
+    [InlineData("RPOP from", "LLEN to",  "$3 job :0|$-1 :1")]
+    [InlineData("SET from 2|GET from", "STRLEN from", "+OK $1 2 :1")]
+    public void A_transaction_across_the_shards_of_one_node_is_isolated(string commands, string check, string allowed)
+    {
+        for (int frames = 0; frames < 8; frames++)
+        {
+            LoopCluster cluster = Open(1, 8);
+            LoopNode node = cluster[0];
+            node.ShardOf("from").ShouldNotBe(node.ShardOf("to"));
+            node.Session.TransactionShard = node.ShardOf("to");
+            node.Call("RPUSH", "from", "job");
+            node.HoldsOwnFrames = true;
+            Send(node, ["RPOPLPUSH from to"]);
+            for (int carried = 0; carried < frames; carried++)
+                node.CarryOwnFrame();
+            node.Reconnect();
+            Send(node, commands.Split('|'));
+            node.HoldsOwnFrames = false;
+            cluster.Elapse(100);
+            Run(cluster, 0, [check]).ShouldBeOneOf(allowed.Split('|'), $"after {frames} frames");
+        }
+    }
+
+    /// <summary>Carries all that node 0 has sent, and then all that it is sent.</summary>
+    private static void Exchange(LoopCluster cluster)
+    {
+        foreach ((int from, int to) in (ReadOnlySpan<(int, int)>)[(0, 1), (0, 2), (1, 0), (2, 0)])
+        {
+            while (cluster.Carry(from, to))
+            {
+            }
+        }
     }
 
     private static string Draw(SeededRandom random)

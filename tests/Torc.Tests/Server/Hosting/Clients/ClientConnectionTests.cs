@@ -15,6 +15,15 @@ public sealed class ClientConnectionTests : IDisposable
     public void Dispose() => _shard.Dispose();
 
     [Fact]
+    public async Task Quit_behind_a_transaction_closes_the_connection()
+    {
+        (IDuplexPipe client, Task running, _) = _shard.Connect();
+        await client.Output.WriteAsync("MSET a 1 a 2\r\nQUIT\r\n"u8.ToArray());
+        (await ReadText(client, 10)).ShouldBe("+OK\r\n+OK\r\n");
+        await running.WaitAsync(Patience);
+    }
+
+    [Fact]
     public async Task Replies_to_a_pipeline_longer_than_may_be_under_way_come_complete_and_in_order()
     {
         const int count = 5_000;
