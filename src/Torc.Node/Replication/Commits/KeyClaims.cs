@@ -159,16 +159,13 @@ internal sealed class KeyClaims(Shard shard)
 
     public void OnTick()
     {
-        long expiredMicros = shard.Deadline(-LifetimeMs), doubtedMicros = shard.Deadline(-LifetimeMsMin);
+        long expiredMicros = shard.Deadline(-LifetimeMs);
         foreach ((ulong gateKey, List<Claim> claims) in _byKey)
         {
             for (int index = claims.Count - 1; index >= 0; index--)
             {
                 Claim claim = claims[index];
-                if (claim.Owner == Self || claim.SentMicros >= doubtedMicros)
-                    continue;
-                ushort node = claim.Owner.Node;
-                if (claim.SentMicros < expiredMicros || !shard.View.IsUp(node) || shard.View.IsStalled(node))
+                if (claim.Owner != Self && (claim.SentMicros < expiredMicros || !shard.View.IsUp(claim.Owner.Node)))
                     Delete(gateKey, claim);
             }
         }
