@@ -23,6 +23,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 
     private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
     private readonly List<(byte[] Key, Version Version, ulong Digest)> _found = [];
+    private readonly Dictionary<ushort, ulong> _begun = [];
     private readonly HashSet<ulong> _young = [];
     private ColdRead? _finished;
     private ulong _watermark, _from;
@@ -42,12 +43,20 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
     /// <param name="offset">
     /// What lies behind it in the log may have come after this copy closed it, though it is in no list.
     /// </param>
-    public void Begin(ushort partition, ulong floor, long offset) => _toSweep[partition] = (floor, offset);
+    public void Begin(ushort partition, ulong floor, long offset)
+    {
+        _toSweep[partition] = (floor, offset);
+        _begun[partition] = floor;
+    }
+
+    /// <summary>Whether this run has swept, or is about to sweep, up to the watermark.</summary>
+    public bool Covers(ushort partition, ulong floor) => _begun.GetValueOrDefault(partition) >= floor;
 
     /// <summary>The copy is not what it was when the floor was agreed.</summary>
     public void Abandon(ushort partition)
     {
         _toSweep.Remove(partition);
+        _begun.Remove(partition);
         if (_partition == partition)
             _isSweeping = false;
     }

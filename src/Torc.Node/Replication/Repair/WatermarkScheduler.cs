@@ -85,7 +85,7 @@ internal sealed class WatermarkScheduler(Shard shard)
     public void OnEnded(ushort partition, bool isOfCache, bool wasRaised)
     {
         _inProgress.Remove(partition);
-        Wait(partition, isOfCache ? _cache.OnEnded(wasRaised) : shard.Store.Cache.Evicts ? YieldMs : StepMs);
+        Wait(partition, isOfCache ? _cache.OnEnded(wasRaised) : shard.Store.Cache.Evicts ? YieldMs : StepMs(partition));
     }
 
     /// <summary>Another replica attempts it.</summary>
@@ -109,7 +109,8 @@ internal sealed class WatermarkScheduler(Shard shard)
             var partition = (ushort)_next;
             if (!IsDue(map, partition) || !TryLeaveOutGone(map, partition, out ushort[] gone))
                 continue;
-            Begin(partition, AgeMs, gone, gone.Length == 0 ? WatermarkAttemptKind.Ordinary : WatermarkAttemptKind.DrainHints);
+            WatermarkAttemptKind kind = gone is [] ? WatermarkAttemptKind.Ordinary : WatermarkAttemptKind.DrainHints;
+            Begin(partition, AgeMs(partition), gone, kind);
             return;
         }
     }
@@ -146,10 +147,22 @@ internal sealed class WatermarkScheduler(Shard shard)
             _notBeforeMicros[partition] = Math.Max(_notBeforeMicros[partition], shard.Now.MonotonicMicros + milliseconds * Instant.MicrosPerMs);
     }
 
-    private long AgeMs =>
-        IsSpaceShort ? Math.Min(shard.Options.TombstoneAgeMs, AgeWhenFullMs) : shard.Options.TombstoneAgeMs;
+    private long AgeMs(ushort partition) => IsSpaceShort || HasMissedEarlySweep(partition)
+        ? Math.Min(shard.Options.TombstoneAgeMs, AgeWhenFullMs)
+        : shard.Options.TombstoneAgeMs;
 
-    private long StepMs => Math.Max(1, AgeMs / StepsPerAge);
+    private long StepMs(ushort partition) => Math.Max(1, AgeMs(partition) / StepsPerAge);
+
+    /// <summary>
+    /// A shortage raised the watermark early, and this replica missed the sweep, for example in a restart. It would
+    /// differ from its peers for a whole tombstone age if it waited for the next ordinary watermark.
+    /// </summary>
+    private bool HasMissedEarlySweep(ushort partition)
+    {
+        ulong floor = shard.GcWatermarks.Of(partition).Floor;
+        bool isEarly = (long)(floor >> Version.CounterBits) > shard.Now.WallMs - (shard.Options.TombstoneAgeMs / 2);
+        return isEarly && !shard.Tombstones.Young.ListsAll && !shard.Tombstones.Sweep.Covers(partition, floor);
+    }
 
     private bool IsDue(ClusterMap map, ushort partition)
     {
@@ -157,8 +170,8 @@ internal sealed class WatermarkScheduler(Shard shard)
             return false;
         int place = OwnIndex(partition);
         long floorMs = (long)(shard.GcWatermarks.Of(partition).Floor >> Version.CounterBits);
-        long risesByMs = shard.Now.WallMs - AgeMs - floorMs;
-        return risesByMs >= StepMs * (place + 1) && IsWorthReading(partition, risesByMs >= StepMs * StepsMax);
+        long risesByMs = shard.Now.WallMs - AgeMs(partition) - floorMs, stepMs = StepMs(partition);
+        return risesByMs >= stepMs * (place + 1) && IsWorthReading(partition, risesByMs >= stepMs * StepsMax);
     }
 
     private bool IsWorthReading(ushort partition, bool isLongAgo)
