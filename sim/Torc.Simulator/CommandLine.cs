@@ -86,10 +86,14 @@ public sealed record CommandLine
     public RunPlan PlanOf(ulong seed)
     {
         long micros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
-        RunSettings drawn = RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
+        RunSettings drawn =
+            RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
         RunSettings settings = drawn with { Shards = Shards ?? drawn.Shards, LevelMax = Level ?? drawn.LevelMax };
         if (OnlyUnits)
-            settings = settings with { Workload = settings.Workload with { Clients = 0 }, Ordered = OrderedCommands.None };
+        {
+            WorkloadOptions idle = settings.Workload with { Clients = 0 };
+            settings = settings with { Workload = idle, Ordered = OrderedCommands.None };
+        }
         if (Nodes is { } nodes)
         {
             settings = settings with

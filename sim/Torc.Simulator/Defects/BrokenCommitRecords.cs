@@ -63,7 +63,9 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
         Inject(shard, from, PeerMessageKind.BallotReply, reply.Write);
     }
 
-    /// <summary>Tells a coordinator that every voter has applied its part, which counts as soon as it commits.</summary>
+    /// <summary>
+    /// Tells a coordinator that every voter has applied its part, which counts as soon as it commits.
+    /// </summary>
     private void ConfirmEarly(Shard shard)
     {
         foreach ((ushort node, VoteMessage vote) in _votes)

@@ -18,12 +18,6 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
 
     private const int NameAt = 0, KeyAt = 1, HoldAt = 2, PlainHoldArguments = 3;
 
-    /// <summary>By key: the number of the last hold that was granted.</summary>
-    private readonly Dictionary<string, byte[]> _holds = [];
-
-    /// <summary>Holds that were asked for, by request; null when two nodes have one of the same number.</summary>
-    private readonly Dictionary<(ushort Partition, ulong Operation), (string Key, byte[] Hold)?> _asked = [];
-
     /// <summary>Requests of this node that wait for something on a key.</summary>
     private readonly HashSet<ulong> _waits = [];
 
@@ -31,33 +25,16 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
     {
         if (defect == Defect.WakeUpForgotten && message.Kind == PeerMessageKind.Forward && ArgumentsOf(message.Body) is { Count: > PlainHoldArguments } arguments && IsNamed(arguments, Hold))
             _waits.Add(new ByteReader(message.Body).ReadUInt64());
-        if (message.Kind == PeerMessageKind.ForwardReply && ForwardReply.TryRead(message.Body, out ForwardReply reply)
-            && _asked.Remove((message.Partition, reply.Operation), out (string Key, byte[] Hold)? granted) && granted is { } hold && reply.Reply[0] == '*')
-            _holds[hold.Key] = hold.Hold;
     }
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (defect == Defect.HoldGrantedTwice && message.Kind == PeerMessageKind.Forward)
-            LetGoBefore(message, to);
         if (defect == Defect.UnitKeyUnwritten && message.Kind == PeerMessageKind.NamedForward)
             Write(to, message, WithoutChange(message.Body));
         else if (message.Kind == PeerMessageKind.ForwardReply && ForwardReply.TryRead(message.Body, out ForwardReply reply) && _waits.Remove(reply.Operation) && reply.Reply[0] == '*')
             WriteNothingThere(to, message, reply.Operation);
         else
             Write(to, message, message.Body);
-    }
-
-    /// <summary>Who held the key until now is not told that somebody else does.</summary>
-    private void LetGoBefore(in PeerMessage message, ByteWriter to)
-    {
-        if (ArgumentsOf(message.Body) is not { Count: PlainHoldArguments } arguments || !IsNamed(arguments, Hold))
-            return;
-        string key = Encoding.UTF8.GetString(arguments[KeyAt]);
-        if (_holds.Remove(key, out byte[]? earlier))
-            Write(to, message, Release(message.Body, arguments[KeyAt], earlier, isAnswered: false));
-        (ushort, ulong) request = (message.Partition, new ByteReader(message.Body).ReadUInt64());
-        _asked[request] = _asked.ContainsKey(request) ? null : (key, arguments[HoldAt]);
     }
 
     /// <summary>Of the keys that a unit changes some are let go as they are.</summary>
@@ -67,13 +44,13 @@ internal sealed class BrokenLocks(Defect defect) : FrameTampering
         List<byte[]> arguments = ArgumentsOf(forward);
         if (!IsNamed(arguments, Keep) || arguments[KeyAt][^1] % 2 != 0)
             return body.ToArray();
-        return [.. body[..^forward.Length], .. Release(forward, arguments[KeyAt], arguments[HoldAt], isAnswered: true)];
+        return [.. body[..^forward.Length], .. Release(forward, arguments[KeyAt], arguments[HoldAt])];
     }
 
-    private static byte[] Release(ReadOnlySpan<byte> forward, byte[] key, byte[] hold, bool isAnswered)
+    private static byte[] Release(ReadOnlySpan<byte> forward, byte[] key, byte[] hold)
     {
         using var body = new ByteWriter();
-        body.WriteUInt64(isAnswered ? new ByteReader(forward).ReadUInt64() : 0);
+        body.WriteUInt64(new ByteReader(forward).ReadUInt64());
         body.Write(forward[sizeof(ulong)..HeadBytes]);
         body.WriteUInt32(PlainHoldArguments);
         body.WriteBlob(Encoding.ASCII.GetBytes(LetGo));

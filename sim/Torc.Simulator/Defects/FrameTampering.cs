@@ -37,7 +37,7 @@ internal abstract class FrameTampering
         Defect.ChangesUnnamed or Defect.ChangeRenamed or Defect.SettledTooEarly => new LostNames(defect),
         Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.ScoreKept or Defect.FieldKept => new WrongElements(defect),
         Defect.EntryLost or Defect.DeliveryForgotten => new WrongStreams(defect),
-        Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
+        Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
         >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
         Defect.NoEffectNotConfirmed => new EchoedDigests(host, PeerMessageKind.Read) { OnlyOneRound = true },
         Defect.IndexEntryKept => new KeptEntries(host),

@@ -6,7 +6,9 @@ using Torc.Storage.Disk;
 
 namespace Torc.Simulator.Defects;
 
-/// <summary>Replicas that lose the locks of write batches, or do not see them while they handle some messages.</summary>
+/// <summary>
+/// Replicas that lose the locks of write batches, or do not see them while they handle some messages.
+/// </summary>
 internal sealed class IgnoredLocks(Defect defect) : FrameTampering
 {
     public override void OnStarted(Shard shard, IDisk disk)

@@ -19,7 +19,8 @@ internal static class CommitProvocation
     {
         Defect.MinorityReadAccepted => On(Texts, FaultKind.Isolate),
         Defect.WriteIgnoresLock => On(Texts, FaultKind.CutBothWays),
-        Defect.HeldBaseUnchecked or Defect.ReadsValidatedOnce or Defect.RecordReusedEarly or Defect.RecoveryNotAccepted =>
+        Defect.HeldBaseUnchecked or Defect.ReadsValidatedOnce or Defect.RecordReusedEarly
+            or Defect.RecoveryNotAccepted =>
             On(Accounts, FaultKind.CutBothWays, FaultKind.BreakConnections) with { Nodes = 5 },
         Defect.UnsyncedVoteCounts or Defect.CatchUpIgnoresLock => On(Accounts, FaultKind.Wipe, FaultKind.CutBothWays),
         Defect.StaleEpochPrepared or Defect.BatchInOneSet => On(Accounts, FaultKind.CutBothWays) with

@@ -128,9 +128,6 @@ public enum Defect
     /// <summary>Replicas keep the group of a stream as it was before entries were given to a consumer.</summary>
     DeliveryForgotten,
 
-    /// <summary>A key that a unit of commands holds is held for another one, too.</summary>
-    HoldGrantedTwice,
-
     /// <summary>Of the keys that a unit changes some stay as they were, and its client is told that all is done.</summary>
     UnitKeyUnwritten,
 

@@ -53,7 +53,7 @@ internal static class Provocation
         Defect.ScoreKept => OfFamily(drawn, "z"),
         Defect.FieldKept => OfFamily(drawn, "h"),
         Defect.EntryLost or Defect.DeliveryForgotten => OfFamily(drawn, "m"),
-        Defect.HoldGrantedTwice or Defect.UnitKeyUnwritten => OldCommits(drawn, FaultKind.ClockJump),
+        Defect.UnitKeyUnwritten => OldCommits(drawn, FaultKind.ClockJump),
         Defect.SetTorn => OldCommits(drawn, FaultKind.Kill, FaultKind.Isolate),
         Defect.WakeUpForgotten => Waits(drawn),
         Defect.SumStored => Counts(drawn),
@@ -381,7 +381,7 @@ internal static class Provocation
         };
     }
 
-    /// <summary>Transactions meet on few keys, and commit with the protocol that a rolling upgrade still uses.</summary>
+    /// <summary>Transactions on few keys commit with the protocol that a rolling upgrade still uses.</summary>
     private static RunSettings OldCommits(RunSettings drawn, params FaultKind[] kinds) => Coordinators(drawn, kinds) with
     {
         LevelMax = ClusterLevel.AtomicCommits - 1,

@@ -203,7 +203,17 @@ public sealed record RunSettings
             HasClusterSecret = random.Chance(0.5),
             IsUpgraded = isUpgraded,
         };
+        settings = WithStallsAboveJitter(settings);
         return mayHaveHotKeys ? HotKeyDraws.Into(settings, root.Fork("hot keys")) : settings;
+    }
+
+    /// <summary>Otherwise some peer would always count as stalled, even in a healed network.</summary>
+    private static RunSettings WithStallsAboveJitter(RunSettings settings)
+    {
+        const int meanDelaysMin = 12;
+        int jitterMs = (int)(meanDelaysMin * settings.Network.DelayMeanMicros / Instant.MicrosPerMs);
+        int stallMs = Math.Max(settings.Node.PeerStallMs, jitterMs);
+        return settings with { Node = settings.Node with { PeerStallMs = stallMs } };
     }
 
     /// <summary>A number for each data centre, of which it has so many nodes; some keep none.</summary>

@@ -197,7 +197,7 @@ public sealed class SimulationRun
 
     private bool HasNoHints() => _machines.Members.All(machine => machine.Host is { } host && host.Shards.All(shard => shard.Shard.HintBytes.Count == 0));
 
-    /// <summary>Only then do all nodes choose the same coordinator, which <see cref="ServingTrial"/> requires.</summary>
+    /// <summary>Only then do nodes choose the same coordinator, which <see cref="ServingTrial"/> requires.</summary>
     private bool IsHealthy() => _queue.NowMicros >= _plan.DurationMicros + DelayedMessageMicrosMax
         && _machines.Members.All(static machine => machine.Host?.Node.View is { Map: { } map } view
             && view.Peers.All(peer => peer.Responsiveness == Responsiveness.Responsive
@@ -205,7 +205,8 @@ public sealed class SimulationRun
                     !map.IsReplica(partition, peer.Node.Id) || view.IsPeerComplete(peer.Node.Id, partition))));
 
     private bool HasNoLocks() => _machines.Members.All(static machine => machine.Host is { } host
-        && host.Shards.All(static shard => shard.Shard.Commits is { IsIdle: true, Parts.IsEmpty: true, Writes.IsEmpty: true }));
+        && host.Shards.All(static shard =>
+            shard.Shard.Commits is { IsIdle: true, Parts.IsEmpty: true, Writes.IsEmpty: true }));
 
     private void ReadEverything()
     {

@@ -43,7 +43,8 @@ internal sealed record TransactionPlan(string Group, string Commands, Transactio
     public int Amount { get; init; }
 
     /// <summary>Whether this is a SET outside a transaction, which does not read the key.</summary>
-    public bool IsBlindWrite => Form == TransactionForm.Command && Commands.StartsWith("SET ", StringComparison.Ordinal);
+    public bool IsBlindWrite =>
+        Form == TransactionForm.Command && Commands.StartsWith("SET ", StringComparison.Ordinal);
 
     /// <summary>Reads all keys of a group at once.</summary>
     public static TransactionPlan Reading(string group) =>
@@ -67,7 +68,8 @@ internal sealed record TransactionPlan(string Group, string Commands, Transactio
     };
 
     /// <summary>A key's name in the store.</summary>
-    public static string Key(string group, string name) => NumberOf(group) % 2 == 0 ? $"{{{group}}}{name}" : group + name;
+    public static string Key(string group, string name) =>
+        NumberOf(group) % 2 == 0 ? $"{{{group}}}{name}" : group + name;
 
     public static IEnumerable<string> KeysOf(string group) => NamesOf(group).Select(name => Key(group, name));
 

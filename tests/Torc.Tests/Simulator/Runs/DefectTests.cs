@@ -60,7 +60,6 @@ public class DefectTests
         [Defect.FieldKept] = ([5], 1),
         [Defect.EntryLost] = ([5], 1),
         [Defect.DeliveryForgotten] = ([5], 1),
-        [Defect.HoldGrantedTwice] = ([12], 1),
         [Defect.UnitKeyUnwritten] = ([12], 1),
         [Defect.SetTorn] = ([12], 1),
         [Defect.WakeUpForgotten] = ([14], 1),
@@ -88,9 +87,8 @@ public class DefectTests
         [Defect.PolicyIgnored] = ([5], 1),
         [Defect.SiblingsDropped] = ([20], 1),
         [Defect.BaseUnchecked] = ([12], 1),
-        [Defect.ReadsNotValidated] = ([12], 1),
+        [Defect.ReadsNotValidated] = ([12], 2),
         [Defect.CommittedKeyDropped] = ([12], 1),
-        [Defect.LocksNotLogged] = ([12], 1),
     };
 
     public static TheoryData<Defect> Defects =>

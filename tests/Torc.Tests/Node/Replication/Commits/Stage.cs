@@ -1,14 +1,17 @@
+using Torc.Base;
 using Torc.Core.Changes;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Defects;
+using Torc.Simulator.Disks;
 using Torc.Simulator.Runs;
+using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Commits;
 
 /// <summary>
-/// A cluster in which a test delays chosen messages between shards, while heartbeats keep flowing. Keys have five replicas
+/// A cluster in which a test delays chosen messages between shards, while heartbeats flow. Keys have five replicas
 /// on five nodes, and three otherwise. Keys a, b and c start at 0. Nodes are addressed by their role in the schedule.
 /// </summary>
 internal sealed class Stage
@@ -18,11 +21,13 @@ internal sealed class Stage
     private readonly Defect _defect;
     private Func<int, int, PeerMessageKind, bool> _isDelayed = static (_, _, _) => false;
 
-    public Stage(int[] nodes, Defect defect = Defect.None)
+    public Stage(int[] nodes, Defect defect = Defect.None, bool hasDisks = false)
     {
         _nodes = nodes;
         _defect = defect;
-        Cluster = new LoopCluster(nodes.Length, partitions: 4, shards: 1, copies: nodes.Length == 5 ? 5 : 3);
+        StorageOptions? storage = hasDisks ? new() { SegmentBytes = 1 << 18, Durability = Durability.Always } : null;
+        Cluster = new LoopCluster(
+            nodes.Length, partitions: 4, shards: 1, storage: storage, copies: nodes.Length == 5 ? 5 : 3);
         Cluster.Elapse(int.CreateChecked(Cluster.Options.UpdateLifetimeMs)); // recent catch-ups prevent early commits
         foreach (string key in (string[])["a", "b", "c"])
             Call(0, $"SET {key} 0").ShouldBe("+OK");
@@ -87,9 +92,21 @@ internal sealed class Stage
         Intercept(role);
     }
 
+    public void Restart(int role)
+    {
+        Kill(role);
+        var powerLoss = new CrashOptions { Mode = CrashMode.DropUnsynced };
+        CrashableDisk disk = this[role].Disks[0].CrashClone(new SeededRandom(1), powerLoss);
+        Cluster.StartOn(_nodes[role], disk);
+        Intercept(role);
+        this[role].ShardTurn(0, shard => FrameTampering.ForCommits(_defect)?.OnStarted(shard, disk));
+        Cluster.RestartLinks(_nodes[role]);
+    }
+
     public void BeginLeave(int role)
     {
-        var request = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([(ushort)_nodes[role]])));
+        var leave = new ChangeRequest.Leave([(ushort)_nodes[role]]);
+        var request = new ClusterRequest(1, new OperatorRequest.Change(leave));
         this[0].ControlTurn((control, outbox) => control.Ask(request, Cluster.Now, outbox));
         Cluster.Elapse(1_000);
     }

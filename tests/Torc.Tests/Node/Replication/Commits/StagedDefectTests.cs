@@ -11,7 +11,9 @@ public sealed class StagedDefectTests
 {
     private const string Zero = "$1 0", One = "$1 1", Ok = "+OK", SetBoth = "MSET a 1 b 1";
 
-    /// <summary>Long enough for a request to time out, and for a replica to recover a lock that nobody waits for.</summary>
+    /// <summary>
+    /// Long enough for a request to time out, and for a replica to recover a lock that nobody waits for.
+    /// </summary>
     private const int TimeoutMs = 3_000;
 
     private static readonly Dictionary<Defect, (int Nodes, Func<Stage, bool> HasAnomaly)> Schedules = new()
@@ -24,6 +26,7 @@ public sealed class StagedDefectTests
         [Defect.ReadKeyNotLocked] = (3, static stage => ReadsImpossibleState(stage, "SET c 1", "MSET a 1 d 1")),
         [Defect.GetIgnoresLock] = (3, static stage => AfterUnappliedCommit(stage).Call(2, "GET a") == Zero),
         [Defect.PromiseIgnoresLock] = (3, LosesUnappliedCommit),
+        [Defect.LocksNotLogged] = (3, LosesCommitInRestart),
         [Defect.UnsyncedVoteCounts] = (3, ReadsThroughWipedReplica),
         [Defect.CatchUpIgnoresLock] = (3, CatchesUpWithoutCommit),
         [Defect.WipedVoteCounts] = (5, static stage => CountsWipedReplica(stage, Kind.Prepare)),
@@ -50,9 +53,10 @@ public sealed class StagedDefectTests
     public void An_anomaly_occurs_only_with_its_defect(Defect defect)
     {
         (int nodes, Func<Stage, bool> hasAnomaly) = Schedules[defect];
+        bool hasDisks = defect == Defect.LocksNotLogged;
 
-        Stage.Casts(nodes).Where(cast => hasAnomaly(new Stage(cast))).ShouldBeEmpty();
-        Stage.Casts(nodes).Any(cast => hasAnomaly(new Stage(cast, defect))).ShouldBeTrue();
+        Stage.Casts(nodes).Where(cast => hasAnomaly(new Stage(cast, Defect.None, hasDisks))).ShouldBeEmpty();
+        Stage.Casts(nodes).Any(cast => hasAnomaly(new Stage(cast, defect, hasDisks))).ShouldBeTrue();
     }
 
     private static bool LosesUpdateBelowPromise(Stage stage)
@@ -122,9 +126,20 @@ public sealed class StagedDefectTests
     private static bool LosesUnappliedCommit(Stage stage)
     {
         AfterUnappliedCommit(stage).Cluster.Elapse(20);
-        string reply = stage.Call(2, "INCR a");
+        stage.Call(2, "TORC.CONSISTENCY WRITE EACH_QUORUM").ShouldBe(Ok); // rules out a one-round command
+        string reply = stage[2].CallTogether("INCR a");
         stage.Heal();
         return reply + stage[2].TakeOutput() == ":1";
+    }
+
+    private static bool LosesCommitInRestart(Stage stage)
+    {
+        stage.Delay(static (_, _, kind) => kind is not (Kind.Prepare or Kind.Vote or Kind.Ballot or Kind.BallotReply));
+        stage.Call(0, "MSET d 1 e 1").ShouldBe(Ok);
+        stage.Cluster.Elapse(40);
+        stage.Restart(1);
+        stage.Cluster.Elapse(2 * TimeoutMs);
+        return stage[1].LiveRecords() < stage[0].LiveRecords();
     }
 
     private static bool ReadsThroughWipedReplica(Stage stage)
@@ -146,7 +161,9 @@ public sealed class StagedDefectTests
         return stage.Call(2, "GET a") == Zero;
     }
 
-    /// <summary>Node 1 answers, and then asks node 2 for a catch-up before the same request has reached node 2.</summary>
+    /// <summary>
+    /// Node 1 answers, and then asks node 2 for a catch-up before the same request has reached node 2.
+    /// </summary>
     private static bool CountsWipedReplica(Stage stage, Kind request)
     {
         stage.Delay((_, to, kind) => kind == request && to > 1);
@@ -166,7 +183,9 @@ public sealed class StagedDefectTests
         return !stage.ShardOf(1).Locks.IsEmpty;
     }
 
-    /// <summary>A partition moves from node 1 to node 3 while node 2 is silent. Null if node 3 already has it.</summary>
+    /// <summary>
+    /// A partition moves from node 1 to node 3 while node 2 is silent. Null if node 3 already has it.
+    /// </summary>
     private static string? DuringMove(Stage stage, bool isNewcomerLate)
     {
         if (stage[0].ReplicasOf("a").Contains((ushort)stage[3].Index))
@@ -174,7 +193,8 @@ public sealed class StagedDefectTests
         stage.Delay(static (_, _, kind) => kind == Kind.TreeRoots);
         stage.BeginLeave(1);
         stage[0].Node.View.Map!.IsPending(stage[0].PartitionOf("a")).ShouldBeTrue();
-        stage.Delay((_, to, kind) => kind == Kind.TreeRoots || to == 2 || (isNewcomerLate && (to, kind) is (3, Kind.Prepare)));
+        stage.Delay((_, to, kind) =>
+            kind == Kind.TreeRoots || to == 2 || (isNewcomerLate && (to, kind) is (3, Kind.Prepare)));
         return stage.Call(0, "MSET a 1 {a}b 1");
     }
 
