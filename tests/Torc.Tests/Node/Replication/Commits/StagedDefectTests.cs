@@ -25,7 +25,7 @@ public sealed class StagedDefectTests
         [Defect.WriteIgnoresLock] = (3, static stage => ReadsImpossibleState(stage, "SET c 1", "SET a 1")),
         [Defect.ReadKeyNotLocked] = (3, static stage => ReadsImpossibleState(stage, "SET c 1", "MSET a 1 d 1")),
         [Defect.GetIgnoresLock] = (3, static stage => AfterUnappliedCommit(stage).Call(2, "GET a") == Zero),
-        [Defect.PromiseIgnoresLock] = (3, LosesUnappliedCommit),
+        [Defect.PromiseIgnoresLock] = (5, LosesUnappliedCommit),
         [Defect.LocksNotLogged] = (3, LosesCommitInRestart),
         [Defect.UnsyncedVoteCounts] = (3, ReadsThroughWipedReplica),
         [Defect.CatchUpIgnoresLock] = (3, CatchesUpWithoutCommit),
@@ -126,8 +126,7 @@ public sealed class StagedDefectTests
     private static bool LosesUnappliedCommit(Stage stage)
     {
         AfterUnappliedCommit(stage).Cluster.Elapse(20);
-        stage.Call(2, "TORC.CONSISTENCY WRITE EACH_QUORUM").ShouldBe(Ok); // rules out a one-round command
-        string reply = stage[2].CallTogether("INCR a");
+        string reply = stage.Call(2, "INCR a");
         stage.Heal();
         return reply + stage[2].TakeOutput() == ":1";
     }
