@@ -42,6 +42,7 @@ internal sealed class CommitLinks(Shard shard)
     {
         if (IsLocal(node, partition))
             return Begin(null, kind, partition);
+        shard.Stalls.OnAsked(node, shard.Now); // the end of the turn notes only immediate messages
         return Begin(shard.WaitsForSync ? shard.Outbox.Immediate(node) : Gated(node), kind, partition);
     }
 

@@ -27,6 +27,8 @@ internal sealed class PeerInputs(Shard shard, RequestRouting routing)
                 routing.OnForward(from, message);
                 break;
             case >= PeerMessageKind.Prepare and <= PeerMessageKind.Wake:
+                if (message.Kind is PeerMessageKind.Vote or PeerMessageKind.FetchReply)
+                    shard.Stalls.OnAnswered(from, shard.Now);
                 shard.Commits.Handle(from, message);
                 break;
             default:
