@@ -16,10 +16,10 @@ internal static class ExistenceCommands
         Deleting("del", "1.0.0", CategoryNames.KeyspaceWriteSlow, CommandFlags.Write,
             "Removes the given keys and returns how many existed. At QUORUM and above, all keys are removed or "
             + "none. At lower consistency levels, each key is removed separately.")
-            with { Traits = CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum },
+            with { Traits = DeleteTraits },
         Deleting("unlink", "4.0.0", CategoryNames.KeyspaceWrite, CommandFlags.Write | CommandFlags.Fast,
             "Same as DEL, which also never makes a command wait for memory to be freed.")
-            with { Event = "del", Traits = CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum },
+            with { Event = "del", Traits = DeleteTraits },
         Counting("exists", "1.0.0", CommandFlags.Passive, "Counts how many of the given keys exist.")
             with { Traits = CommandTraits.MetadataOnly },
         Counting("touch", "3.2.1", CommandFlags.None,
@@ -35,6 +35,9 @@ internal static class ExistenceCommands
             Summary = "Names a key's data type, such as string or hash, or returns none for a missing key.",
         },
     ];
+
+    private static CommandTraits DeleteTraits =>
+        CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum;
 
     private static CommandSpec Deleting(string name, string since, IReadOnlyList<string> categories, CommandFlags flags, string summary) => new()
     {

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Torc.Node.Replication.Transactions;
 
 namespace Torc.Tests.Architecture;
 

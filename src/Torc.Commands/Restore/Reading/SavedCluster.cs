@@ -37,7 +37,8 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
     {
         _unapplied ??= SavedCommits.WritesByPartition(map, logs);
         if (_last?.Number != partition)
-            _last = (partition, new SavedPartition(map, logs, (ushort)partition, _unapplied[(ushort)partition], OnLost));
+            _last = (partition, new SavedPartition(
+                map, logs, (ushort)partition, _unapplied[(ushort)partition], OnLost));
         return _last.Value.Rows.Values(map.Places.PlaceOf(keyspace));
     }
 

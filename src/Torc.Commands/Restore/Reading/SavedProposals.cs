@@ -5,7 +5,9 @@ using Torc.Storage.Inspection;
 
 namespace Torc.Commands.Restore.Reading;
 
-/// <summary>The proposals that one log has accepted for some batches, even if their records were reused since.</summary>
+/// <summary>
+/// The proposals that one log has accepted for some batches, even if their records were reused since.
+/// </summary>
 internal sealed class SavedProposals : IInspectionVisitor
 {
     private readonly Dictionary<BatchId, ulong?> _accepted = [];

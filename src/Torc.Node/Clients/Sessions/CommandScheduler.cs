@@ -116,7 +116,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         return true;
     }
 
-    /// <summary>Starts the pipeline's next plan, or the command behind it. Returns false if nothing can start.</summary>
+    /// <summary>
+    /// Starts the pipeline's next plan, or the command behind it. Returns false if nothing can start.
+    /// </summary>
     public bool TryAdvancePipeline()
     {
         _isPipelineRunning = Pipeline.Count > 0 || _held is not null;

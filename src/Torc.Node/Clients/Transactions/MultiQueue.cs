@@ -79,7 +79,9 @@ internal sealed class MultiQueue(Session session)
         return end;
     }
 
-    /// <summary>An index query splits the queue too, because only a commit puts earlier writes into the index.</summary>
+    /// <summary>
+    /// An index query splits the queue too, because only a commit puts earlier writes into the index.
+    /// </summary>
     private static bool SplitsTransaction(Request request) =>
         TransactionExecutor.IsDatabaseWide(request)
         && (request.Spec.IsWrite || request.Spec.Has(CommandFlags.Admin)

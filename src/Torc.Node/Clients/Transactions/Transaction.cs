@@ -118,7 +118,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>The row of a key, to be run on.</summary>
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
-        TransactionRow row = Workspace?.Find(context.Databases.PlaceOf(keyspace), key) ?? _rows.FindOrAdd(keyspace, key);
+        TransactionRow row =
+            Workspace?.Find(context.Databases.PlaceOf(keyspace), key) ?? _rows.FindOrAdd(keyspace, key);
         IsIncomplete |= !row.IsLocked;
         return row;
     }
@@ -182,7 +183,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             workspace.Declare(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
     }
 
-    /// <summary>Runs in a turn of a shard. Returns false if it has to wait for something, or needs its session.</summary>
+    /// <summary>
+    /// Runs in a turn of a shard. Returns false if it has to wait for something, or needs its session.
+    /// </summary>
     public bool TryRunIn(Workspace workspace)
     {
         Forget();
@@ -578,7 +581,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
     }
 
-    /// <summary>Waits for a random time, so that coordinators that keep preempting each other get out of step.</summary>
+    /// <summary>
+    /// Waits for a random time, so that coordinators that keep preempting each other get out of step.
+    /// </summary>
     private void BackOff()
     {
         Request pause = context.NewRequest(InternalCommands.Tick);

@@ -45,7 +45,8 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
                 NeedsSession = true;
                 break;
             case CommandKind.Session:
-                request.Spec.OnSession!(new SessionContext(Session, request, unit.HasRemoteRows || IsInTurn ? unit.Now : Session.Now, reply));
+                Instant now = unit.HasRemoteRows || IsInTurn ? unit.Now : Session.Now;
+                request.Spec.OnSession!(new SessionContext(Session, request, now, reply));
                 break;
             case CommandKind.Broker when request.Spec.Has(CommandTraits.FailsInTransaction):
                 reply.Error($"ERR {request.Spec.Name.ToUpperInvariant()} isn't allowed for a DENY BLOCKING client");

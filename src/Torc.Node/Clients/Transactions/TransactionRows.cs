@@ -1,12 +1,8 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Rows;
-using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
-using Torc.Storage;
 
 namespace Torc.Node.Clients.Transactions;
 
@@ -56,7 +52,8 @@ internal sealed class TransactionRows(PlanContext context)
         int partition = context.Session.View.Map!.PartitionOf(Slots.Of(key));
         TransactionRow row = TransactionRow.Rent(keyspace, context.Databases.PlaceOf(keyspace), key, partition);
         row.IsRegister = context.Session.View.Map!.PolicyAt(row.Place) == KeyspacePolicy.Linearizable;
-        _all.Add((new Place(context.Session.View.Map!.ReplicasOf(partition)[0], context.Session.Node.ShardOf(partition), gate), row));
+        ushort first = context.Session.View.Map!.ReplicasOf(partition)[0];
+        _all.Add((new Place(first, context.Session.Node.ShardOf(partition), gate), row));
         _isSorted = false;
         if (_byGate is not null)
         {

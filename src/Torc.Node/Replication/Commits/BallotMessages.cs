@@ -1,5 +1,4 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
@@ -27,7 +26,9 @@ internal readonly record struct BallotMessage(BatchId Batch, ushort Shard, bool 
     }
 }
 
-/// <summary>An acceptor's answer: <c>request | granted u8 | in sync u8 | promised 16 | accepted 16 | catch-ups</c>.</summary>
+/// <summary>
+/// An acceptor's answer: <c>request | granted u8 | in sync u8 | promised 16 | accepted 16 | catch-ups</c>.
+/// </summary>
 /// <param name="Request">The request that is answered.</param>
 /// <param name="IsGranted">The acceptor has logged the promise or the acceptance.</param>
 /// <param name="IsInSync">Whether its replica of the record's partition is in sync.</param>

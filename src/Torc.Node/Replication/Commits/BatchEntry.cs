@@ -97,7 +97,8 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),
             LargeRow stub => shard.Chunks.Gather(KeyIn(partition), stub.Parts!),
-            _ => SpaceNeed.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
+            _ => SpaceNeed.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax
+                ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
         };
     }
 

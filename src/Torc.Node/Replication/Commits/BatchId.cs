@@ -1,5 +1,4 @@
 using Torc.Core.Clocks;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
 

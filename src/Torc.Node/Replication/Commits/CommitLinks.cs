@@ -25,7 +25,7 @@ internal sealed class CommitLinks(Shard shard)
 
     /// <summary>Peers are assumed to have as many shards as this node, until a vote says otherwise.</summary>
     public int ShardOf(ushort node, ushort partition) =>
-        partition % (_shardCounts.Count == 0 ? shard.ShardCount : _shardCounts.GetValueOrDefault(node, shard.ShardCount));
+        partition % _shardCounts.GetValueOrDefault(node, shard.ShardCount);
 
     public void SetShardCount(ushort node, int count)
     {

@@ -10,7 +10,6 @@
 
 using System.Buffers.Binary;
 using Torc.Core.Cells;
-using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Rows;

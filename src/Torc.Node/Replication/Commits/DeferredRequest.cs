@@ -11,7 +11,9 @@ namespace Torc.Node.Replication.Commits;
 /// </summary>
 internal sealed class DeferredRequest(Shard shard, Request request) : IBatchWaiter
 {
-    /// <summary>Stays with this coordinator if possible, so that later requests on the key cannot overtake it.</summary>
+    /// <summary>
+    /// Stays with this coordinator if possible, so that later requests on the key cannot overtake it.
+    /// </summary>
     public void Resume(ColdRead? finished)
     {
         bool isStillHere = shard.IsReplicaOf(request.Partition) && shard.IsInSync(request.Partition);

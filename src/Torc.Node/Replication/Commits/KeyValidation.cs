@@ -43,7 +43,9 @@ internal sealed class KeyValidation(Shard shard)
         Version.Max(shard.Promises.MinUpdateVersion(key), shard.Replicas.Fence.Of(key.Partition)),
         GcWatermarks.VersionOf(shard.GcWatermarks.Of(key.Partition).Closed));
 
-    /// <summary>The checks that need no row. Raises <paramref name="newest"/> to a promise that is in the way.</summary>
+    /// <summary>
+    /// The checks that need no row. Raises <paramref name="newest"/> to a promise that is in the way.
+    /// </summary>
     public KeyVote CheckAccess(PrepareMessage prepare, in BatchKey key, ref Version newest)
     {
         if (!shard.Placement.Agrees(prepare.Batch.Node, key.Partition, key.Epoch) || !shard.IsMemberOf(key.Partition))

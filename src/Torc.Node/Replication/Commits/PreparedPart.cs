@@ -7,7 +7,6 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
-using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;

@@ -44,7 +44,9 @@ internal sealed class ServedCatchUps(Shard shard)
     public bool Invalidates(ServedCatchUp served, long sentMicros) =>
         served.Node != shard.View.Self && served.AgeMicros < shard.Now.MonotonicMicros - sentMicros;
 
-    /// <summary>Catch-ups from that time may be forgotten, so answers to a request of that age must not count.</summary>
+    /// <summary>
+    /// Catch-ups from that time may be forgotten, so answers to a request of that age must not count.
+    /// </summary>
     public bool IsTooOld(long micros) =>
         shard.Now.MonotonicMicros - micros > shard.Options.UpdateLifetimeMs * Instant.MicrosPerMs;
 

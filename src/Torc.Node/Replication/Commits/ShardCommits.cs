@@ -88,7 +88,8 @@ internal sealed class ShardCommits(Shard shard)
     public void Handle(ushort from, in PeerMessage message)
     {
         if (shard.View.IsFormed && !TryHandle(from, message))
-            shard.Emit(new(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
+            shard.Emit(
+                new(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed {message.Kind}"));
     }
 
     /// <summary>Handles the messages that this shard has sent to itself, and reports the batches that ended.</summary>

@@ -29,7 +29,8 @@ internal sealed class WaitingWrites(Shard shard)
     public bool TryDefer(Request request)
     {
         KeyQueue? queue = IsEmpty ? null : _queues.GetValueOrDefault(request.GateKey);
-        if ((queue is not null && queue == _starting) || !(queue?.Waiting.Count > 0 || IsTaken(request.GateKey, Youngest)))
+        if ((queue is not null && queue == _starting)
+            || !(queue?.Waiting.Count > 0 || IsTaken(request.GateKey, Youngest)))
             return false;
         queue ??= Add(request);
         if (queue.Waiting.Count >= shard.Options.WaitersPerKeyMax)

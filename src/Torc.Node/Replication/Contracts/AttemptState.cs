@@ -1,5 +1,4 @@
 using Torc.Core.Cells;
-using Torc.Node.Replication.Operations;
 
 namespace Torc.Node.Replication.Contracts;
 

@@ -223,7 +223,8 @@ public sealed record CommandSpec
         : MakePlan?.Invoke() ?? new LongSet();
 
     private bool IsAtomicAt(Request call, ClusterMap map) =>
-        map.Level >= ClusterLevel.AtomicCommits && (call.Arguments.Count - 1) / Keys.Step is > 1 and <= Transaction.KeysMax
+        map.Level >= ClusterLevel.AtomicCommits
+            && (call.Arguments.Count - 1) / Keys.Step is > 1 and <= Transaction.KeysMax
         && map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) switch
         {
             KeyspacePolicy.Lww => call.WriteLevel == Levels.AtLeastQuorumOfAll(call.WriteLevel),

@@ -24,7 +24,8 @@ internal sealed record WriteBatch(RequestId Name, ushort Partition, BatchEntry[]
     /// <summary>
     /// The same with whole rows for its patches, as far as a shard has what they are for or what they made.
     /// </summary>
-    public WriteBatch WithFullRowsFrom(Shard shard) => this with { Entries = [.. Entries.Select(part => part.WithFullRowFrom(shard, Partition))] };
+    public WriteBatch WithFullRowsFrom(Shard shard) =>
+        this with { Entries = [.. Entries.Select(part => part.WithFullRowFrom(shard, Partition))] };
 
     public void Write(ByteWriter to)
     {

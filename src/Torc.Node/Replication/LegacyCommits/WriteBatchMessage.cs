@@ -61,7 +61,8 @@ internal readonly record struct WriteBatchMessage(ulong Operation, BatchStep Ste
         WriteBatch? set = HasEntries(step) ? WriteBatch.Read(ref reader, message.Partition) : null;
         RequestId name = set?.Name ?? new RequestId(reader.ReadUInt16(), reader.ReadUInt64());
         read = new WriteBatchMessage(operation, step, name, set);
-        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Drop && !name.IsNone && HasEntries(step) == set is not null;
+        return reader.Complete && step is >= BatchStep.Store and <= BatchStep.Drop && !name.IsNone
+            && HasEntries(step) == set is not null;
     }
 
     private static bool HasEntries(BatchStep step) =>

@@ -105,7 +105,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>It changes a key that is held for it here.</summary>
-    public static bool IsLockedFor(Shard shard, Request request) => CommitKeyCommand.Is(request.Spec) && Find(shard, request) is not null;
+    public static bool IsLockedFor(Shard shard, Request request) =>
+        CommitKeyCommand.Is(request.Spec) && Find(shard, request) is not null;
 
     public static void Extend(Shard shard, Request request)
     {

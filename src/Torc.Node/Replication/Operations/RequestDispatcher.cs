@@ -54,7 +54,8 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.Lock:
                 RunLock(request);
                 break;
-            case CommandKind.ReadModifyWrite when CommitKeyCommand.Is(request.Spec) && LockOperation.TryCommit(shard, request):
+            case CommandKind.ReadModifyWrite when CommitKeyCommand.Is(request.Spec)
+                && LockOperation.TryCommit(shard, request):
                 break;
             case CommandKind.ReadModifyWrite when CommitBatchCommand.Is(request.Spec):
                 CommitBatchOperation.Run(shard, request);

@@ -67,7 +67,8 @@ internal sealed class RequestRouting(Shard shard)
     /// rewriting the entire row would keep only one of them.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
-        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request) && request.Owner is null && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
+        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request) && request.Owner is null
+            && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
         && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>

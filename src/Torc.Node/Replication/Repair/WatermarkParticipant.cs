@@ -116,7 +116,8 @@ internal sealed class WatermarkParticipant(Shard shard)
             return WatermarkAnswer.Refused;
         if (HasHints(partition, leftOut) || shard.Batches.HasUpTo(partition, stamp) || (!isReplica && MayStillSend(partition, stamp)))
             return WatermarkAnswer.NotYet;
-        if (shard.Commits.Parts.HasLock(key => key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
+        if (shard.Commits.Parts.HasLock(key =>
+            key.Partition == partition && key.IsWrite && key.Entry.Stamp.Stamp <= stamp))
             return WatermarkAnswer.NotYet;
         shard.Clock.Observe(GcWatermarks.VersionOf(stamp));
         if (!shard.GcWatermarks.TrySave(shard, partition, shard.GcWatermarks.Of(partition).Close(stamp)))

@@ -46,7 +46,8 @@ internal sealed class ReplicaRequests(Shard shard)
     {
         if (IsCatchUp(message))
             shard.Commits.CatchUps.Add(message.Partition, from);
-        if (!shard.Placement.Admits(from, message) || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
+        if (!shard.Placement.Admits(from, message)
+            || (!shard.Locks.IsEmpty && TryWaitForLocks(from, message, finished)))
             return;
         bool valid = message.Kind switch
         {
@@ -265,7 +266,8 @@ internal sealed class ReplicaRequests(Shard shard)
         if (row.IsAbsent || !shard.IsInSync(key.Partition))
             return;
         PeerBuffer to = shard.Outbox.Immediate(node);
-        WriteMessage.Write(to, key.Partition, HintMessage.NoOperation, key.Keyspace, key.Key, row.MaxVersion, row.Encoded);
+        WriteMessage.Write(
+            to, key.Partition, HintMessage.NoOperation, key.Keyspace, key.Key, row.MaxVersion, row.Encoded);
     }
 
     /// <summary>Sends a chunked row on the same channel as its edits, so that the next edit builds on it.</summary>

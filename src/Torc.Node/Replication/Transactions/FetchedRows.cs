@@ -63,7 +63,9 @@ internal sealed class FetchedRows(Shard shard)
 
     private readonly Dictionary<ulong, FetchedRow> _byKey = [];
 
-    /// <summary>Returns the key's copy, which may still have to be requested. Null if there is no room for it.</summary>
+    /// <summary>
+    /// Returns the key's copy, which may still have to be requested. Null if there is no room for it.
+    /// </summary>
     public FetchedRow? FindOrAdd(in RecordKey key)
     {
         ulong gateKey = Promises.GateOf(key);
@@ -72,7 +74,9 @@ internal sealed class FetchedRows(Shard shard)
         return _byKey.Count < CountMax ? _byKey[gateKey] = new(key.Keyspace, key.Partition, key.Key.ToArray()) : null;
     }
 
-    /// <summary>Asks a replica for the row, unless that was done recently. Returns true for the first request.</summary>
+    /// <summary>
+    /// Asks a replica for the row, unless that was done recently. Returns true for the first request.
+    /// </summary>
     public bool Request(FetchedRow row, Version priority)
     {
         bool isFirst = row.RequestedMicros is null;
@@ -97,7 +101,9 @@ internal sealed class FetchedRows(Shard shard)
         return isFirst;
     }
 
-    /// <summary>Makes other transactions wait until <see cref="Release"/>, after which the copies are outdated.</summary>
+    /// <summary>
+    /// Makes other transactions wait until <see cref="Release"/>, after which the copies are outdated.
+    /// </summary>
     public void Use(BatchKey[] keys)
     {
         foreach (BatchKey key in _byKey.Count == 0 ? [] : keys)
@@ -191,8 +197,10 @@ internal sealed class FetchedRows(Shard shard)
                 shard.Park(this, cold);
             else if (found == FindOutcome.Damaged || row.LacksValue || !RowBounds.MayRunOn(shard, key))
                 Reply(FetchState.Unavailable, key, default);
+            else if (row.Large is not null || row.Length > RowBytesMax)
+                Reply(FetchState.TooLarge, key, default);
             else
-                Reply(row.Large is null && row.Length <= RowBytesMax ? FetchState.Ready : FetchState.TooLarge, key, row);
+                Reply(FetchState.Ready, key, row);
         }
 
         private void Reply(FetchState state, in RecordKey key, in RowView row)

@@ -11,7 +11,9 @@ namespace Torc.Node.Replication.Transactions;
 /// </summary>
 internal sealed class HoldClaim(Shard shard)
 {
-    /// <summary>Flags in the low bits of a lock ID: the transaction was aborted before, or it holds other keys.</summary>
+    /// <summary>
+    /// Flags in the low bits of a lock ID: the transaction was aborted before, or it holds other keys.
+    /// </summary>
     public const ulong IsRetry = 1, HoldsOthers = 2, Flags = IsRetry | HoldsOthers;
 
     /// <summary>Bounds the wait for older claims, because their owners may be waiting for this transaction.</summary>
@@ -33,7 +35,9 @@ internal sealed class HoldClaim(Shard shard)
         shard.Commits.Claims.Add(_key, Claimants.Hold, _priority);
     }
 
-    /// <summary>Claims the key if it is contended, and returns whether the hold should let older work go first.</summary>
+    /// <summary>
+    /// Claims the key if it is contended, and returns whether the hold should let older work go first.
+    /// </summary>
     public bool MustYield(Request request, ulong lockId)
     {
         KeyClaims claims = shard.Commits.Claims;

@@ -39,7 +39,9 @@ internal static class LockCommands
     /// <summary><c>torc.turn</c>: carries an <see cref="IShardWork"/>, and never leaves its node.</summary>
     public const string Turn = "torc.turn";
 
-    /// <summary><c>torc.rewrite key 0</c>, from cluster level 7: brings a quorum up to date by writing the row again.</summary>
+    /// <summary>
+    /// <c>torc.rewrite key 0</c>, from cluster level 7: brings a quorum up to date by writing the row again.
+    /// </summary>
     public const string Rewrite = "torc.rewrite";
 
     /// <summary>What was awaited did not come yet.</summary>

@@ -77,7 +77,8 @@ internal readonly record struct RowBase(
         {
             bool isByClient = change.Name.Node == RequestId.ByClient;
             long lifetimeMs = isByClient ? InDoubtRequests.ClientsLifeMs : shard.Options.UpdateLifetimeMs;
-            bool isSettled = shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Name);
+            bool isSettled =
+                shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Name);
             if (!isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs)
                 RowChanges.Write(kept, change);
         }

@@ -66,7 +66,8 @@ internal sealed class TransactionGroup(Workspace workspace)
         workspace.BeginTransaction();
         if (!workspace.Shard.Commits.IsIdle)
             series.DeclareKeys(index, workspace);
-        if (workspace.Obstacle == Obstacle.None && series.TryRun(index, workspace) && workspace.Obstacle == Obstacle.None)
+        if (workspace.Obstacle == Obstacle.None && series.TryRun(index, workspace)
+            && workspace.Obstacle == Obstacle.None)
         {
             Size++;
             return Obstacle.None;

@@ -11,7 +11,6 @@ using System.Runtime.InteropServices;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;
-using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Transactions;
@@ -21,10 +20,14 @@ internal sealed class TransactionGroups
     private const int GroupSizeMax = 1024, TransactionsPerTurnMax = 2048;
     private const int ImmediateRetriesMax = 5, AbortsMax = 10;
 
-    /// <summary>A transaction with so many keys would meet another conflict on each attempt, so it claims all.</summary>
+    /// <summary>
+    /// A transaction with so many keys would meet another conflict on each attempt, so it claims all.
+    /// </summary>
     private const int WideKeysMin = 64;
 
-    /// <summary>A script learns its undeclared keys one run at a time, and holds cope better with many of them.</summary>
+    /// <summary>
+    /// A script learns its undeclared keys one run at a time, and holds cope better with many of them.
+    /// </summary>
     private const int DiscoveriesMax = 4;
 
     private readonly Shard _shard;
@@ -80,7 +83,9 @@ internal sealed class TransactionGroups
         series.OnEnded(unknown: 0);
     }
 
-    /// <summary>Makes the next <see cref="Advance"/> look at all waiting series, because a key has become free.</summary>
+    /// <summary>
+    /// Makes the next <see cref="Advance"/> look at all waiting series, because a key has become free.
+    /// </summary>
     public void Rescan() => _needsRescan = true;
 
     public void OnTick()
@@ -188,7 +193,8 @@ internal sealed class TransactionGroups
     /// <summary>Acts on what has stopped a series' next transaction. Returns whether it requested a new copy.</summary>
     private bool Wait(Waiter waiter, Obstacle obstacle)
     {
-        bool moves = _workspace is { IsContendedHere: false, BetterShard: { } better } && waiter.Series.TryMoveTo(better);
+        bool moves =
+            _workspace is { IsContendedHere: false, BetterShard: { } better } && waiter.Series.TryMoveTo(better);
         if (moves || obstacle == Obstacle.NeedsHolds)
         {
             End(waiter);
@@ -248,7 +254,8 @@ internal sealed class TransactionGroups
             // One conflict aborts the whole group, so groups shrink until most of them commit.
             _sizeMax = Math.Max(1, _sizeMax / 2);
             IEnumerable<BatchKey> refused = isWide ? keys : result.Refusals.Select(static refusal => refusal.Key);
-            Claim(members[0].Waiter, [.. refused.Select(static key => new ClaimedKey(key.Partition, key.GateKey))], true);
+            List<ClaimedKey> claimed = [.. refused.Select(static key => new ClaimedKey(key.Partition, key.GateKey))];
+            Claim(members[0].Waiter, claimed, isShared: true);
         }
         foreach ((Waiter waiter, int count) in members)
         {

@@ -131,7 +131,8 @@ internal sealed class TurnLog(Shard shard)
             _record.WriteUInt16((ushort)row.Partition);
             EntryList.WriteHead(_record, NameOf(row), entries: 1);
             LockedValue value = row.ValueAt(shard.Now.WallMs);
-            EntryList.WriteEntry(_record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
+            EntryList.WriteEntry(
+                _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
         // The store wants a key found before it is put.
         return shard.Store.Find(Key, null, out _, out _) != FindOutcome.Cold

@@ -4,7 +4,6 @@ using Torc.Core.Maps;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
-using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -64,7 +63,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>The current transaction has changed a row that an earlier one uses.</summary>
     public bool HasChangedSharedRow { get; private set; }
 
-    /// <summary>No further transaction should join. Clients that block on a key are served first, as in Redis.</summary>
+    /// <summary>
+    /// No further transaction should join. Clients that block on a key are served first, as in Redis.
+    /// </summary>
     public bool IsFull =>
         _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey;
 
@@ -101,7 +102,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         Locate(record, gateKey);
     }
 
-    /// <summary>Returns the key's row. After an <see cref="Obstacle"/> that is an empty row, which is not locked.</summary>
+    /// <summary>
+    /// Returns the key's row. After an <see cref="Obstacle"/> that is an empty row, which is not locked.
+    /// </summary>
     /// <param name="keyspace">The number under which the database is stored.</param>
     /// <param name="key">The key.</param>
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
@@ -192,7 +195,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         return loaded;
     }
 
-    /// <summary>Records what is in the way of using a key, and returns its copy if this shard does not store it.</summary>
+    /// <summary>
+    /// Records what is in the way of using a key, and returns its copy if this shard does not store it.
+    /// </summary>
     private FetchedRow? Locate(in RecordKey key, ulong gateKey)
     {
         ClusterMap map = shard.View.Map!;
@@ -260,6 +265,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if ((holder is not null && (holder.Batch.Node, holder.Batch.Shard) != (shard.View.Self, shard.Index))
             || claims.HasOlder(gateKey, Priority, own: Claimants.Hold | Claimants.Writes))
             return Obstacle.Contended;
-        return holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Group) ? Obstacle.Queued : Obstacle.None;
+        bool isQueued = holder is not null || claims.HasOlder(gateKey, Priority, Claimants.Group);
+        return isQueued ? Obstacle.Queued : Obstacle.None;
     }
 }

@@ -1,5 +1,4 @@
 using Torc.Core.Maps;
-using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Detection;
 using Torc.Node.Replication.Shards;

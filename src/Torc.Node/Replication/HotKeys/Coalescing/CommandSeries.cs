@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;

@@ -63,7 +63,8 @@ internal sealed class KeyLane : IReplyListener
     private Shard Shard => _key.Shard;
 
     /// <summary>What ends a unit of commands has its key already, and a wave may wait for it.</summary>
-    public static bool IsInOrder(Request request) => request.IsOrdered && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
+    public static bool IsInOrder(Request request) =>
+        request.IsOrdered && !CommitKeyCommand.Is(request.Spec) && !CommitBatchCommand.Is(request.Spec);
 
     public void Open()
     {

@@ -8,7 +8,6 @@
 
 using System.Runtime.InteropServices;
 using Torc.Core.Cells;
-using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Node.Replication.Operations.ReadModifyWrite;

@@ -93,7 +93,9 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
         return state with { Segments = [.. all.OrderBy(static one => one.Sequence)] };
     }
 
-    /// <summary>Gives up if a shard is in a long turn, because the shards that are locked already stand still.</summary>
+    /// <summary>
+    /// Gives up if a shard is in a long turn, because the shards that are locked already stand still.
+    /// </summary>
     private bool TryLookAtAll(LogState[] states, Func<ShardHost, LogState, LogState> meanwhile)
     {
         int locked = 0;
