@@ -59,7 +59,7 @@ internal sealed class Transaction(Store store)
         replies = store.Send();
         if (replies[^1].IsError && replies[^1].Text.StartsWith("TIMEOUT", StringComparison.Ordinal))
             throw new SqlException(SqlState.OutcomeUnknown,
-                $"some or all of the rows may have been written: {replies[^1].Text}")
+                $"the rows may have been written: {replies[^1].Text}")
             {
                 Hint = "Read the rows before you retry.",
             };

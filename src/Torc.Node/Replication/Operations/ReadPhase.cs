@@ -483,7 +483,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             operation.RememberObserved();
             bool isOutbid = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
                 || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false } && MayLack(applied.Winner));
-            if (isOutbid && _quorum.Decision == ReadDecision.Repair)
+            // A lock is brief. Skipping this replica would make the read depend on a peer that may be frozen or down.
+            bool isLocked = applied.Outcome == ApplyOutcome.Stalled && Shard.Locks.Blocks(operation.RecordKey);
+            if ((isOutbid || isLocked) && _quorum.Decision == ReadDecision.Repair)
             {
                 owner.OnPreempted(applied.Winner);
                 return false;
