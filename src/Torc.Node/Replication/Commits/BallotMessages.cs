@@ -1,5 +1,4 @@
 using Torc.Node.Cluster.Messages;
-using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
 

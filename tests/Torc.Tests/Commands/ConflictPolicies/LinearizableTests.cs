@@ -11,7 +11,7 @@ public sealed class LinearizableTests
 {
     private const int LapsedMs = 40_000;
 
-    private readonly IndexedCluster _cluster = new(3);
+    private readonly IndexedCluster _cluster = new(3, options: LoopCluster.TwoRounds);
     private readonly string _key;
 
     public LinearizableTests()
