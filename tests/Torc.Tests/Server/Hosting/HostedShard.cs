@@ -62,7 +62,11 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
         if (!starts)
             return;
         Host.Start();
-        new ControlHost(parts, NullLogger.Instance, static _ => { }, static _ => { }).Start([Host]);
+        var control = new ControlHost(parts, NullLogger.Instance, static _ => { }, static _ => { });
+        parts.Links.Loopback = new PeerListener(
+            _node, parts.Links, control, _broker, [Host], new LinkSecrets(static () => []), strangersMax: 0,
+            NullLogger.Instance, CancellationToken.None).OnLoopback;
+        control.Start([Host]);
         SpinWait.SpinUntil(() => _node.MapEpochInShards > 0, FormPatience).ShouldBeTrue();
     }
 
