@@ -7,6 +7,7 @@ using Torc.Core.Membership;
 using Torc.Core.Replication;
 using Torc.Node;
 using Torc.Protocols.Resp;
+using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Hosting.Control;
 using Torc.Server.Hosting.Peers;
