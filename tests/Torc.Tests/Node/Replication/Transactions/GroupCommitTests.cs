@@ -159,7 +159,7 @@ public sealed class GroupCommitTests
 
     /// <summary>A second client acts after each frame of a transaction between the shards of a single node.</summary>
     [Theory]
-    [InlineData("RPOP from", "LLEN to",  "$3 job :0|$-1 :1")]
+    [InlineData("RPOP from", "LLEN to", "$3 job :0|$-1 :1")]
     [InlineData("SET from 2|GET from", "STRLEN from", "+OK $1 2 :1")]
     public void A_transaction_across_the_shards_of_one_node_is_isolated(string commands, string check, string allowed)
     {
