@@ -155,7 +155,7 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
         long nowMs = HostClock.Now.WallMs, oldestMs = known.Policy.KeepMs == 0 ? 0 : nowMs - known.Policy.KeepMs;
         _swept = (IdsOf(known), known.Policy.KeepMs, Math.Min(nowMs, nowMs + SweepRetryMs - IntervalMs(known.Policy)));
         for (int shard = 0; snapshots.Archive is null && shard < logs.Count; shard++)
-            ledger.Compare(await logs.Look(shard, meanwhile: null, folder.Cancelled));
+            ledger.Compare(await logs.Look(shard, underLock: null, folder.Cancelled));
         Task Between() => troubles.Watch(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
         // Pieces of stretches that are sent meanwhile are not in the sweep's list.

@@ -74,7 +74,7 @@ internal sealed class OneRoundCommands(Shard shard)
         && (shard.Commits.IsIdle || !IsWantedByTransactions(Promises.GateOf(key)))
         && (shard.Batches.IsEmpty || !shard.Batches.BlocksPromise(Promises.GateOf(key), RequestId.None));
 
-    /// <summary>Passes a refusal to its operation, or sends the row if the command has committed meanwhile.</summary>
+    /// <summary>Passes a refusal to its operation, or sends the row if the command has already committed.</summary>
     public void OnRefusal(ushort from, ushort partition, in ProposalRefusal refusal)
     {
         if (partition >= shard.ClusterPartitionCount)

@@ -32,11 +32,12 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     }
 
     /// <summary>Segments that only links keep are among them.</summary>
-    /// <param name="meanwhile">Runs under the lock, and gives the state that counts.</param>
-    internal async Task<LogState> Look(int index, Func<ShardHost, LogState, LogState>? meanwhile, CancellationToken cancelled)
+    /// <param name="underLock">Runs while the shard is locked, and returns the state to use.</param>
+    internal async Task<LogState> Look(
+        int index, Func<ShardHost, LogState, LogState>? underLock, CancellationToken cancelled)
     {
         LogState? state = null;
-        await Until(() => (state = TryLook(host.Shards[index], meanwhile)) is not null, "apply the cluster map",
+        await Until(() => (state = TryLook(host.Shards[index], underLock)) is not null, "apply the cluster map",
             cancelled);
         return WithLinkedSegments(state!);
     }
@@ -46,10 +47,10 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     /// and be in only one of its shards' logs.
     /// </summary>
     internal async Task<LogState[]> LookAtAll(
-        Func<ShardHost, LogState, LogState> meanwhile, CancellationToken cancelled)
+        Func<ShardHost, LogState, LogState> underLock, CancellationToken cancelled)
     {
         var states = new LogState[Count];
-        await Until(() => TryLookAtAll(states, meanwhile), "end its turn and apply the cluster map", cancelled);
+        await Until(() => TryLookAtAll(states, underLock), "end its turn and apply the cluster map", cancelled);
         return Array.ConvertAll(states, WithLinkedSegments);
     }
 
@@ -94,9 +95,9 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     }
 
     /// <summary>
-    /// Gives up if a shard is in a long turn, because the shards that are locked already stand still.
+    /// Gives up if a shard is in a long turn, because the shards that are already locked cannot serve requests.
     /// </summary>
-    private bool TryLookAtAll(LogState[] states, Func<ShardHost, LogState, LogState> meanwhile)
+    private bool TryLookAtAll(LogState[] states, Func<ShardHost, LogState, LogState> underLock)
     {
         int locked = 0;
         try
@@ -104,7 +105,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             while (locked < Count && host.Shards[locked].Gate.TryEnter(LockWaitMs))
             {
                 ShardHost shard = host.Shards[locked++];
-                if (TryLook(shard, meanwhile) is not { } state)
+                if (TryLook(shard, underLock) is not { } state)
                     return false;
                 states[shard.Index] = state;
             }
@@ -118,7 +119,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
     }
 
     /// <summary>Null while the shard goes by another map than the node.</summary>
-    private LogState? TryLook(ShardHost shard, Func<ShardHost, LogState, LogState>? meanwhile)
+    private LogState? TryLook(ShardHost shard, Func<ShardHost, LogState, LogState>? underLock)
     {
         lock (shard.Gate)
         {
@@ -130,7 +131,7 @@ internal sealed class NodeLogs(NodeHost host, RetainedSegments held, int segment
             {
                 HintsSettledMs = HintsSettledMs(shard.Index),
             };
-            return meanwhile?.Invoke(shard, state) ?? state;
+            return underLock?.Invoke(shard, state) ?? state;
         }
     }
 
