@@ -78,6 +78,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private bool IsPatient => Shard.Now.MonotonicMicros < _patientUntilMicros;
 
+    /// <summary>One peer has refused, or has accepted a row that this replica could no longer store.</summary>
+    private bool NeedsSilentPeer => !IsParked && !_outstanding.IsEmpty && !(_refused.IsEmpty && _accepted.IsEmpty);
+
     public void AddFollower(Request request)
     {
         _followers ??= [];
@@ -337,7 +340,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             _read!.OnTick();
         else if (_phase == Phase.Stored)
             Commit();
-        else if (!IsPatient && !_refused.IsEmpty && !_outstanding.IsEmpty)
+        else if (!IsPatient && NeedsSilentPeer)
             FallBack();
         else if (!IsPatient)
             ResumePromises();
