@@ -1,8 +1,10 @@
 using Torc.Base;
+using Torc.Core.Clocks;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Runs;
+using Torc.Storage.Disk;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
@@ -11,6 +13,15 @@ namespace Torc.Simulator.Defects;
 internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
 {
     private readonly List<(ushort Node, VoteMessage Vote)> _votes = [];
+
+    public override void OnStarted(Shard shard, IDisk disk)
+    {
+        if (defect != Defect.RecordReusedAfterRestart)
+            return;
+        Actor anyRun = Actor.Of(shard.Clock.Actor.NodeId, incarnation: 0);
+        uint record = ((uint)shard.Index << BatchId.ShardShift) | 1;
+        shard.Commits.Ids.Release(new BatchId(anyRun.Value, record, Home: (ushort)shard.Index, Sequence: 0));
+    }
 
     public override void Deliver(Shard shard, ushort from, in PeerMessage message)
     {
@@ -48,6 +59,10 @@ internal sealed class BrokenCommitRecords(Defect defect) : FrameTampering
                 break;
             case Defect.AcceptedCommitIgnored when reply.Accepted == new Version(batch.Sequence, Proposals.FirstCommit):
                 reply = reply with { Accepted = Version.None };
+                break;
+            case Defect.CopiedAcceptCounts
+                when reply.Request.IsAccept && reply.Accepted == new Version(batch.Sequence, reply.Request.Proposal):
+                reply = reply with { IsGranted = true };
                 break;
             case Defect.WipedAcceptorCounts:
                 reply = reply with { CatchUps = [] };

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Shards;
@@ -72,7 +73,19 @@ internal sealed class BrokenPrepares(Defect defect) : FrameTampering
                 key with { Below = key.Entry.Stamp.Next },
             Defect.CommittedKeyDropped when key.Entry.Key[^1] % 2 == 0 =>
                 key with { Entry = key.Entry with { Row = [], Base = Version.None } },
+            Defect.BatchDropsRequestIds when key.IsWrite && key.Entry.View().HasValue =>
+                key with { Entry = WithoutRequestIds(key.Entry) },
             _ => key,
         };
+    }
+
+    private static BatchEntry WithoutRequestIds(BatchEntry entry)
+    {
+        RowView row = entry.View();
+        using var plain = new ByteWriter();
+        RowWriter.Value(plain, entry.Stamp, row.Kind, row.Value, row.DeadlineMs);
+        using var changed = new ByteWriter();
+        RowWriter.WithChanges(changed, RowView.OfDecoded(entry.Stamp, plain.Written), default);
+        return entry with { Row = changed.Written.ToArray() };
     }
 }

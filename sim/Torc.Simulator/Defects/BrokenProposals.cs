@@ -5,6 +5,7 @@ using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Runs;
+using Torc.Storage;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Simulator.Defects;
@@ -32,6 +33,23 @@ internal sealed class BrokenProposals(Defect defect) : FrameTampering
         request is { RequestId.IsNone: true, WriteLevel: ConsistencyLevel.Quorum }
         && shard.Gate.HolderOf(request.GateKey) is null
         && !shard.Operations.HasForwardOn(request.GateKey);
+
+    public override void Deliver(Shard shard, ushort from, in PeerMessage message)
+    {
+        if (defect != Defect.ProposalIgnoresWatermark || !TryRead(message, out ProposalMessage proposal)
+            || HasRecord(shard, new RecordKey(proposal.Write.Keyspace, message.Partition, proposal.Write.Key)))
+        {
+            shard.OnPeerMessage(from, message);
+            return;
+        }
+        using var changed = new ByteWriter();
+        WriteWithNewestBase(changed, message, proposal.Write);
+        Check.That(new PeerMessageReader(changed.Written).TryRead(out PeerMessage accepted));
+        shard.OnPeerMessage(from, accepted);
+    }
+
+    private static bool HasRecord(Shard shard, in RecordKey key) =>
+        shard.Store.Find(key, null, out _, out _) != FindOutcome.NotFound;
 
     protected override void OnSent(in PeerMessage message)
     {

@@ -38,18 +38,24 @@ internal abstract class FrameTampering
         Defect.AddLost or Defect.RemovalUndone or Defect.OrderLost or Defect.PopForgotten or Defect.ScoreKept or Defect.FieldKept => new WrongElements(defect),
         Defect.EntryLost or Defect.DeliveryForgotten => new WrongStreams(defect),
         Defect.UnitKeyUnwritten or Defect.WakeUpForgotten => new BrokenLocks(defect),
-        >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
         Defect.NoEffectNotConfirmed => new EchoedDigests(host, PeerMessageKind.Read) { OnlyOneRound = true },
         Defect.IndexEntryKept => new KeptEntries(host),
         Defect.QueryMarksAlwaysMatch => new EchoedMarks(host),
         Defect.RoundJoinedLate => new LateJoins(host),
         Defect.SetTorn => new TornBatches(),
-        _ => ForCommits(defect),
+        _ => WithoutHost(defect),
     };
 
-    /// <summary>The defects of the commit protocol, which need no simulated host.</summary>
-    public static FrameTampering? ForCommits(Defect defect) => defect switch
+    /// <summary>The defects that need no simulated host, so that a test can stage them.</summary>
+    public static FrameTampering? WithoutHost(Defect defect) => defect switch
     {
+        >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
+        Defect.FallbackKeepsVersion => new ReusedVersions(),
+        Defect.RetryProposed => new ProposedRetries(),
+        Defect.HeldReadNotRewritten => new AgreedHolds(),
+        Defect.RestartedVoterCounts => new ResentPrepares(),
+        Defect.EarlyCommitDuringMove or Defect.EarlyCommitAfterWipe => new BrokenEarlyCommits(defect),
+        Defect.PromisedBallotNotCopied or Defect.AcceptedBallotNotCopied => new UncopiedBallots(defect),
         >= Defect.BaseUnchecked and <= Defect.CommittedKeyDropped => new BrokenPrepares(defect),
         >= Defect.ReadKeyNotLocked and <= Defect.LocksNotLogged => new IgnoredLocks(defect),
         >= Defect.CommitNotFenced and <= Defect.RecoveryNeedsSyncedReplicas => new BrokenCommitRecords(defect),

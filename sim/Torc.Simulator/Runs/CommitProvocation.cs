@@ -22,22 +22,27 @@ internal static class CommitProvocation
         Defect.HeldBaseUnchecked or Defect.ReadsValidatedOnce or Defect.RecordReusedEarly
             or Defect.RecoveryNotAccepted =>
             On(Accounts, FaultKind.CutBothWays, FaultKind.BreakConnections) with { Nodes = 5 },
-        Defect.UnsyncedVoteCounts or Defect.CatchUpIgnoresLock => On(Accounts, FaultKind.Wipe, FaultKind.CutBothWays),
-        Defect.StaleEpochPrepared or Defect.BatchInOneSet => On(Accounts, FaultKind.CutBothWays) with
-        {
-            Nodes = 4,
-            Changes = new ChangeOptions
-            {
-                Kinds = [ChangeKind.Join, ChangeKind.Leave],
-                IntervalMeanMicros = 1_000_000,
-                NodesMin = 3,
-                NodesMax = 6,
-            },
-        },
+        Defect.UnsyncedVoteCounts or Defect.CatchUpIgnoresLock or Defect.PromisedBallotNotCopied
+            or Defect.AcceptedBallotNotCopied =>
+            On(Accounts, FaultKind.Wipe, FaultKind.CutBothWays),
+        Defect.RestartedVoterCounts => On(Accounts, FaultKind.Wipe, FaultKind.Kill),
+        Defect.StaleEpochPrepared or Defect.BatchInOneSet or Defect.EarlyCommitDuringMove => Moving(),
         Defect.LocksNotLogged => On(Accounts, FaultKind.PowerLossEverywhere, FaultKind.CutBothWays),
         Defect.RecoveryNeedsSyncedReplicas => On(Accounts, FaultKind.Wipe, FaultKind.PowerLossEverywhere),
-        Defect.FinishedBatchKept => On(Accounts, FaultKind.Kill),
+        Defect.FinishedBatchKept or Defect.RecordReusedAfterRestart => On(Accounts, FaultKind.Kill),
         _ => On(Accounts, FaultKind.CutBothWays, FaultKind.Pause),
+    };
+
+    private static RunSettings Moving() => On(Accounts, FaultKind.CutBothWays) with
+    {
+        Nodes = 4,
+        Changes = new ChangeOptions
+        {
+            Kinds = [ChangeKind.Join, ChangeKind.Leave],
+            IntervalMeanMicros = 1_000_000,
+            NodesMin = 3,
+            NodesMax = 6,
+        },
     };
 
     private static RunSettings On(int group, params FaultKind[] kinds) => new()

@@ -170,8 +170,17 @@ public enum Defect
     /// <summary>Commands take one round on five replicas, of which two are no majority.</summary>
     ProposalToFiveReplicas,
 
+    /// <summary>A replica that has collected a tombstone accepts a proposal that builds on the deleted value.</summary>
+    ProposalIgnoresWatermark,
+
     /// <summary>A pipelined command is forwarded while an earlier one on its key is still proposed.</summary>
     ProposalOvertaken,
+
+    /// <summary>A command that falls back writes its new result under the version of its proposal.</summary>
+    FallbackKeepsVersion,
+
+    /// <summary>A retry runs as a one-round command, although its first attempt may have been applied.</summary>
+    RetryProposed,
 
     /// <summary>A one-round command that changes nothing trusts the local row.</summary>
     NoEffectNotConfirmed,
@@ -236,8 +245,29 @@ public enum Defect
     /// <summary>While a partition moves, a batch does not wait for the votes of its new replicas.</summary>
     BatchInOneSet,
 
+    /// <summary>The rows of a batch lack the request IDs of their bases, so a retry runs twice.</summary>
+    BatchDropsRequestIds,
+
     /// <summary>Replicas apply only some keys of a committed batch.</summary>
     CommittedKeyDropped,
+
+    /// <summary>A transaction does not rewrite a held key that it only reads, although replicas disagreed.</summary>
+    HeldReadNotRewritten,
+
+    /// <summary>A coordinator asks a replica again after its restart, which erased the catch-ups it served.</summary>
+    RestartedVoterCounts,
+
+    /// <summary>A peer commits early while the partition moves, when two replicas are not a quorum.</summary>
+    EarlyCommitDuringMove,
+
+    /// <summary>A peer commits early although the coordinator has begun to catch up and may have no lock.</summary>
+    EarlyCommitAfterWipe,
+
+    /// <summary>Catch-up and repair do not copy the promises of commit records.</summary>
+    PromisedBallotNotCopied,
+
+    /// <summary>Catch-up and repair do not copy the accepted proposals of commit records.</summary>
+    AcceptedBallotNotCopied,
 
     /// <summary>A batch does not lock the keys that it only reads.</summary>
     ReadKeyNotLocked,
@@ -274,6 +304,12 @@ public enum Defect
 
     /// <summary>A replica that never prepared a batch counts as having applied it.</summary>
     NonVoterConfirms,
+
+    /// <summary>Every run of a node uses the same commit record, and counts its sequence from the start.</summary>
+    RecordReusedAfterRestart,
+
+    /// <summary>An acceptor ignores its promise if repair has already brought it the proposal.</summary>
+    CopiedAcceptCounts,
 
     /// <summary>An acceptance counts although its replica has begun to catch up since.</summary>
     WipedAcceptorCounts,

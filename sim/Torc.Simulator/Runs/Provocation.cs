@@ -75,7 +75,7 @@ internal static class Provocation
         Defect.ReadNotFinished => HalfDone(Reading(Registers(Crashes(drawn)), "p", 30)),
         Defect.ExpiryNotDecided => Reading(Registers(Crashes(drawn)), "e", 300),
         Defect.RegisterInOneSet => Registers(Moves(drawn, FaultKind.Isolate, FaultKind.CutOneWay)),
-        Defect.WipedCopyVotes => Registers(Coordinators(drawn, FaultKind.Wipe, FaultKind.CutBothWays)),
+        Defect.WipedCopyVotes => WipedBridge(drawn),
         Defect.AcceptanceNotLogged => Registers(Strict(drawn, FaultKind.PowerLossEverywhere, FaultKind.Isolate)),
         Defect.SiblingsDropped => Registers(Strict(drawn, FaultKind.CutBothWays)) with { SiblingClients = 3, Ordered = OrderedCommands.None },
         _ => Registers(Coordinators(drawn, FaultKind.CutBothWays, FaultKind.Isolate)),
@@ -176,6 +176,24 @@ internal static class Provocation
                 DeleteWeight = 0,
                 WriteIfAbsentWeight = 0,
                 ReadAndDeleteWeight = 0,
+            },
+        };
+    }
+
+    /// <summary>
+    /// The same, but the third node is wiped. It cannot catch up while one of the others is cut off from it, so no
+    /// reachable replica has that node's increments.
+    /// </summary>
+    private static RunSettings WipedBridge(RunSettings drawn)
+    {
+        RunSettings rivals = Rivals(drawn);
+        return rivals with
+        {
+            Faults = rivals.Faults with
+            {
+                Kinds = [FaultKind.Wipe],
+                IntervalMeanMicros = 3 * SecondMicros / 2,
+                DurationMicrosMax = SecondMicros,
             },
         };
     }

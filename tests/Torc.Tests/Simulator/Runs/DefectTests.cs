@@ -82,7 +82,7 @@ public class DefectTests
         [Defect.ExpiryNotDecided] = ([5], 6),
         [Defect.RegisterInOneSet] = ([3, 5], 1),
         [Defect.AcceptedRowIgnored] = ([5], 1),
-        [Defect.WipedCopyVotes] = ([5], 80),
+        [Defect.WipedCopyVotes] = ([5], 1),
         [Defect.AcceptanceNotLogged] = ([5], 1),
         [Defect.PolicyIgnored] = ([5], 1),
         [Defect.SiblingsDropped] = ([20], 1),

@@ -85,9 +85,11 @@ internal sealed class Stage
         _delayed.RemoveAll(one => one.From == role || one.To == role);
     }
 
-    public void Wipe(int role)
+    /// <summary>Restarts a node without its data. Messages that it has sent arrive only if they are kept.</summary>
+    public void Wipe(int role, bool keepsSent = false)
     {
-        Kill(role);
+        Cluster.Kill(_nodes[role]);
+        _delayed.RemoveAll(one => one.To == role || (one.From == role && !keepsSent));
         Cluster.RestartEmpty(_nodes[role], wiped: false, starts: 2);
         Intercept(role);
     }
@@ -99,9 +101,11 @@ internal sealed class Stage
         CrashableDisk disk = this[role].Disks[0].CrashClone(new SeededRandom(1), powerLoss);
         Cluster.StartOn(_nodes[role], disk);
         Intercept(role);
-        this[role].ShardTurn(0, shard => FrameTampering.ForCommits(_defect)?.OnStarted(shard, disk));
-        Cluster.RestartLinks(_nodes[role]);
+        Reconnect(role);
     }
+
+    /// <summary>Restores the links of a killed node, which has kept its memory.</summary>
+    public void Reconnect(int role) => Cluster.RestartLinks(_nodes[role]);
 
     public void BeginLeave(int role)
     {
@@ -111,8 +115,13 @@ internal sealed class Stage
         Cluster.Elapse(1_000);
     }
 
-    private void Intercept(int role) =>
-        this[role].Interceptor = new Interceptor(this, role, FrameTampering.ForCommits(_defect));
+    private void Intercept(int role)
+    {
+        FrameTampering? defect = FrameTampering.WithoutHost(_defect);
+        this[role].Interceptor = new Interceptor(this, role, defect);
+        if (defect is not null)
+            this[role].ShardTurn(0, shard => defect.OnStarted(shard, this[role].Disks[0]));
+    }
 
     private sealed class Interceptor(Stage stage, int role, FrameTampering? defect) : FrameTampering
     {
@@ -135,8 +144,17 @@ internal sealed class Stage
                 if (defect is null)
                     target.OnPeerMessage(from, copy);
                 else
-                    defect.Deliver(target, from, copy);
+                    Tamper(defect, target, from, copy);
             }
+        }
+
+        private static void Tamper(FrameTampering defect, Shard shard, ushort from, in PeerMessage message)
+        {
+            using var sent = new ByteWriter();
+            Write(sent, message, message.Body);
+            var received = new PeerMessageReader(defect.Received(from, sent.Written.ToArray()));
+            while (received.TryRead(out PeerMessage changed))
+                defect.Deliver(shard, from, changed);
         }
     }
 }

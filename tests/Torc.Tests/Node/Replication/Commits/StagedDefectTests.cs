@@ -1,11 +1,16 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Node.Replication.Commits;
 using Torc.Simulator.Runs;
+using Torc.Storage;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Replication.Commits;
 
 /// <summary>
-/// Rules of the commit protocol whose absence random faults rarely reveal. Each schedule returns whether its anomaly
-/// occurred, which must happen with the deliberate defect and never without it.
+/// Rules of the commit protocol and of one-round commands whose absence random faults rarely reveal. Each schedule
+/// returns whether its anomaly occurred, which must happen with the deliberate defect and never without it.
 /// </summary>
 public sealed class StagedDefectTests
 {
@@ -42,6 +47,18 @@ public sealed class StagedDefectTests
         [Defect.NonVoterConfirms] = (3, DiscardsCommitAfterReuse),
         [Defect.FinishedBatchKept] = (3, KeepsOutlivedLock),
         [Defect.RecoveryNeedsSyncedReplicas] = (3, DeadlocksWithCatchUp),
+        [Defect.HeldReadNotRewritten] = (3, ReadsHeldWriteThatIsLost),
+        [Defect.RestartedVoterCounts] = (5, CountsWipedReplicaAfterRestart),
+        [Defect.EarlyCommitDuringMove] = (4, CommitsWithoutNewReplicas),
+        [Defect.EarlyCommitAfterWipe] = (3, CommitsForWipedCoordinator),
+        [Defect.RecordReusedAfterRestart] = (5, AdoptsCommitOfEarlierRun),
+        [Defect.CopiedAcceptCounts] = (5, CommitsWithCopiedAccepts),
+        [Defect.PromisedBallotNotCopied] = (3, CommitsBelowForgottenPromise),
+        [Defect.AcceptedBallotNotCopied] = (5, AbortsForgottenCommit),
+        [Defect.ProposalIgnoresWatermark] = (3, RevivesDeletedValue),
+        [Defect.FallbackKeepsVersion] = (3, ReadsAbandonedProposal),
+        [Defect.RetryProposed] = (3, static stage => RetryIncrement(stage) == ":2"),
+        [Defect.BatchDropsRequestIds] = (3, static stage => RetryIncrement(stage, "INCR a", "INCR b") == ":3"),
     };
 
     public static TheoryData<Defect> Defects => [.. Schedules.Keys];
@@ -53,7 +70,7 @@ public sealed class StagedDefectTests
     public void An_anomaly_occurs_only_with_its_defect(Defect defect)
     {
         (int nodes, Func<Stage, bool> hasAnomaly) = Schedules[defect];
-        bool hasDisks = defect == Defect.LocksNotLogged;
+        bool hasDisks = defect is Defect.LocksNotLogged or Defect.RestartedVoterCounts;
 
         Stage.Casts(nodes).Where(cast => hasAnomaly(new Stage(cast, Defect.None, hasDisks))).ShouldBeEmpty();
         Stage.Casts(nodes).Any(cast => hasAnomaly(new Stage(cast, defect, hasDisks))).ShouldBeTrue();
@@ -95,6 +112,18 @@ public sealed class StagedDefectTests
         stage.Kill(0);
         stage.Heal();
         return seen == $"*2 {Zero} {One}" && stage.Call(1, "GET b") == Zero;
+    }
+
+    /// <summary>The same with holds. The quorum of the hold has node 0, the only replica with the write.</summary>
+    private static bool ReadsHeldWriteThatIsLost(Stage stage)
+    {
+        WriteOnlyAtFirstNode(stage);
+        stage.Delay(static (_, _, kind) => kind is Kind.Write or Kind.TreeRoots or Kind.TreeRootsReply);
+        stage[1].CallTogether("TORC.CONSISTENCY WRITE EACH_QUORUM", "MULTI", "GET b", "INCR c");
+        string seen = stage[1].CallTogether("EXEC");
+        stage.Kill(0);
+        stage.Heal();
+        return seen == $"*2 {One} :1" && stage.Call(1, "GET b") == Zero;
     }
 
     /// <summary>Key a becomes 1 before b does, yet a transaction sees only b changed.</summary>
@@ -165,12 +194,27 @@ public sealed class StagedDefectTests
     /// </summary>
     private static bool CountsWipedReplica(Stage stage, Kind request)
     {
+        CatchUpAfterAnswer(stage, request);
+        stage.Delay((_, to, kind) => kind == request && to > 2);
+        return stage[0].TakeOutput() == Ok;
+    }
+
+    /// <summary>The same, but node 2 restarts before it votes, so it cannot report the catch-up.</summary>
+    private static bool CountsWipedReplicaAfterRestart(Stage stage)
+    {
+        CatchUpAfterAnswer(stage, Kind.Prepare);
+        stage.Restart(2);
+        stage.Delay(static (_, to, kind) => kind == Kind.Prepare && to > 2);
+        stage.Cluster.Elapse(1_000);
+        return stage[0].TakeOutput() == Ok;
+    }
+
+    private static void CatchUpAfterAnswer(Stage stage, Kind request)
+    {
         stage.Delay((_, to, kind) => kind == request && to > 1);
         stage.Call(0, SetBoth).ShouldBeEmpty();
         stage.Cluster.Elapse(20);
         stage.ShardOf(2).Commits.CatchUps.Add((ushort)stage[2].PartitionOf("a"), (ushort)stage[1].Index);
-        stage.Delay((_, to, kind) => kind == request && to > 2);
-        return stage[0].TakeOutput() == Ok;
     }
 
     private static bool LocksForOldEpoch(Stage stage)
@@ -187,14 +231,208 @@ public sealed class StagedDefectTests
     /// </summary>
     private static string? DuringMove(Stage stage, bool isNewcomerLate)
     {
-        if (stage[0].ReplicasOf("a").Contains((ushort)stage[3].Index))
+        if (!TryBeginMove(stage))
             return null;
-        stage.Delay(static (_, _, kind) => kind == Kind.TreeRoots);
-        stage.BeginLeave(1);
-        stage[0].Node.View.Map!.IsPending(stage[0].PartitionOf("a")).ShouldBeTrue();
         stage.Delay((_, to, kind) =>
             kind == Kind.TreeRoots || to == 2 || (isNewcomerLate && (to, kind) is (3, Kind.Prepare)));
         return stage.Call(0, "MSET a 1 {a}b 1");
+    }
+
+    /// <summary>Nodes 0 and 1 prepare a batch. Of the new replicas 0, 2 and 3, that is only one.</summary>
+    private static bool CommitsWithoutNewReplicas(Stage stage)
+    {
+        if (!TryBeginMove(stage))
+            return false;
+        stage.Delay(static (_, to, kind) => kind == Kind.TreeRoots || (kind == Kind.Prepare && to > 1));
+        stage.Call(0, "MSET a 1 {a}b 1").ShouldBeEmpty();
+        stage.Kill(0);
+        stage.Cluster.Elapse(500);
+        return Read(stage, 2, "a") == One;
+    }
+
+    private static bool TryBeginMove(Stage stage)
+    {
+        if (stage[0].ReplicasOf("a").Contains((ushort)stage[3].Index))
+            return false;
+        stage.Delay(static (_, _, kind) => kind == Kind.TreeRoots);
+        stage.BeginLeave(1);
+        stage[0].Node.View.Map!.IsPending(stage[0].PartitionOf("a")).ShouldBeTrue();
+        return true;
+    }
+
+    /// <summary>Node 0 loses its lock and accepts an INCR, before its prepare request reaches node 1.</summary>
+    private static bool CommitsForWipedCoordinator(Stage stage)
+    {
+        stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
+        stage.Exec(0, "INCR a", "INCR b").ShouldBeEmpty();
+        stage.Wipe(0, keepsSent: true);
+        stage.Cluster.Elapse(TimeoutMs);
+        stage.Delay(static (_, to, kind) => kind == Kind.Prepare || to == 1);
+        stage.Call(2, "INCR a").ShouldBe(":1");
+        stage.Delay(static (_, to, kind) => kind == Kind.Prepare && to == 2);
+        return LosesOneOfTwoIncrements(stage);
+    }
+
+    /// <summary>
+    /// Node 0 commits one batch and restarts. Only node 1 prepares its next batch, and the others accept an INCR.
+    /// </summary>
+    private static bool AdoptsCommitOfEarlierRun(Stage stage)
+    {
+        stage.Call(0, "MSET c 1 d 1").ShouldBe(Ok);
+        stage.Wipe(0);
+        stage.Cluster.Elapse(TimeoutMs);
+        stage.Delay(static (_, to, kind) => kind == Kind.Ballot || (kind == Kind.Prepare && to > 1));
+        stage.Exec(0, "INCR a", "INCR b").ShouldBeEmpty();
+        stage.Kill(0);
+        stage.Call(2, "INCR a");
+        stage.Cluster.Elapse(300);
+        stage.Heal();
+        return LosesOneOfTwoIncrements(stage);
+    }
+
+    /// <summary>A transaction has incremented a and b, and another client has incremented a.</summary>
+    private static bool LosesOneOfTwoIncrements(Stage stage)
+    {
+        stage.Cluster.Elapse(TimeoutMs);
+        return Read(stage, 1, "b") == One && Read(stage, 1, "a") == One;
+    }
+
+    /// <summary>
+    /// Only node 0 has accepted the commit. Node 1 gets promises from the others and proposes an abort. Repair brings
+    /// them the commit before either proposal arrives.
+    /// </summary>
+    private static bool CommitsWithCopiedAccepts(Stage stage)
+    {
+        stage.Delay(static (from, to, kind) =>
+            kind == Kind.BallotReply || (kind == Kind.Ballot && (from == 0 || to == 0)));
+        stage.Call(0, SetBoth).ShouldBeEmpty();
+        stage.Call(1, "GET a");
+        stage.Cluster.Elapse(300);
+        stage.Delay(static (_, _, kind) => kind is Kind.Ballot or Kind.Resolve);
+        stage[0].ShardTurn(0, shard =>
+        {
+            BatchId batch = shard.Commits.Parts.Holders(partition: null).Single().Batch;
+            var key = new RecordKey(KeyspaceSettings.SystemId, batch.Home, CommitRecords.AcceptedNameOf(batch));
+            shard.Rows.Read(key, null, shard.Outbox, out RowView row, out _).ShouldBe(FindOutcome.Found);
+            for (int role = 2; role < 5; role++)
+                shard.Replicas.SendRow((ushort)stage[role].Index, key, row);
+        });
+        stage.Cluster.Run();
+        stage.Delay(static (from, _, kind) => kind == Kind.Resolve || (kind == Kind.Ballot && from != 0));
+        return stage[0].TakeOutput() == Ok && IsLostWithFirstNode(stage);
+    }
+
+    /// <summary>
+    /// Nodes 1 and 2 promise a recovery, node 1 is wiped and accepts the commit, and then the recovery aborts. The test
+    /// sends the recovery's ballots itself, because a node that holds a lock would delay the catch-up.
+    /// </summary>
+    private static bool CommitsBelowForgottenPromise(Stage stage)
+    {
+        ushort home = (ushort)stage[0].PartitionOf("a");
+        BatchId unused = stage.ShardOf(0).Commits.Ids.Next(home, needsRecord: true);
+        stage.ShardOf(0).Commits.Ids.Release(unused);
+        var promise = new BallotMessage(
+            unused with { Sequence = unused.Sequence + 1 }, Shard: 0, IsAccept: false,
+            stage[0].Node.View.Map!.EpochOf(home), Proposals.Above(0, random: 1));
+        Send(promise);
+        stage.Wipe(1);
+        stage.Cluster.Elapse(TimeoutMs);
+        stage.Delay(static (from, to, kind) => (from, to) is (0, 2) || kind == Kind.Resolve);
+        string reply = stage.Call(0, SetBoth);
+        Send(promise with { IsAccept = true });
+        return reply == Ok && IsLostWithFirstNode(stage);
+
+        void Send(BallotMessage ballot)
+        {
+            for (int role = 1; role < 3; role++)
+                stage[role].ShardTurn(0, shard => shard.Commits.Records.OnBallot((ushort)stage[2].Index, ballot));
+        }
+    }
+
+    /// <summary>
+    /// Nodes 0, 1 and 2 prepare a batch, and nodes 0, 1 and 3 accept its commit. Node 1 is wiped while node 2 is cut
+    /// off, and node 2 then recovers with nodes 1 and 4.
+    /// </summary>
+    private static bool AbortsForgottenCommit(Stage stage)
+    {
+        stage.Delay(static (_, to, kind) =>
+            (to, kind) is (_, Kind.Resolve) or (3 or 4, Kind.Prepare) or (2 or 4, Kind.Ballot));
+        stage.Call(0, SetBoth).ShouldBe(Ok);
+        stage.LoseDelayed();
+        stage.Delay(static (from, to, kind) =>
+            (to, kind) is (_, Kind.Resolve) or (0 or 3, Kind.Ballot) || (kind == Kind.TreeRoots && from != 1));
+        stage.Wipe(1);
+        stage.Kill(2);
+        stage.Cluster.Elapse(TimeoutMs);
+        stage.Reconnect(2);
+        stage.Cluster.Elapse(TimeoutMs);
+        stage.Kill(1);
+        return IsLostWithFirstNode(stage);
+    }
+
+    /// <summary>Node 0 misses a delete and the collection of its tombstone, as a replica of a cache may.</summary>
+    private static bool RevivesDeletedValue(Stage stage)
+    {
+        stage.Delay(static (_, to, _) => to == 0);
+        stage.Call(1, "DEL a").ShouldBe(":1");
+        stage.Cluster.Elapse(40);
+        ushort partition = (ushort)stage[0].PartitionOf("a");
+        ulong watermark = (ulong)(stage.Cluster.WallMs - 20) << Torc.Core.Clocks.Version.CounterBits;
+        for (int role = 1; role < 3; role++)
+        {
+            stage[role].ShardTurn(0, shard =>
+            {
+                var key = new RecordKey(0, partition, "a"u8);
+                shard.GcWatermarks.TrySave(shard, partition, new ReplicaWatermark(watermark, watermark, watermark))
+                    .ShouldBeTrue();
+                shard.Store.Find(key, null, out _, out _).ShouldBe(FindOutcome.Found);
+                shard.Store.Forget(key);
+            });
+        }
+        stage.LoseDelayed();
+        stage.Heal();
+        return stage.Call(0, "APPEND a x") == ":2";
+    }
+
+    /// <summary>
+    /// Node 2 accepts a proposal of 9, but its answer is lost. The fallback builds on the write that only node 0 has,
+    /// and returns 10. Of two values with the same version, a merge keeps the bytewise greater one.
+    /// </summary>
+    private static bool ReadsAbandonedProposal(Stage stage)
+    {
+        WriteOnlyAtFirstNode(stage);
+        stage.LoseDelayed();
+        stage.Delay(static (from, to, kind) =>
+            from == 2 || (to == 2 && kind != Kind.Proposal) || kind == Kind.TreeRoots);
+        stage.Call(1, "INCRBY b 9").ShouldBeEmpty();
+        stage.Cluster.Elapse(500);
+        string reply = stage[1].TakeOutput();
+        stage.Kill(1);
+        stage.LoseDelayed();
+        stage.Heal();
+        stage.Cluster.Elapse(TimeoutMs);
+        return reply == ":10" && stage.Call(2, "GET b") == "$1 9";
+    }
+
+    /// <summary>
+    /// Both peers accept a proposal of node 1, but their answers are lost. Node 0 runs the transaction, if there is
+    /// one, and dies. Returns the reply to the retry of node 1, which should be 1.
+    /// </summary>
+    private static string RetryIncrement(Stage stage, params string[] transaction)
+    {
+        stage.Delay(static (_, to, kind) => to == 1 && kind is Kind.WriteReply or Kind.Prepare or Kind.TreeRootsReply);
+        stage.Call(1, "INCR a").ShouldBeEmpty();
+        stage.Kill(2);
+        stage.Reconnect(2);
+        stage.Cluster.Elapse(100);
+        if (transaction.Length > 0)
+            stage.Exec(0, transaction).ShouldBe("*2 :2 :1");
+        stage.Kill(0);
+        stage.Heal();
+        stage.Cluster.Elapse(500);
+        string reply = stage[1].TakeOutput();
+        reply.ShouldBeOneOf(":1", transaction.Length > 0 ? ":3" : ":2");
+        return reply;
     }
 
     private static bool CommitsAbortedBatch(Stage stage)
@@ -285,8 +523,13 @@ public sealed class StagedDefectTests
         stage.Kill(0);
         stage.Heal();
         stage.Cluster.Elapse(TimeoutMs);
-        string found = stage.Call(2, "GET b");
+        return Read(stage, 2, "b") == Zero;
+    }
+
+    private static string Read(Stage stage, int role, string key)
+    {
+        string found = stage.Call(role, $"GET {key}");
         found.ShouldBeOneOf(Zero, One);
-        return found == Zero;
+        return found;
     }
 }

@@ -1,0 +1,24 @@
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Shards;
+using Torc.Simulator.Runs;
+
+namespace Torc.Simulator.Defects;
+
+/// <summary>Peers that accept a commit with their vote, although they and the coordinator are not a quorum.</summary>
+internal sealed class BrokenEarlyCommits(Defect defect) : FrameTampering
+{
+    public override void Deliver(Shard shard, ushort from, in PeerMessage message)
+    {
+        shard.OnPeerMessage(from, message);
+        if (message.Kind != PeerMessageKind.Prepare || PrepareMessage.Read(message.Body) is not { } prepare)
+            return;
+        bool commitsEarly = defect == Defect.EarlyCommitDuringMove
+            ? shard.View.Map?.IsPending(prepare.Batch.Home) == true
+            : prepare.Mode == PrepareMode.LockAndCommit;
+        bool isPrepared = shard.Commits.Parts.Holders(partition: null)
+            .Any(part => part.Batch == prepare.Batch && part.LockedKeys.Count() == prepare.Keys.Length);
+        if (commitsEarly && isPrepared)
+            shard.Commits.Records.TryCommit(prepare.Batch, prepare.HomeEpoch);
+    }
+}

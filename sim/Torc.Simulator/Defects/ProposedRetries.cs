@@ -1,0 +1,32 @@
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Simulator.Defects;
+
+/// <summary>Coordinators that run a forwarded retry in one round, instead of asking a quorum for its ID.</summary>
+internal sealed class ProposedRetries : FrameTampering
+{
+    public override void Deliver(Shard shard, ushort from, in PeerMessage message)
+    {
+        if (message.Kind == PeerMessageKind.NamedForward && RetryOf(shard, message) is { } retry)
+        {
+            retry.OriginNode = from;
+            shard.Pool.TakeOneRound().Begin(retry);
+        }
+        else
+        {
+            shard.OnPeerMessage(from, message);
+        }
+    }
+
+    private static Request? RetryOf(Shard shard, in PeerMessage message)
+    {
+        var request = new Request();
+        bool isRetry = shard.View.Map is { } map
+            && IdentifiedForwardMessage.TryRead(message, shard.Commands, map, request)
+            && request is { Kind: CommandKind.ReadModifyWrite, MayBeApplied: true };
+        return isRetry && shard.Gate.HolderOf(request.GateKey) is null ? request : null;
+    }
+}

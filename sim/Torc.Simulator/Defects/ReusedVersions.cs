@@ -1,0 +1,53 @@
+using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Node.Cluster.Messages;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Simulator.Defects;
+
+/// <summary>
+/// Fallbacks that keep the version of their proposal. A replica that has seen the proposal recognizes the fallback by
+/// its request ID, and gets its promise request and its write with the proposed version.
+/// </summary>
+internal sealed class ReusedVersions : FrameTampering
+{
+    private readonly Dictionary<RequestId, Version> _proposed = [];
+
+    /// <summary>The proposed version of a command, by the version that its fallback has taken.</summary>
+    private readonly Dictionary<Version, Version> _reused = [];
+
+    protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
+    {
+        switch (message.Kind)
+        {
+            case PeerMessageKind.Proposal when ProposalMessage.TryRead(message.Body, out ProposalMessage proposal):
+                RowView row = proposal.Write.Delta;
+                for (ReadOnlySpan<byte> rest = row.Changes; RowChanges.TryRead(ref rest, out RowChange change);)
+                    _proposed.TryAdd(change.Name, row.MaxVersion);
+                Write(to, message, message.Body);
+                break;
+            case PeerMessageKind.Promise when PromiseMessage.TryRead(message.Body, out PromiseMessage promise)
+                && _proposed.TryGetValue(promise.Change, out Version proposed):
+                _reused[promise.Stamp] = proposed;
+                WritePromise(to, message, promise, proposed);
+                break;
+            case PeerMessageKind.Write when WriteMessage.TryRead(message.Body, out WriteMessage write)
+                && _reused.TryGetValue(write.Delta.MaxVersion, out Version reused):
+                WriteDelta(to, message, write, reused, write.Delta.Encoded);
+                break;
+            default:
+                Write(to, message, message.Body);
+                break;
+        }
+    }
+
+    private static void WritePromise(ByteWriter to, in PeerMessage message, in PromiseMessage promise, Version version)
+    {
+        ReadMessage read = promise.Read;
+        var changed = new PeerBuffer();
+        PromiseMessage.Write(
+            changed, message.Partition, read.Operation, read.Keyspace, read.WantsData, read.Key, version,
+            promise.Change, read.MindsFlush, read.Watermarks);
+        Write(to, message, changed);
+    }
+}
