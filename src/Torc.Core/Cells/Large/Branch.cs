@@ -1,3 +1,5 @@
+using System.Runtime.Intrinsics;
+
 namespace Torc.Core.Cells.Large;
 
 /// <summary>Parts of a <see cref="PageTree"/> in their order, with what is in each: so that a search looks at a few lines of memory here, and not into the parts.</summary>
@@ -19,6 +21,26 @@ internal sealed class Branch : TreePart
     public int Size { get; private set; }
 
     public bool IsFull => Size == PartsMax;
+
+    /// <summary>Finds the part that has an element or a byte, whose position becomes relative to that part.</summary>
+    /// <param name="numbers">The <see cref="Counts"/> or the <see cref="Lengths"/>.</param>
+    /// <param name="size">The number of parts. A position beyond all of them counts for the last.</param>
+    /// <param name="position">The element's rank, or the byte's offset.</param>
+    public static int IndexOf(int[] numbers, int size, ref int position)
+    {
+        int index = 0, rest = position;
+        for (; index + Vector256<int>.Count < size; index += Vector256<int>.Count)
+        {
+            int sum = Vector256.Sum(Vector256.Create(numbers, index));
+            if (rest < sum)
+                break;
+            rest -= sum;
+        }
+        for (; index < size - 1 && rest >= numbers[index]; index++)
+            rest -= numbers[index];
+        position = rest;
+        return index;
+    }
 
     public void Insert(int at, TreePart part)
     {
@@ -64,8 +86,12 @@ internal sealed class Branch : TreePart
     /// <summary>The sum of the first numbers.</summary>
     public static int Sum(int[] numbers, int count)
     {
-        int sum = 0;
-        foreach (int number in numbers.AsSpan(0, count))
+        Vector256<int> sums = Vector256<int>.Zero;
+        int index = 0;
+        for (; index + Vector256<int>.Count <= count; index += Vector256<int>.Count)
+            sums += Vector256.Create(numbers, index);
+        int sum = Vector256.Sum(sums);
+        foreach (int number in numbers.AsSpan(index..count))
             sum += number;
         return sum;
     }

@@ -102,7 +102,7 @@ internal sealed class LargeElements : LargeContent
         for (int id = _names!.Next(hash, ref at); id >= 0; id = _names.Next(hash, ref at))
         {
             Page page = _pages[id]!;
-            ReadOnlySpan<byte> packed = page.Packed;
+            ReadOnlySpan<byte> packed = page.Prefetched();
             PackedElement element = default;
             for (int index = 0; element.MoveNext(Kind, packed); index++)
             {
@@ -121,9 +121,10 @@ internal sealed class LargeElements : LargeContent
     {
         Check.That(rank >= 0 && rank < Count);
         Page page = _tree.AtRank(ref rank);
+        ReadOnlySpan<byte> packed = page.Packed;
         PackedElement element = default;
         for (int index = 0; index <= rank; index++)
-            element.MoveNext(Kind, page.Packed);
+            element.MoveNext(Kind, packed);
         return new LargePlace(page, rank, element);
     }
 
@@ -139,8 +140,8 @@ internal sealed class LargeElements : LargeContent
         if (Count == 0)
             return default;
         Page page = _tree.Search(score, name);
+        ReadOnlySpan<byte> packed = page.Prefetched();
         (int rank, int offset) = PageTree.PlaceOf(page);
-        ReadOnlySpan<byte> packed = page.Packed;
         PackedElement element = default;
         while (element.MoveNext(Kind, packed))
         {

@@ -158,13 +158,7 @@ internal sealed class PageTree(RowKind kind)
     {
         TreePart part = _root;
         while (part is Branch branch)
-        {
-            int[] numbers = byCount ? branch.Counts : branch.Lengths;
-            int index = 0;
-            for (; index < branch.Size - 1 && at >= numbers[index]; index++)
-                at -= numbers[index];
-            part = branch.Parts[index];
-        }
+            part = branch.Parts[Branch.IndexOf(byCount ? branch.Counts : branch.Lengths, branch.Size, ref at)];
         return (Page)part;
     }
 
