@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Base;
 
@@ -9,9 +10,6 @@ namespace Torc.Base;
 /// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 {
-    private const int PrefetchBytesMax = 256;
-    private const int ArrayHeaderBytes = 16;
-
     private byte[] _bytes;
 
     public ByteWriter(int capacity = 256) => _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(capacity, 16));
@@ -107,9 +105,6 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
         Length -= count;
     }
 
-    /// <summary>Starts loading the first bytes into the CPU cache.</summary>
-    public void Prefetch() => CpuCache.Prefetch(_bytes, Math.Min(Length, PrefetchBytesMax) + ArrayHeaderBytes);
-
     public void Clear() => Length = 0;
 
     /// <summary>Empties the buffer for its next use, and gives the array back when it is larger than <paramref name="keptBytesMax"/>.</summary>
@@ -133,10 +128,16 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
         ArrayPool<byte>.Shared.Return(bytes);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Reserve(int count)
     {
-        if (_bytes.Length - Length >= count)
-            return;
+        if (_bytes.Length - Length < count)
+            Grow(count);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Grow(int count)
+    {
         int wanted = checked(Length + count);
         int doubled = (int)Math.Min(Math.Max((long)_bytes.Length * 2, 16), Array.MaxLength);
         byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(wanted, doubled));

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Base;
 
@@ -42,6 +43,7 @@ public static class StableHash
     }
 
     /// <summary>Mixes one more 64-bit word into a hash: for hashes of structures, in a fixed field order.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Combine(ulong hash, ulong word) => Avalanche(MergeRound(hash, word) + Prime5);
 
     private static ulong Finish(ulong hash, ReadOnlySpan<byte> tail)
@@ -58,12 +60,15 @@ public static class StableHash
         return Avalanche(hash);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Round(ulong accumulator, ulong input) =>
         BitOperations.RotateLeft(accumulator + input * Prime2, 31) * Prime1;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong MergeRound(ulong hash, ulong accumulator) =>
         (hash ^ Round(0, accumulator)) * Prime1 + Prime4;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong Avalanche(ulong hash)
     {
         hash = (hash ^ (hash >> 33)) * Prime2;

@@ -114,18 +114,10 @@ public sealed class Outbox
     public List<ushort> LinksToClose { get; } = [];
 
     /// <summary>The size of the replies and peer frames so far. The host ends a turn that grows too large.</summary>
-    public long Bytes
-    {
-        get
-        {
-            long bytes = ReplyBytes.Length;
-            foreach (ushort node in _immediateNodes)
-                bytes += _immediate[GuestLinks.PlaceOf(node)]!.Length;
-            foreach (ushort node in _gatedNodes)
-                bytes += _gated[GuestLinks.PlaceOf(node)]!.Length;
-            return bytes;
-        }
-    }
+    public long Bytes => ReplyBytes.Length + PeerBytes;
+
+    /// <summary>The size of the peer frames, which their buffers add up here.</summary>
+    internal long PeerBytes { get; set; }
 
     public bool HasGated => _gatedNodes.Count > 0 || Replies.Count > 0 || KeyEvents.Length > 0;
 
@@ -148,6 +140,7 @@ public sealed class Outbox
         _immediateNodes.Clear();
         _gatedNodes.Clear();
         Barrier = 0;
+        PeerBytes = 0;
         ReplyBytes.Clear();
         Replies.Clear();
         ReadyReplies.Clear();

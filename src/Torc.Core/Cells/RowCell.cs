@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Torc.Core.Cells;
 
 /// <summary>
@@ -45,6 +47,7 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
     }
 
     /// <summary>The <see cref="Digest"/> of a cell in a <see cref="SimpleRow"/>.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static ulong DigestOfWhole(RowKind kind, Version version) =>
         StableHash.Combine(StableHash.Combine(WholePlaces[(int)kind], version.Stamp), version.ActorValue);
 

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Torc.Core.Cells;
 
 /// <summary>How the result of a merge relates to its inputs; the caller copies only when it must.</summary>
@@ -32,6 +34,12 @@ public static class RowMerge
             return MergeOutcome.TookRight;
         if (left.BaseVersion > right.MaxVersion)
             return MergeOutcome.KeptLeft;
+        return MergeCells(left, right, into, ref max);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // its large frame would be cleared for every write
+    private static MergeOutcome MergeCells(in RowView left, in RowView right, ByteWriter into, ref Version max)
+    {
         if (left.IsChunked || right.IsChunked)
         {
             bool isRight = left.IsChunked ? Replaces(right, left) : left.Digest != right.Digest && !Replaces(left, right);

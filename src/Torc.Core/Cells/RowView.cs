@@ -174,38 +174,14 @@ public ref struct RowView
         {
             if (IsPlainString && Large is null)
                 return _encoded[1..];
-            if (Large is not null)
-            {
-                Read(out _, out ByteReader header, out _);
-                return Large.Whole[(_encoded.Length - header.Remaining)..];
-            }
-            if (SimpleRow.TrySplit(_encoded, out _, out ReadOnlySpan<byte> value))
-                return value;
-            if (IsShort && Kind != RowKind.None)
-            {
-                Read(out _, out ByteReader rest, out _);
-                return rest.TakeRest();
-            }
-            TryFindValueCell(out RowCell cell);
-            return HasTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
+            return Large is null && SimpleRow.TrySplit(_encoded, out _, out ReadOnlySpan<byte> value)
+                ? value
+                : DecodeValue();
         }
     }
 
     /// <summary>Several coordinators have counted this number, each for itself (<see cref="Totals"/>).</summary>
-    public readonly bool HasTotals
-    {
-        get
-        {
-            if (IsShort || Kind != RowKind.String)
-                return false;
-            foreach (RowCell cell in CellHeads)
-            {
-                if (cell.Kind == RowKind.Counter)
-                    return true;
-            }
-            return false;
-        }
-    }
+    public readonly bool HasTotals => !IsShort && Kind == RowKind.String && HasCounterCell();
 
     /// <summary>Of the latest cell with concurrent values (<see cref="Siblings.SiblingSet"/>); nearly always none.</summary>
     public readonly Version SiblingsVersion
@@ -233,21 +209,7 @@ public ref struct RowView
     /// A hash of every version, the kind and the deadline, not of the values: two rows have the same digest when they
     /// hold the same writes. 0 for the absent row only. Cells are added up, so a large row can keep its sum.
     /// </summary>
-    public readonly ulong Digest
-    {
-        get
-        {
-            if (IsAbsent)
-                return 0;
-            if (SimpleRow.Is(_encoded))
-                return SimpleDigest();
-            ulong sum = 0;
-            foreach (RowCell cell in CellHeads)
-                sum += cell.Digest();
-            RowHead head = Head;
-            return DigestOf(head.Kind, head.Base, head.Expiry, head.DeadlineMs, sum);
-        }
-    }
+    public readonly ulong Digest => IsAbsent ? 0 : SimpleRow.Is(_encoded) ? SimpleDigest() : GeneralDigest();
 
     /// <summary>Reads a row that may be hostile: false unless the bytes are the one encoding of some row with greatest version <paramref name="max"/>.</summary>
     public static bool TryDecode(Version max, ReadOnlySpan<byte> bytes, out RowView row)
@@ -265,6 +227,22 @@ public ref struct RowView
                 LargeRow.OfStub(max, bytes)?.View(max, out row);
             return !row.IsAbsent;
         }
+        Unsafe.SkipInit(out row);
+        row.MaxVersion = max;
+        row._encoded = bytes;
+        row.Large = null;
+        return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="TryDecode"/>, for a row from this node's own store. Its request IDs were checked before it was
+    /// stored, and their readers stop at a malformed entry, so they are not walked again.
+    /// </summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static bool TryDecodeStored(Version max, ReadOnlySpan<byte> bytes, out RowView row)
+    {
+        if (!max.IsValid || !SimpleRow.TrySplit(bytes, out _, out _))
+            return TryDecode(max, bytes, out row);
         Unsafe.SkipInit(out row);
         row.MaxVersion = max;
         row._encoded = bytes;
@@ -290,6 +268,7 @@ public ref struct RowView
     public static RowView OfDecoded(Version max, ReadOnlySpan<byte> bytes) =>
         ChunkManifest.IsStub(bytes) && TryDecode(max, bytes, out RowView row) ? row : new RowView(max, bytes);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong DigestOf(RowKind kind, Version baseVersion, Version expiry, long deadlineMs, ulong cells)
     {
         ulong hash = StableHash.Combine((ulong)kind + 1, baseVersion.Stamp);
@@ -310,6 +289,17 @@ public ref struct RowView
         return DigestOf(Kind, MaxVersion, expiry, SimpleRow.DeadlineOf(_encoded), cells);
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)] // its large frame would be cleared for simple rows too
+    private readonly ulong GeneralDigest()
+    {
+        ulong sum = 0;
+        foreach (RowCell cell in CellHeads)
+            sum += cell.Digest();
+        RowHead head = Head;
+        return DigestOf(head.Kind, head.Base, head.Expiry, head.DeadlineMs, sum);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private static bool IsCanonical(Version max, ReadOnlySpan<byte> bytes)
     {
         var from = new ByteReader(bytes);
@@ -348,6 +338,7 @@ public ref struct RowView
     }
 
     /// <summary>The head, and what follows it. The bytes were found valid when the view was made.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private readonly void Read(out RowHead head, out ByteReader rest, out ReadOnlySpan<byte> changes)
     {
         rest = new ByteReader(_encoded);
@@ -359,10 +350,18 @@ public ref struct RowView
         changes = default;
         if (IsPlainString || _encoded.IsEmpty)
             return false;
+        return SimpleRow.TrySplit(_encoded, out changes, out _)
+            ? RowCodec.HasChanges(_encoded[0])
+            : TryDecodeChanges(out changes);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private readonly bool TryDecodeChanges(out ReadOnlySpan<byte> changes)
+    {
+        changes = default;
         if (RowCodec.HasChanges(_encoded[0]))
         {
-            if (!SimpleRow.TrySplit(_encoded, out changes, out _))
-                Read(out _, out _, out changes);
+            Read(out _, out _, out changes);
             return true;
         }
         if (IsShort)
@@ -374,6 +373,7 @@ public ref struct RowView
         return true;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private readonly bool TryFindValueCell(out RowCell found)
     {
         RowKind kind = Kind;
@@ -388,6 +388,7 @@ public ref struct RowView
         return false;
     }
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private readonly bool HasVisibleCell()
     {
         foreach (RowCell cell in CellHeads)
@@ -396,6 +397,34 @@ public ref struct RowView
                 return true;
         }
         return false;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private readonly bool HasCounterCell()
+    {
+        foreach (RowCell cell in CellHeads)
+        {
+            if (cell.Kind == RowKind.Counter)
+                return true;
+        }
+        return false;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private readonly ReadOnlySpan<byte> DecodeValue()
+    {
+        if (Large is not null)
+        {
+            Read(out _, out ByteReader header, out _);
+            return Large.Whole[(_encoded.Length - header.Remaining)..];
+        }
+        if (IsShort && Kind != RowKind.None)
+        {
+            Read(out _, out ByteReader rest, out _);
+            return rest.TakeRest();
+        }
+        TryFindValueCell(out RowCell cell);
+        return HasTotals ? Totals.AddAll(this, cell.Value) : cell.Value;
     }
 
     /// <summary>Visits the cells in their canonical order, without allocation. What a row names of its changes comes as a cell of kind None, unless it is a delete, which covers that.</summary>

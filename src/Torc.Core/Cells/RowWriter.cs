@@ -102,20 +102,33 @@ public static class RowWriter
     {
         if (row.IsChunked)
         {
-            using var summary = new ByteWriter();
-            WithChanges(summary, row.WithoutElements, changes);
-            ChunkManifest.Rewrite(to, row.Encoded, summary.Written);
+            ManifestWithChanges(to, row, changes);
             return;
         }
-        Check.That(row.IsWhole && !RowCodec.HasChanges(row.Encoded[0]) && !RowCodec.IsGeneral(row.Encoded[0]));
-        var rest = new ByteReader(row.Encoded);
-        RowCodec.TryReadHead(ref rest, row.MaxVersion, out _, out _, out _);
-        ReadOnlySpan<byte> head = row.Encoded[..^rest.Remaining];
-        to.WriteByte((byte)(head[0] | RowCodec.BaseAtMaxWithChanges << RowCodec.BaseTagShift));
-        to.Write(head[1..]);
+        ReadOnlySpan<byte> encoded = row.Encoded;
+        Check.That(row.IsWhole && !RowCodec.HasChanges(encoded[0]) && !RowCodec.IsGeneral(encoded[0]));
+        int headLength = SimpleRow.TrySplit(encoded, out _, out ReadOnlySpan<byte> value)
+            ? encoded.Length - value.Length
+            : HeadLengthOf(row);
+        to.WriteByte((byte)(encoded[0] | RowCodec.BaseAtMaxWithChanges << RowCodec.BaseTagShift));
+        to.Write(encoded[1..headLength]);
         Varint.Write(to, (ulong)changes.Length);
         to.Write(changes);
-        to.Write(rest.TakeRest());
+        to.Write(encoded[headLength..]);
+    }
+
+    private static void ManifestWithChanges(ByteWriter to, in RowView row, ReadOnlySpan<byte> changes)
+    {
+        using var summary = new ByteWriter();
+        WithChanges(summary, row.WithoutElements, changes);
+        ChunkManifest.Rewrite(to, row.Encoded, summary.Written);
+    }
+
+    private static int HeadLengthOf(in RowView row)
+    {
+        var rest = new ByteReader(row.Encoded);
+        RowCodec.TryReadHead(ref rest, row.MaxVersion, out _, out _, out _);
+        return row.Encoded.Length - rest.Remaining;
     }
 
     /// <summary>What the row holds, written anew. Of a large one that is a change of its head alone: then nothing is written here.</summary>

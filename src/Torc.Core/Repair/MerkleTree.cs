@@ -1,7 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using System.Runtime.Intrinsics.X86;
-
 namespace Torc.Core.Repair;
 
 /// <summary>
@@ -52,32 +48,7 @@ public sealed class MerkleTree
     public void Change(ulong keyHash, ulong change)
     {
         _root ^= change;
-        LeafOf(_leaves, _shift, keyHash) ^= change;
-    }
-
-    /// <summary>Where the leaves are, for whoever keeps it beside the tree: so that a leaf can be asked for without a look at the tree.</summary>
-    internal LeafPlaces Places => new(_leaves, _shift);
-
-    /// <summary>Begins to bring this object towards the processor, whose root changes with each leaf.</summary>
-    internal unsafe void PrefetchRoot()
-    {
-        if (Sse.IsSupported)
-            Sse.Prefetch0(Unsafe.AsPointer(ref _root));
-    }
-
-    /// <summary>The shift leaves as many bits as the leaves are numbered with. The array's own length is a line of its own, nearly always somewhere else: it is not looked at.</summary>
-    private static ref ulong LeafOf(ulong[] leaves, int shift, ulong keyHash) =>
-        ref Unsafe.Add(ref MemoryMarshal.GetArrayDataReference(leaves), (nuint)(keyHash >> shift));
-
-    /// <summary>What <see cref="Places"/> gives.</summary>
-    internal readonly struct LeafPlaces(ulong[] leaves, int shift)
-    {
-        /// <summary>Begins to bring the leaf of a key towards the processor.</summary>
-        public unsafe void Prefetch(ulong keyHash)
-        {
-            if (Sse.IsSupported && leaves is { } there)
-                Sse.Prefetch0(Unsafe.AsPointer(ref LeafOf(there, shift, keyHash))); // an array that moves meanwhile makes it useless, not wrong
-        }
+        _leaves[keyHash >> _shift] ^= change;
     }
 
     /// <summary>A node on a level no deeper than <see cref="Depth"/>.</summary>

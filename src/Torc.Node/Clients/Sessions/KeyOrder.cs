@@ -22,9 +22,10 @@ namespace Torc.Node.Clients.Sessions;
 /// A client's command on a hot key is not delayed while the shard offers to keep the order, because the shard can then
 /// run a whole pipeline at once.
 /// <para>
-/// Almost always, all requests in flight are of one kind and go to one coordinator. None can overtake another then, so
-/// keys are not tracked. The first request that differs turns tracking on until nothing is in flight. The earlier
-/// requests are found in the session's queue, and in a separate list for those that plans issued.
+/// Almost always, the requests in flight have different keys (<see cref="KeyFilter"/>), or are all of one kind and go
+/// to one coordinator. None can overtake another then, so keys are not tracked. The first request that breaks both
+/// conditions turns tracking on until nothing is in flight. The earlier requests are found in the session's queue, and
+/// in a separate list for those that plans issued.
 /// </para>
 /// </remarks>
 internal sealed class KeyOrder
@@ -70,6 +71,8 @@ internal sealed class KeyOrder
     private readonly Func<Request, bool> _hasLane;
     private KeyUse _all; // as if all that is under way were on one key
     private Request? _lastPart; // of the requests under way that plans issued
+    private KeyFilter _keys; // of the requests since nothing was in flight
+    private bool _isMixed; // they could overtake each other if they had the same key
     private bool _tracksKeys;
 
     /// <param name="commands">The session's commands whose replies have not left.</param>
@@ -86,7 +89,13 @@ internal sealed class KeyOrder
     public bool Admit(Request request)
     {
         int coordinator = _coordinatorOf(request);
-        if (!_tracksKeys && !MustWait(_all, request, coordinator))
+        if (_all.Outstanding == 0)
+        {
+            _keys = default;
+            _isMixed = false;
+        }
+        _isMixed = _isMixed || MustWait(_all, request, coordinator);
+        if (!_tracksKeys && (_keys.Add(request.GateKey) || !_isMixed))
         {
             Enter(request, coordinator);
             return true;

@@ -103,40 +103,44 @@ public sealed class PeerBuffer(Outbox? owner = null)
 {
     private readonly ByteWriter _bytes = new();
     private int _frameStart = -1;
-    private int _messageStart = -1;
+    private int _messageStart;
+    private bool _isInMessage;
 
     public bool IsEmpty => _bytes.Length == 0;
 
     /// <summary>Bytes of all frames so far.</summary>
     public int Length => _bytes.Length;
 
+    /// <summary>The newest message with its header, for <see cref="Add"/>. Valid until this buffer changes.</summary>
+    public ReadOnlySpan<byte> LastMessage => _bytes.Written[_messageStart..];
+
     /// <summary>Starts a message; write its body into the result, then call <see cref="End"/>.</summary>
     public ByteWriter Begin(PeerMessageKind kind, ushort partition)
     {
-        Check.That(_messageStart < 0);
-        if (_frameStart < 0)
-        {
-            _frameStart = _bytes.Length;
-            _bytes.WriteUInt64(0);
-        }
-        Span<byte> header = _bytes.GetSpan(PeerFrame.MessageHeaderBytes);
+        BeginMessage();
+        ulong epoch = owner?.Map is { } map && PeerFrame.IsForShard(partition) ? map.EpochOf(partition) : 0;
+        Span<byte> header = _bytes.GetSpan(PeerFrame.MessageHeaderBytes)[..PeerFrame.MessageHeaderBytes];
         header[0] = (byte)kind;
         BinaryPrimitives.WriteUInt16LittleEndian(header[PeerFrame.PartitionPlace..], partition);
-        BinaryPrimitives.WriteUInt64LittleEndian(
-            header[PeerFrame.EpochPlace..], owner?.Map is { } map && PeerFrame.IsForShard(partition) ? map.EpochOf(partition) : 0);
-        _messageStart = _bytes.Length + PeerFrame.LengthPlace;
+        BinaryPrimitives.WriteUInt64LittleEndian(header[PeerFrame.EpochPlace..], epoch);
         _bytes.Advance(PeerFrame.MessageHeaderBytes);
         return _bytes;
     }
 
     public void End()
     {
-        Check.That(_messageStart >= 0);
-        int length = _bytes.Length - _messageStart - 4;
-        BinaryPrimitives.WriteInt32LittleEndian(_bytes.Patch(_messageStart, 4), length);
-        _messageStart = -1;
-        if (_bytes.Length - _frameStart > PeerFrame.LengthTarget)
-            SealFrame();
+        int length = _bytes.Length - _messageStart - PeerFrame.MessageHeaderBytes;
+        Span<byte> lengthField = _bytes.Patch(_messageStart + PeerFrame.LengthPlace, sizeof(int));
+        BinaryPrimitives.WriteInt32LittleEndian(lengthField, length);
+        EndMessage();
+    }
+
+    /// <summary>Appends a message that was already encoded for another peer.</summary>
+    public void Add(ReadOnlySpan<byte> message)
+    {
+        BeginMessage();
+        _bytes.Write(message);
+        EndMessage();
     }
 
     /// <summary>Seals the open frame and gives all frames; valid until <see cref="Clear"/>.</summary>
@@ -148,14 +152,36 @@ public sealed class PeerBuffer(Outbox? owner = null)
 
     public void Clear()
     {
-        Check.That(_messageStart < 0);
+        Check.That(!_isInMessage);
         _bytes.Clear();
         _frameStart = -1;
     }
 
+    private void BeginMessage()
+    {
+        Check.That(!_isInMessage);
+        _isInMessage = true;
+        if (_frameStart < 0)
+        {
+            _frameStart = _bytes.Length;
+            _bytes.WriteUInt64(0);
+            owner?.PeerBytes += PeerFrame.HeaderBytes;
+        }
+        _messageStart = _bytes.Length;
+    }
+
+    private void EndMessage()
+    {
+        Check.That(_isInMessage);
+        _isInMessage = false;
+        owner?.PeerBytes += _bytes.Length - _messageStart;
+        if (_bytes.Length - _frameStart > PeerFrame.LengthTarget)
+            SealFrame();
+    }
+
     private void SealFrame()
     {
-        Check.That(_messageStart < 0);
+        Check.That(!_isInMessage);
         if (_frameStart < 0)
             return;
         int length = _bytes.Length - _frameStart - PeerFrame.HeaderBytes;

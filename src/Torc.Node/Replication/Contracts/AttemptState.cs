@@ -1,19 +1,11 @@
-using Torc.Core.Cells;
-
 namespace Torc.Node.Replication.Contracts;
 
 /// <summary>
-/// The state that a read-modify-write carries from one attempt to the next, such as its request ID. It is separate from
-/// <see cref="Request"/> because most requests need none of it, and a smaller request touches less memory.
+/// The state that a read-modify-write carries from one attempt to the next. It is separate from <see cref="Request"/>
+/// because most requests need none of it, and a smaller request touches less memory.
 /// </summary>
 internal sealed class AttemptState
 {
-    /// <summary>
-    /// Names the change over all its runs: see <see cref="RowChanges"/>. None before it has one, and for what needs
-    /// none.
-    /// </summary>
-    public RequestId RequestId { get; set; }
-
     /// <summary>Of a plain write that goes on as a change: the version under which it was outranked.</summary>
     public Version SupersededVersion { get; set; }
 
@@ -53,7 +45,6 @@ internal sealed class AttemptState
 
     public void Reset()
     {
-        RequestId = RequestId.None;
         SupersededVersion = Version.None;
         SupersededReply = [];
         IsUnwrittenHedge = false;

@@ -128,12 +128,11 @@ public sealed class Request
 
     public ulong OriginOperation { get; set; }
 
-    /// <summary>See <see cref="AttemptState.RequestId"/>.</summary>
-    internal RequestId RequestId
-    {
-        get => _hasAttempt ? _attempt!.RequestId : RequestId.None;
-        set => Attempt.RequestId = value;
-    }
+    /// <summary>Identifies a read-modify-write over all its attempts (<see cref="RowChanges"/>), or is none.</summary>
+    internal RequestId RequestId { get; set; }
+
+    /// <summary>See <see cref="AttemptState.InProgressNumber"/>.</summary>
+    internal ulong InProgressNumber => _hasAttempt ? _attempt!.InProgressNumber : 0;
 
     /// <summary>Work that a paused plan wants done outside of any turn before this request is answered.</summary>
     internal Action? BackgroundWork { get; set; }
@@ -282,6 +281,7 @@ public sealed class Request
         Part = 0;
         OriginNode = 0;
         OriginOperation = 0;
+        RequestId = RequestId.None;
         if (_hasAttempt)
             _attempt!.Reset();
         _hasAttempt = false;

@@ -9,21 +9,29 @@
 // session keeps a connection's reads behind its own writes. Only a transaction's lock (LockOperation) always keeps
 // readers out.
 
+using System.Runtime.InteropServices;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Replication.Operations;
 
 internal sealed class KeyGate(int waitersPerKeyMax)
 {
-    private sealed class Held
+    private struct Held
     {
         public KeyOperation? Holder;
+
+        /// <summary>Null until an operation has to wait, which is rare.</summary>
+        public WaitQueue? Queue;
+    }
+
+    private sealed class WaitQueue
+    {
         public readonly LinkedList<KeyOperation> Waiters = new();
         public bool IsPassedOn; // the waiters are being started one by one, until one of them holds the key
     }
 
     private readonly Dictionary<ulong, Held> _held = [];
-    private readonly Stack<Held> _free = new();
+    private readonly Stack<WaitQueue> _free = new();
     private readonly LinkedList<KeyOperation> _noWaiters = new();
 
     public enum Entry
@@ -41,43 +49,43 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     /// <summary>No key is held.</summary>
     public bool IsEmpty => _held.Count == 0;
 
-    public KeyOperation? HolderOf(ulong gateKey) => _held.Count > 0 && _held.TryGetValue(gateKey, out Held? held) ? held.Holder : null;
+    public KeyOperation? HolderOf(ulong gateKey) =>
+        !IsEmpty && _held.TryGetValue(gateKey, out Held held) ? held.Holder : null;
 
     /// <summary>The operations that wait for a key, in order.</summary>
     public LinkedList<KeyOperation> WaitersOf(ulong gateKey) =>
-        _held.TryGetValue(gateKey, out Held? held) ? held.Waiters : _noWaiters;
+        _held.TryGetValue(gateKey, out Held held) && held.Queue is { } queue ? queue.Waiters : _noWaiters;
 
     /// <summary>
     /// Whether waiting for this key could deadlock, because a transaction holds it or is queued for it.
     /// </summary>
     public bool IsWantedByTransactions(ulong gateKey)
     {
-        if (!_held.TryGetValue(gateKey, out Held? held))
-            return false;
-        bool isWanted = held.Holder is LockOperation { MayWaitForOthers: true };
-        foreach (KeyOperation waiter in held.Waiters)
+        bool isWanted = HolderOf(gateKey) is LockOperation { MayWaitForOthers: true };
+        foreach (KeyOperation waiter in WaitersOf(gateKey))
             isWanted |= waiter is LockOperation;
         return isWanted;
     }
 
     public Entry Enter(KeyOperation operation)
     {
-        if (_held.Count == 0 || !_held.TryGetValue(operation.GateKey, out Held? held) || held.Holder is null)
+        if (HolderOf(operation.GateKey) is not { } holder)
             return Entry.Entered;
-        if (operation.Request.Kind == CommandKind.Read && held.Waiters.Count == 0 && !held.Holder.BlocksReaders)
+        int waiters = WaitersOf(operation.GateKey).Count;
+        if (operation.Request.Kind == CommandKind.Read && waiters == 0 && !holder.BlocksReaders)
             return Entry.Entered;
-        if (held.Waiters.Count >= waitersPerKeyMax)
+        if (waiters >= waitersPerKeyMax)
             return Entry.Full;
-        held.Waiters.AddLast(operation.QueueNode);
+        QueueOf(operation.GateKey).AddLast(operation.QueueNode);
         return Entry.Queued;
     }
 
     /// <summary>Like <see cref="Enter"/>, but goes to the front of the queue.</summary>
     public Entry EnterFirst(KeyOperation operation)
     {
-        if (!_held.TryGetValue(operation.GateKey, out Held? held) || held.Holder is null)
+        if (HolderOf(operation.GateKey) is null)
             return Entry.Entered;
-        held.Waiters.AddFirst(operation.QueueNode);
+        QueueOf(operation.GateKey).AddFirst(operation.QueueNode);
         return Entry.Queued;
     }
 
@@ -87,51 +95,55 @@ internal sealed class KeyGate(int waitersPerKeyMax)
     /// </summary>
     public bool Acquire(KeyOperation operation)
     {
-        if (!_held.TryGetValue(operation.GateKey, out Held? held))
+        ref Held held = ref EntryOf(operation.GateKey);
+        if (held.Holder is null)
         {
-            held = _free.TryPop(out Held? free) ? free : new Held();
-            _held.Add(operation.GateKey, held);
+            held.Holder = operation;
+            operation.HoldsKey = true;
+            return true;
         }
-        else if (held.Holder is not null)
-        {
-            if (held.Holder == operation)
-                return true;
-            if (!operation.IsQueued)
-                held.Waiters.AddLast(operation.QueueNode);
-            return false;
-        }
-        held.Holder = operation;
-        operation.HoldsKey = true;
-        return true;
+        if (held.Holder == operation)
+            return true;
+        if (!operation.IsQueued)
+            QueueOf(operation.GateKey).AddLast(operation.QueueNode);
+        return false;
     }
 
     /// <summary>Releases the key, and starts its waiters in order until one of them holds it.</summary>
     public void Release(KeyOperation operation)
     {
-        Held held = _held[operation.GateKey];
+        ulong gateKey = operation.GateKey;
+        _held.Remove(gateKey, out Held held);
         Check.That(held.Holder == operation);
-        held.Holder = null;
         operation.HoldsKey = false;
-        if (held.IsPassedOn)
+        if (held.Queue is not { } queue)
+            return;
+        EntryOf(gateKey).Queue = queue;
+        if (queue.IsPassedOn)
             return; // a waiter ended at once, and the loop below, further up the stack, starts the next
-        held.IsPassedOn = true;
-        while (held.Holder is null && held.Waiters.First?.Value is { } next)
+        queue.IsPassedOn = true;
+        while (HolderOf(gateKey) is null && queue.Waiters.First?.Value is { } next)
         {
-            held.Waiters.RemoveFirst();
+            queue.Waiters.RemoveFirst();
             next.Start();
             operation.Shard.Pool.Return(next);
         }
-        held.IsPassedOn = false;
-        if (held.Holder is not null)
+        queue.IsPassedOn = false;
+        if (HolderOf(gateKey) is not null)
             return;
-        _held.Remove(operation.GateKey);
-        _free.Push(held);
+        _held.Remove(gateKey);
+        _free.Push(queue);
     }
 
     /// <summary>Removes an operation that ended, for example by a timeout, while it was queued.</summary>
     public void RemoveWaiter(KeyOperation operation)
     {
         if (operation.IsQueued)
-            _held[operation.GateKey].Waiters.Remove(operation.QueueNode);
+            WaitersOf(operation.GateKey).Remove(operation.QueueNode);
     }
+
+    private ref Held EntryOf(ulong gateKey) => ref CollectionsMarshal.GetValueRefOrAddDefault(_held, gateKey, out _);
+
+    private LinkedList<KeyOperation> QueueOf(ulong gateKey) =>
+        (EntryOf(gateKey).Queue ??= _free.TryPop(out WaitQueue? free) ? free : new WaitQueue()).Waiters;
 }

@@ -148,7 +148,7 @@ internal sealed class LocalRows(
     public static bool TryDecode(scoped in RecordView record, out RowView row)
     {
         if (record.Large is not LargeCollection large)
-            return RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out row);
+            return RowView.TryDecodeStored(Version.FromUInt128(record.Version), record.Row, out row);
         large.Row.View(Version.FromUInt128(record.Version), out row);
         return true;
     }

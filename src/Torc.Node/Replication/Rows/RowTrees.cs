@@ -11,9 +11,13 @@ namespace Torc.Node.Replication.Rows;
 /// <see cref="Repair.ExchangeOperation"/> compares them.
 /// </summary>
 /// <remarks>
+/// A write finds its tree outside the CPU cache, so changes are collected and applied together, at the latest when a
+/// tree is read. Their cache misses then overlap.
+/// <para>
 /// A missing tree means an empty tree if there are no records. Otherwise it has not been built yet, and an exchange
 /// lists the rows instead. A corrupt record or a new flush watermark discards the tree, because the old hashes of the
 /// affected rows are unknown. Trees are switched off, and cost nothing, when each key has only one replica.
+/// </para>
 /// </remarks>
 internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int partitions)
 {
@@ -22,8 +26,14 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     /// </summary>
     private const int DropsMax = 2;
 
+    private const int DeferredMax = 1024;
+
+    private readonly DeferredChange[] _deferred = new DeferredChange[DeferredMax];
     private readonly PartitionTree?[]?[] _trees = new PartitionTree?[Keyspaces][];
     private readonly byte[] _drops = new byte[partitions];
+    private int _deferredCount;
+
+    private readonly record struct DeferredChange(ulong KeyHash, ulong Difference, byte Keyspace, ushort Partition);
 
     /// <summary>Keyspaces whose rows are replicated: the users' and the system's.</summary>
     public const int Keyspaces = KeyspaceSettings.UserKeyspacesMax + 1;
@@ -37,6 +47,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         if (IsOn == isOn)
             return;
         IsOn = isOn;
+        _deferredCount = 0;
         Array.Clear(_trees);
     }
 
@@ -49,24 +60,10 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
         return (RowHash.Of(key.Hash, before, floor), RowHash.Of(key.Hash, after, floor));
     }
 
-    /// <summary>
-    /// Begins to bring what <see cref="Changed"/> will touch towards the processor: a leaf is nearly always somewhere
-    /// else.
-    /// </summary>
-    public void Prefetch(in RecordKey key)
-    {
-        if (IsCompared(key.Keyspace))
-            Find(key.Keyspace, key.Partition)?.Prefetch(key.Hash);
-    }
-
     /// <summary>The record of a key was stored.</summary>
     public void Changed(in RecordKey key, ulong before, ulong after)
     {
-        if (!IsCompared(key.Keyspace))
-            return;
-        if (Find(key.Keyspace, key.Partition) is { } tree)
-            tree.Change(key.Hash, before, after);
-        else
+        if (IsCompared(key.Keyspace) && !TryDefer(key, before, after))
             FirstChange(key, after);
     }
 
@@ -74,10 +71,15 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     public void Removed(in RecordKey key, ulong before)
     {
         if (IsCompared(key.Keyspace))
-            Find(key.Keyspace, key.Partition)?.Change(key.Hash, before, 0);
+            TryDefer(key, before, 0);
     }
 
-    public PartitionTree? Find(byte keyspace, ushort partition) => _trees[IndexOf(keyspace)]?[partition];
+    /// <summary>The tree with all changes so far. Find it again after any row has changed.</summary>
+    public PartitionTree? Find(byte keyspace, ushort partition)
+    {
+        ApplyDeferred();
+        return _trees[IndexOf(keyspace)]?[partition];
+    }
 
     /// <summary>False: there are rows, and no tree of them now. A null tree: there are no rows.</summary>
     public bool TryGetTree(byte keyspace, ushort partition, out MerkleTree? tree)
@@ -148,6 +150,24 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     private static int IndexOf(byte keyspace) => Math.Min((int)keyspace, KeyspaceSettings.UserKeyspacesMax);
 
+    /// <summary>Returns false if the partition has no tree.</summary>
+    private bool TryDefer(in RecordKey key, ulong before, ulong after)
+    {
+        if (_trees[IndexOf(key.Keyspace)]?[key.Partition] is null)
+            return false;
+        if (_deferredCount == DeferredMax)
+            ApplyDeferred();
+        _deferred[_deferredCount++] = new DeferredChange(key.Hash, before ^ after, key.Keyspace, key.Partition);
+        return true;
+    }
+
+    private void ApplyDeferred()
+    {
+        foreach (ref readonly DeferredChange change in _deferred.AsSpan(0, _deferredCount))
+            _trees[IndexOf(change.Keyspace)]![change.Partition]!.Change(change.KeyHash, change.Difference, 0);
+        _deferredCount = 0;
+    }
+
     private void FirstChange(in RecordKey key, ulong after)
     {
         if (store.Counts(key.Keyspace, key.Partition).Records == 1)
@@ -162,6 +182,7 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     private void Drop(byte keyspace, ushort partition)
     {
+        ApplyDeferred();
         if (_trees[IndexOf(keyspace)] is { } trees)
             trees[partition] = null;
     }

@@ -22,7 +22,7 @@ public sealed class Prefetcher
 
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];
-    private readonly ulong[] _answered = new ulong[BatchMax];
+    private readonly ulong[] _answered = new ulong[BatchMax]; // operation IDs, because references cost a write barrier
     private int _answeredCount;
 
     internal Prefetcher(Shard shard) => _shard = shard;
@@ -109,20 +109,13 @@ public sealed class Prefetcher
         foreach (ulong id in answered)
         {
             if (_shard.Operations.Find(id) is OneRoundOperation proposer && proposer.PrefetchForStore())
-                _answered[count++] = id;
-        }
-        for (int index = 0; index < count; index++)
-        {
-            var proposer = (OneRoundOperation)_shard.Operations.Find(_answered[index])!;
-            Begin(proposer.RecordKey, RecordUse.Change, ref _prefetches[index]);
+                Begin(proposer.RecordKey, RecordUse.Change, ref _prefetches[count++]);
         }
         _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
     }
 
     private void Begin(in RecordKey key, RecordUse use, ref RecordPrefetch approach)
     {
-        if (use == RecordUse.Change)
-            _shard.Trees.Prefetch(key);
         _shard.Store.Prefetch(key, use, ref approach);
         if (use == RecordUse.Change)
             _shard.Rows.Observers.Prefetch(key);

@@ -28,12 +28,21 @@ internal sealed class OneRoundCommands(Shard shard)
     private const int ContendedSlots = 256;
 
     private readonly (ulong GateKey, long UntilMicros)[] _contended = new (ulong, long)[ContendedSlots];
+    private readonly ProposalRoutes _routes = new(shard.ClusterPartitionCount);
 
     /// <summary>The limit for a key and its row together.</summary>
     public int RowBytesMax { get; } = Math.Min(shard.Options.OneRoundBytesMax, shard.RecordBytesMax / 2);
 
     /// <summary>A scratch buffer for the request IDs of a new row.</summary>
     public ByteWriter RequestIds { get; } = new();
+
+    /// <summary>A scratch buffer for a new row.</summary>
+    public ByteWriter Row { get; } = new();
+
+    /// <summary>A scratch buffer for a command's reply.</summary>
+    public ByteWriter Reply { get; } = new();
+
+    public ProposalRoute RouteOf(ushort partition) => _routes.Of(shard.View, partition);
 
     /// <summary>Whether the nodes of this cluster run one-round commands.</summary>
     public static bool AreEnabled(ClusterMap map) =>

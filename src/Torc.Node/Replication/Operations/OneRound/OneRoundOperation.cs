@@ -37,8 +37,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private const int Majority = 2;
     private const int SmallObjectBytes = 64;
 
-    private readonly ByteWriter _row = new(capacity: 64);
-    private readonly ByteWriter _reply = new(capacity: 16);
+    private PendingResult _result;
     private List<Request>? _followers;
     private List<ParkedMessage>? _deferredPromises;
     private ReadPhase? _read;
@@ -116,24 +115,18 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     public override void Prefetch()
     {
         base.Prefetch();
-        CpuCache.Prefetch(_row, SmallObjectBytes);
-        CpuCache.Prefetch(_reply, SmallObjectBytes);
+        CpuCache.Prefetch(this, PrefetchBytes + PendingResult.InlineBytes + SmallObjectBytes);
     }
 
     /// <summary>Prefetches what an acceptance needs. Returns false if the next answer will store no row.</summary>
     public bool PrefetchForStore()
     {
-        _row.Prefetch();
-        _reply.Prefetch();
-        CpuCache.Prefetch(Request.Arguments, SmallObjectBytes);
-        CpuCache.Prefetch(Request.Attempt, PrefetchBytes);
+        _result.Prefetch();
         return _phase == Phase.Proposing;
     }
 
     protected override void Reset()
     {
-        _row.ClearAndKeep(RetainedBytesMax);
-        _reply.ClearAndKeep(RetainedBytesMax);
         _outstanding = _accepted = _refused = ReplicaSet.Empty;
         _events = default;
         _isInDoubt = _wasOverwritten = false;
@@ -141,7 +134,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     protected override void OnStart()
     {
-        ReplicaSet peers = VotingPeers();
+        (ReplicaSet peers, _local) = Shard.OneRound.RouteOf(Request.Partition);
         if (peers.IsEmpty || !Shard.OneRound.IsOpen(RecordKey) || !TryPromise())
         {
             FallBack();
@@ -151,21 +144,6 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             Shard.Promises.Withdraw(GateKey, _version);
             FallBack();
         }
-    }
-
-    /// <summary>A stalled peer is not asked, because its silence would leave a refused command in doubt.</summary>
-    private ReplicaSet VotingPeers()
-    {
-        ReplicaSet peers = ReplicaSet.Empty;
-        ReadOnlySpan<ushort> replicas = Replicas;
-        for (int replica = 0; replica < replicas.Length; replica++)
-        {
-            if (replicas[replica] == Shard.View.Self)
-                _local = replica;
-            else if (CanAsk(replica) && !Shard.View.IsStalled(replicas[replica]))
-                peers = peers.With(replica);
-        }
-        return peers;
     }
 
     /// <summary>Promises a new version, unless another command has a promise or a transaction has a lock.</summary>
@@ -196,8 +174,11 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private bool TryRun(in RowView basis, ReplicaSet peers)
     {
+        ByteWriter row = Shard.OneRound.Row, reply = Shard.OneRound.Reply;
         Shard.Delta.Clear();
-        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Shard.Delta, _reply)
+        row.ClearAndKeep(RetainedBytesMax);
+        reply.ClearAndKeep(RetainedBytesMax);
+        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Shard.Delta, reply)
         {
             WritesFullRow = true,
             AllowsEdits = true,
@@ -208,6 +189,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         _lookupHit = context.IsLookUp ? context.IsLive : null;
         if (!context.Changed)
         {
+            _result.Set(row: default, reply.Written);
             Confirm(basis);
             return true;
         }
@@ -216,8 +198,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (Shard.WantedEvents != KeyEventKinds.None)
             _events = KeyEvents.Of(context, changed);
         Shard.InDoubt.AssignUnlistedId(Request);
-        AppliedRequests.Write(Shard, Request, basis, _reply, Shard.OneRound.RequestIds);
-        RowWriter.WithChanges(_row, changed, Shard.OneRound.RequestIds.Written);
+        AppliedRequests.Write(Shard, Request, basis, reply, Shard.OneRound.RequestIds);
+        RowWriter.WithChanges(row, changed, Shard.OneRound.RequestIds.Written);
+        _result.Set(row.Written, reply.Written);
         RowView proposed = ProposedRow();
         if (!IsSmall(proposed) || !TryReserveSpace(addsKey: basis.IsDeleted))
             return false;
@@ -226,12 +209,12 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         return true;
     }
 
-    private RowView ProposedRow() => RowView.OfDecoded(_version, _row.Written);
+    private RowView ProposedRow() => RowView.OfDecoded(_version, _result.Row);
 
     /// <summary>Once a peer has the row, it is too late to answer OOM or DISKFULL.</summary>
     private bool TryReserveSpace(bool addsKey)
     {
-        int bytes = RecordOverheadBytes + Request.Key.Length + _row.Length;
+        int bytes = RecordOverheadBytes + Request.Key.Length + _result.Row.Length;
         if (Shard.Store.Space.Admit(bytes, grows: true, addsKey) != PutOutcome.Done)
             return false;
         Shard.Store.Space.Reserve(bytes);
@@ -250,10 +233,15 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         // The local promise counts toward the majority, so it must survive a restart before a peer relies on it.
         bool isPromiseSafe = Shard.IsLogSafe(Shard.Promises.EndOffset);
         ReadOnlySpan<ushort> replicas = Replicas;
+        ReadOnlySpan<byte> message = default;
         foreach (int peer in peers)
         {
             PeerBuffer to = isPromiseSafe ? Shard.Outbox.Immediate(replicas[peer]) : Shard.Outbox.Gated(replicas[peer]);
-            ProposalMessage.WriteTo(to, Request.Partition, Id, Request.Keyspace, Request.Key, proposed, basis);
+            if (message.IsEmpty)
+                ProposalMessage.WriteTo(to, Request.Partition, Id, Request.Keyspace, Request.Key, proposed, basis);
+            else
+                to.Add(message);
+            message = to.LastMessage;
         }
     }
 
@@ -411,7 +399,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     {
         ReplicaSet peers = ReplicaSet.FirstOf(OneRoundCommands.ReplicaCount).Without(_local);
         foreach (int peer in peers.Except(_accepted).Except(_outstanding))
-            Shard.OneRound.SendCommitted(Replicas[peer], RecordKey, _version, _row.Written);
+            Shard.OneRound.SendCommitted(Replicas[peer], RecordKey, _version, _result.Row);
         int required = Levels.Required(Request.WriteLevel, OneRoundCommands.ReplicaCount);
         long ageMicros = Shard.Deadline(PatienceMs) - _patientUntilMicros;
         Shard.TraceLevelMet(Request, Map, _version, _accepted, required, ageMicros: ageMicros);
@@ -425,7 +413,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     {
         if (_lookupHit is { } isHit)
             Shard.Keys.LookedUp(isHit);
-        Shard.Replies.Send(Request, _reply.Written, refused: false, isReady);
+        Shard.Replies.Send(Request, _result.Reply, refused: false, isReady);
         End();
     }
 
@@ -449,14 +437,15 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     protected override void OnEnded()
     {
         _phase = Phase.Idle;
+        _result.Clear();
         Shard.Store.Space.Release(_reservedBytes);
         _reservedBytes = 0;
         ResumePromises();
-        if (_followers is null)
+        if (_followers is not { } followers)
             return;
-        foreach (Request request in _followers)
+        foreach (Request request in followers)
             Shard.Route(request);
-        _followers.Clear();
+        _followers = null;
     }
 
     private void ResumePromises()

@@ -24,13 +24,13 @@ internal static class AppliedRequests
     {
         to.Clear();
         ReadOnlySpan<byte> named = row.Changes;
-        int byClients = CountOfClients(named);
-        while (RowChanges.TryRead(ref named, out RowChange change))
+        int byClients = named.Length > ClientIdsMax ? CountOfClients(named) : 0;
+        for (ReadOnlySpan<byte> entry = named; RowChanges.TryRead(ref named, out RowChange change); entry = named)
         {
             if (change.Name.Node == RequestId.ByClient && byClients-- > ClientIdsMax)
                 continue;
             if (change.Name == request.RequestId || shard.InDoubt.MayRunAgain(request, change))
-                RowChanges.Write(to, change);
+                to.Write(entry[..^named.Length]);
         }
         WritePlainWrite(shard, row, to);
         shard.InDoubt.RecordUnwritten(request, to);

@@ -98,7 +98,8 @@ internal sealed class InDoubtRequests(Shard shard)
     public bool IsFromStoppedNode(RequestId name)
     {
         Start();
-        return name.Number < (name.Node == shard.View.Self ? _start : _ends.GetValueOrDefault(name.Node, _start));
+        bool hasEnded = _ends.TryGetValue(name.Node, out ulong end) && name.Node != shard.View.Self;
+        return name.Number < (hasEnded ? end : _start);
     }
 
     /// <summary>Gives a change a name, unless it has one. It is under way until <see cref="Ended"/>.</summary>
@@ -142,7 +143,7 @@ internal sealed class InDoubtRequests(Shard shard)
     /// <summary>A request is answered, whatever it is.</summary>
     public void Ended(Request request)
     {
-        if (request.RequestId.IsNone || request.Attempt.InProgressNumber == 0)
+        if (request.InProgressNumber == 0 || request.RequestId.IsNone)
             return;
         ulong number = request.Attempt.InProgressNumber;
         request.Attempt.InProgressNumber = 0;
@@ -199,7 +200,7 @@ internal sealed class InDoubtRequests(Shard shard)
     private ulong FirstOf(Request request, out ReadOnlySpan<ulong> repeated)
     {
         ForgetRepeated();
-        OfKey? changes = _byKey.GetValueOrDefault(request.GateKey);
+        _byKey.TryGetValue(request.GateKey, out OfKey? changes);
         ulong first = changes is { UnderWay.Count: > 0 } ? changes.UnderWay[0] : request.RequestId.HasTime ? request.RequestId.Number : ulong.MaxValue;
         repeated = CollectionsMarshal.AsSpan(changes?.Repeated);
         if (repeated.Length > RepeatedMax)

@@ -1,0 +1,23 @@
+using System.Runtime.CompilerServices;
+
+namespace Torc.Node.Clients.Sessions;
+
+/// <summary>A Bloom filter of one cache line, which tells the keys of a typical pipeline apart.</summary>
+[InlineArray(Words)]
+internal struct KeyFilter
+{
+    private const int Words = 8;
+
+    private ulong _word;
+
+    /// <summary>Returns true if the key is certainly new.</summary>
+    public bool Add(ulong keyHash)
+    {
+        ref ulong word = ref this[(int)(keyHash % Words)];
+        // A shift uses only the low six bits of its count.
+        ulong bits = 1UL << (int)(keyHash >> 8) | 1UL << (int)(keyHash >> 16) | 1UL << (int)(keyHash >> 24);
+        bool isNew = (word & bits) != bits;
+        word |= bits;
+        return isNew;
+    }
+}
