@@ -21,6 +21,9 @@ internal sealed class BatchCommit
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
     private const int ConflictWaitMs = 15;
 
+    /// <summary>Later attempts wait for stalled replicas too, because retries have not helped.</summary>
+    private const int AttemptsWithoutStalledMax = 10;
+
     /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
     private const int ResendMs = 1_000, ResolveMsMax = 60_000;
 
@@ -33,6 +36,7 @@ internal sealed class BatchCommit
     private PrepareMode _mode;
     private Phase _phase;
     private long _deadlineMicros;
+    private bool _hasConflict;
 
     public BatchCommit(Shard shard, BatchProposal proposal, bool isSecondRound)
     {
@@ -68,6 +72,10 @@ internal sealed class BatchCommit
     private bool IsPreparing => _phase <= Phase.Preparing;
 
     private bool IsLate => _shard.Now.MonotonicMicros >= _deadlineMicros;
+
+    /// <summary>A replica has reported a conflict, and only stalled replicas could still outvote it.</summary>
+    private bool DependsOnStalled => _hasConflict && _proposal!.Attempt < AttemptsWithoutStalledMax
+        && _votes.Parts.TrueForAll(part => !part.IsAwaited || _shard.View.IsStalled(part.Node));
 
     private int TransferMs => (int)(_votes.Parts.Sum(static part => (long)part.Bytes) / BytesPerPatienceMs);
 
@@ -134,7 +142,7 @@ internal sealed class BatchCommit
 
     public void OnTick()
     {
-        if (!IsLate || _phase == Phase.Ended)
+        if (_phase == Phase.Ended || !(IsLate || (_phase == Phase.Preparing && DependsOnStalled)))
             return;
         if (IsPreparing)
         {
@@ -200,6 +208,7 @@ internal sealed class BatchCommit
 
     private void CountVotes(bool hasConflict)
     {
+        _hasConflict |= hasConflict;
         if (_votes.FirstRefusedKey >= 0 || _shard.Commits.CatchUps.IsTooOld(_startedMicros))
         {
             Abort();
@@ -208,11 +217,15 @@ internal sealed class BatchCommit
         {
             Commit();
         }
+        else if (DependsOnStalled)
+        {
+            Abort();
+        }
         else if (hasConflict)
         {
             // The batch now depends on replicas that may be frozen, and a retry would not.
             bool isWorthWaiting = _votes.Parts.Exists(
-                part => part is { Vote: null, IsLost: false } && _shard.View.ReluctanceOf(part.Node) == 0);
+                part => part.IsAwaited && _shard.View.ReluctanceOf(part.Node) == 0);
             int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, 2 * BackoffShiftMax);
             long roundMicros = _shard.Now.MonotonicMicros - _startedMicros;
             _deadlineMicros = Math.Min(_deadlineMicros, _shard.Deadline(waitMs + TransferMs) + roundMicros);

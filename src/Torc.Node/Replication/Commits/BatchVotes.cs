@@ -28,6 +28,9 @@ internal sealed class BatchPart(ushort node, ushort partition, ushort number)
     public bool IsLost { get; set; }
 
     public bool IsResolved { get; set; }
+
+    /// <summary>The part's vote has not arrived, and would count.</summary>
+    public bool IsAwaited => Vote is null && !IsLost;
 }
 
 /// <summary>Splits a batch into parts, and counts the votes of each key's replicas.</summary>

@@ -1,4 +1,6 @@
+using System.Text;
 using Torc.Base;
+using Torc.Core.Cells;
 using Torc.Core.Changes;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
@@ -78,6 +80,25 @@ internal sealed class Stage
     public void Heal() => Delay(static (_, _, _) => false);
 
     public void LoseDelayed() => _delayed.Clear();
+
+    public void Freeze(int role) => Cluster.Paused = _nodes[role];
+
+    /// <summary>Lets time pass, and returns the replies that a node's client has received.</summary>
+    public string Await(int role, int milliseconds)
+    {
+        Cluster.Elapse(milliseconds);
+        return this[role].TakeOutput();
+    }
+
+    /// <summary>Sends the promise request of a read-modify-write that never gets to its write.</summary>
+    public void RequestPromise(int from, int to, string key)
+    {
+        this[from].ShardTurn(0, shard => PromiseMessage.Write(
+            shard.Outbox.Immediate((ushort)_nodes[to]), (ushort)this[from].PartitionOf(key), HintMessage.NoOperation,
+            keyspace: 0, wantsData: false, Encoding.UTF8.GetBytes(key), shard.Clock.Stamp(shard.Now, default),
+            RequestId.None, mindsFlush: false));
+        Cluster.Run();
+    }
 
     public void Kill(int role)
     {
