@@ -103,10 +103,11 @@ internal sealed class BatchCommit
             if (_shard.Commits.CatchUps.Invalidates(served, _startedMicros))
                 Lose(served.Node);
         }
+        _hasConflict |= !BatchVotes.IsInFavor(vote) && Array.Exists(vote.Votes, IsConflict);
         if (_phase == Phase.PreparingHere)
             OnOwnVote(vote);
         else if (_phase == Phase.Preparing)
-            CountVotes(hasConflict: !BatchVotes.IsInFavor(vote) && Array.Exists(vote.Votes, IsConflict));
+            CountVotes(mayShortenDeadline: true);
     }
 
     public void OnDecided(bool isCommitted)
@@ -137,7 +138,7 @@ internal sealed class BatchCommit
     {
         Lose(node);
         if (_phase == Phase.Preparing)
-            CountVotes(hasConflict: false);
+            CountVotes(mayShortenDeadline: false);
     }
 
     public void OnTick()
@@ -203,12 +204,11 @@ internal sealed class BatchCommit
         if (BatchVotes.IsInFavor(vote))
             _mode = PrepareMode.LockAndCommit;
         Prepare(_votes.Parts);
-        CountVotes(hasConflict: false);
+        CountVotes(mayShortenDeadline: false); // only a peer's vote shows how long a round trip takes
     }
 
-    private void CountVotes(bool hasConflict)
+    private void CountVotes(bool mayShortenDeadline)
     {
-        _hasConflict |= hasConflict;
         if (_votes.FirstRefusedKey >= 0 || _shard.Commits.CatchUps.IsTooOld(_startedMicros))
         {
             Abort();
@@ -221,7 +221,7 @@ internal sealed class BatchCommit
         {
             Abort();
         }
-        else if (hasConflict)
+        else if (_hasConflict && mayShortenDeadline)
         {
             // The batch now depends on replicas that may be frozen, and a retry would not.
             bool isWorthWaiting = _votes.Parts.Exists(

@@ -27,4 +27,21 @@ public sealed class FrozenTransactionTests
             (stage.Exec(B, "INCR a", "INCR b") + stage.Await(B, WaitMsMax)).ShouldBe("*2 :2 :1");
         }
     }
+
+    /// <summary>B refuses its own batch because of its undecided INCR, and A votes in favor.</summary>
+    [Fact]
+    public void A_transaction_that_its_own_node_refuses_does_not_wait_for_the_frozen_vote()
+    {
+        foreach (int[] cast in Stage.Casts(3))
+        {
+            var stage = new Stage(cast);
+            stage.Freeze(F);
+            stage.Delay(static (_, _, kind) => kind == Kind.Proposal);
+            stage.Call(B, "INCR a").ShouldBeEmpty();
+            stage.Exec(B, "SET a 5", "INCR b").ShouldBeEmpty();
+            stage.Heal();
+
+            stage.Await(B, WaitMsMax).ShouldBe("*2 +OK :1");
+        }
+    }
 }
