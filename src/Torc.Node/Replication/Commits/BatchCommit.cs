@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Commits;
 
 internal sealed class BatchCommit
 {
-    private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 4;
+    private const int PatienceMs = 150, BytesPerPatienceMs = 8 << 10, BackoffShiftMax = 8;
 
     /// <summary>How long outstanding votes may take after another replica has reported a conflict.</summary>
     private const int ConflictWaitMs = 15;
@@ -175,7 +175,7 @@ internal sealed class BatchCommit
         BatchProposal proposal = _proposal!;
         foreach (ref BatchKey key in proposal.Keys.AsSpan())
             key = key with { Epoch = _map.EpochOf(key.Partition) };
-        int patienceMs = (PatienceMs + TransferMs) << Math.Min(proposal.SlowAttempts, BackoffShiftMax);
+        int patienceMs = PatienceMs + TransferMs;
         foreach (BatchPart part in parts)
         {
             if (part.IsSent || part.IsLost)
@@ -186,6 +186,7 @@ internal sealed class BatchCommit
                 Id, part.Number, _mode, byte.CreateSaturating(proposal.Attempt), (uint)patienceMs,
                 _map.EpochOf(Id.Home), proposal.Priority, keys)
             {
+                SlowAttempts = byte.CreateSaturating(proposal.SlowAttempts),
                 OtherBytes = _votes.BytesBeside(part),
             };
             if (IsHere(part))
@@ -226,7 +227,7 @@ internal sealed class BatchCommit
             // The batch now depends on replicas that may be frozen, and a retry would not.
             bool isWorthWaiting = _votes.Parts.Exists(
                 part => part.IsAwaited && _shard.View.ReluctanceOf(part.Node) == 0);
-            int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, 2 * BackoffShiftMax);
+            int waitMs = (isWorthWaiting ? ConflictWaitMs : 1) << Math.Min(_proposal!.Attempt, BackoffShiftMax);
             long roundMicros = _shard.Now.MonotonicMicros - _startedMicros;
             _deadlineMicros = Math.Min(_deadlineMicros, _shard.Deadline(waitMs + TransferMs) + roundMicros);
         }

@@ -22,14 +22,14 @@ internal enum PrepareMode : byte
 /// A part of a write batch: keys that one shard of one node stores. The answer is a <see cref="VoteMessage"/>.
 /// <code>
 /// batch ID | part u16 | mode u8 | attempt u8 | patience ms u32 | home epoch u64 | priority 16
-///     | other bytes u32 | count u32 | keys
+///     | slow attempts u8 | other bytes u32 | count u32 | keys
 /// </code>
 /// </summary>
 /// <param name="Batch">The batch.</param>
 /// <param name="Part">The number of this part within the batch.</param>
 /// <param name="Mode">What the replica does with the keys.</param>
 /// <param name="Attempt">How often the batch's transactions have been aborted.</param>
-/// <param name="PatienceMs">How long other requests wait for the locks before the replica starts a recovery.</param>
+/// <param name="PatienceMs">The value of <see cref="PatienceMsFor"/> on a first attempt.</param>
 /// <param name="HomeEpoch">The epoch of the commit record's partition in the coordinator's map.</param>
 /// <param name="Priority">The batch yields to older claims. None if it yields to no claim.</param>
 /// <param name="Keys">At least one.</param>
@@ -43,8 +43,24 @@ internal sealed record PrepareMessage(
     Version Priority,
     BatchKey[] Keys)
 {
+    private const int BackoffShiftMax = 4;
+
+    /// <summary>See <see cref="BatchProposal.SlowAttempts"/>.</summary>
+    public byte SlowAttempts { get; init; }
+
     /// <summary>The size of the batch's other parts for the same shard.</summary>
     public uint OtherBytes { get; init; }
+
+    /// <summary>
+    /// How long other requests wait for the locks before the replica starts a recovery. The time doubles with each slow
+    /// attempt, so that a slow coordinator commits eventually. A stalled coordinator is probably frozen, so its backoff
+    /// begins later. It must begin at some point, because a busy node can stall during every attempt.
+    /// </summary>
+    public long PatienceMsFor(bool isCoordinatorStalled)
+    {
+        int ignoredAttempts = isCoordinatorStalled ? BackoffShiftMax : 0;
+        return (long)PatienceMs << Math.Clamp(SlowAttempts - ignoredAttempts, 0, BackoffShiftMax);
+    }
 
     /// <summary>Returns null if the bytes are malformed.</summary>
     public static PrepareMessage? Read(ReadOnlySpan<byte> body)
@@ -53,6 +69,7 @@ internal sealed record PrepareMessage(
         var header = new PrepareMessage(
             BatchId.Read(ref from), from.ReadUInt16(), (PrepareMode)from.ReadByte(), from.ReadByte(),
             from.ReadUInt32(), from.ReadUInt64(), from.ReadVersion(), []);
+        byte slowAttempts = from.ReadByte();
         uint otherBytes = from.ReadUInt32(), count = from.ReadUInt32();
         if (count == 0 || count > from.Remaining / BatchKey.HeaderBytes || !Enum.IsDefined(header.Mode))
             return null;
@@ -62,7 +79,7 @@ internal sealed record PrepareMessage(
             if (!BatchKey.TryRead(ref from, out keys[index]))
                 return null;
         }
-        return from.Complete ? header with { Keys = keys, OtherBytes = otherBytes } : null;
+        return from.Complete ? header with { Keys = keys, SlowAttempts = slowAttempts, OtherBytes = otherBytes } : null;
     }
 
     public void Write(ByteWriter to)
@@ -74,6 +91,7 @@ internal sealed record PrepareMessage(
         to.WriteUInt32(PatienceMs);
         to.WriteUInt64(HomeEpoch);
         to.WriteVersion(Priority);
+        to.WriteByte(SlowAttempts);
         to.WriteUInt32(OtherBytes);
         to.WriteUInt32((uint)Keys.Length);
         foreach (ref readonly BatchKey key in Keys.AsSpan())

@@ -108,7 +108,8 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
 
     private bool IsLocked(int index) => index < _validated && _votes[index] <= KeyVote.NotInSync;
 
-    private bool IsLate => SinceMicros < shard.Deadline(-shard.Options.OperationTimeoutMs - (int)prepare.PatienceMs);
+    private bool IsLate => SinceMicros
+        < shard.Deadline(-shard.Options.OperationTimeoutMs - (int)prepare.PatienceMsFor(isCoordinatorStalled: false));
 
     private void Advance()
     {

@@ -123,6 +123,8 @@ internal sealed class PreparedParts(Shard shard)
         foreach (PreparedPart part in _parts.Values.ToArray())
         {
             part.ExpireWaiters(shard.Deadline(-shard.Options.OperationTimeoutMs));
+            if (part is { IsUndecided: true, IsContended: true })
+                shard.Stalls.Watch(part.Batch.Node);
             if (part.IsUndecided && IsOverdue(part) && !shard.Commits.Coordinates(part.Batch))
                 shard.Commits.TryAddDecision(part.Batch)?.Recover();
         }
@@ -138,7 +140,8 @@ internal sealed class PreparedParts(Shard shard)
         if (!shard.View.IsUp(coordinator) || part.SinceMicros == 0)
             return true;
         bool isUrgent = part.IsContended && coordinator != shard.View.Self;
-        long patienceMs = part.Message.PatienceMs + (isUrgent ? 0 : shard.Options.OperationTimeoutMs);
+        long patienceMs = part.Message.PatienceMsFor(shard.View.IsStalled(coordinator))
+            + (isUrgent ? 0 : shard.Options.OperationTimeoutMs);
         long roundMicros = shard.Syncs.MeanMicros;
         foreach (PeerState peer in shard.View.Peers)
         {

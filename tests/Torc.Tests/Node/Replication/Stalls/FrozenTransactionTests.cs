@@ -44,4 +44,54 @@ public sealed class FrozenTransactionTests
             stage.Await(B, WaitMsMax).ShouldBe("*2 +OK :1");
         }
     }
+
+    [Fact]
+    public void The_locks_of_a_transaction_that_was_slow_before_are_recovered_soon_after_a_freeze()
+    {
+        Stage stage = WithUndecidedTransaction();
+        foreach (int patienceMs in (int[])[150, 300, 600])
+        {
+            stage.Call(A, "GET a").ShouldBeEmpty();
+            stage.Await(A, patienceMs + 100).ShouldBe("$1 0");
+            DeliverVotesOnce(stage);
+        }
+        stage.Freeze(F);
+
+        stage.Call(A, "GET a").ShouldBeEmpty();
+        stage.Await(A, WaitMsMax).ShouldBe("$1 0");
+    }
+
+    [Fact]
+    public void A_node_that_stalls_during_every_attempt_still_commits()
+    {
+        Stage stage = WithUndecidedTransaction();
+        string reply = "";
+        for (int attempt = 0; attempt < 10 && reply.Length == 0; attempt++)
+        {
+            stage.Freeze(F);
+            stage.Call(A, "GET a").ShouldBeEmpty();
+            stage.Cluster.Elapse(WaitMsMax);
+            stage.Cluster.Paused = -1;
+            DeliverVotesOnce(stage);
+            reply = stage[F].TakeOutput();
+        }
+        reply.ShouldBe("*2 :1 :1");
+    }
+
+    /// <summary>With five replicas there is no early commit, so a recovery aborts the batch.</summary>
+    private static Stage WithUndecidedTransaction()
+    {
+        var stage = new Stage([0, 1, 2, 3, 4]);
+        stage.Delay(static (_, _, kind) => kind == Kind.Vote);
+        stage.Exec(F, "INCR a", "INCR b").ShouldBeEmpty();
+        return stage;
+    }
+
+    /// <summary>Lets the current attempt end, and the next one lock its keys.</summary>
+    private static void DeliverVotesOnce(Stage stage)
+    {
+        stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
+        stage.Cluster.Elapse(stage.Cluster.Options.TickIntervalMs);
+        stage.Delay(static (_, _, kind) => kind == Kind.Vote);
+    }
 }
