@@ -28,20 +28,36 @@ internal enum CheckedOutcome
 /// A replica that has been down since before the request cannot have formed a quorum with this node. It may have formed
 /// one with others, because only this node may be cut off from it.
 /// </para>
+/// <para>
+/// A plain write also counts as committed once a quorum has newer plain writes, because it can be ordered just before
+/// them. They must be newer than an attempt that followed a quorum read. Otherwise they may have been acknowledged
+/// before the request began, and the request would have to overwrite them.
+/// </para>
 /// </remarks>
 internal sealed class OutcomeCheck(KeyOperation operation)
 {
     private QuorumRule _rule;
     private RequestId _requestId;
-    private ReplicaSet _applied, _others, _failed, _unreachable;
+    private Version _plainAttempt;
+    private ReplicaSet _applied, _others, _failed, _unreachable, _overwritten;
 
-    public CheckedOutcome Begin(in QuorumRule rule, RequestId change, Version stamp, bool mindsFlush)
+    /// <summary>Asks all replicas.</summary>
+    /// <param name="rule">The quorum that commits an attempt.</param>
+    /// <param name="change">The request ID.</param>
+    /// <param name="stamp">The version that the replicas promise.</param>
+    /// <param name="mindsFlush">See <see cref="ReadMessage.MindsFlush"/>.</param>
+    /// <param name="plainAttempt">The version that a plain write has used after a quorum read, or none.</param>
+    public CheckedOutcome Begin(
+        in QuorumRule rule, RequestId change, Version stamp, bool mindsFlush, Version plainAttempt)
     {
         int local = operation.LocalIndex;
         (_rule, _requestId) = (rule, change);
-        _applied = _others = _failed = _unreachable = ReplicaSet.Empty;
+        _plainAttempt = plainAttempt;
+        _applied = _others = _failed = _unreachable = _overwritten = ReplicaSet.Empty;
         FindOutcome found = operation.Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, operation.Shard.Outbox, out RowView row, out _);
         Count(local, operation.Shard.ReplacedRequests.TryFind(operation.RecordKey, change, out _), found is FindOutcome.Found or FindOutcome.NotFound, row);
+        if (found == FindOutcome.Found && operation.MayCoordinate && Overwrites(row))
+            _overwritten = _overwritten.With(local);
         for (int replica = 0; replica < operation.Replicas.Length; replica++)
         {
             if (replica == local)
@@ -76,8 +92,17 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         int replica = operation.Replicas.IndexOf(from);
         if (replica >= 0)
             Count(replica, reply.Status == ReadStatus.Made && !reply.Answer.IsEmpty, reply.Status == ReadStatus.Answered, reply.Row);
+        if (replica >= 0 && reply is { Status: ReadStatus.Answered, Complete: true } && Overwrites(reply.Row))
+            _overwritten = _overwritten.With(replica);
         return Outcome;
     }
+
+    /// <summary>Whether the row is a newer SET. A tombstone may be an expired row that depended on the value.</summary>
+    private bool Overwrites(in RowView row) => !_plainAttempt.IsNone && row.MaxVersion > _plainAttempt
+        && row is { IsWhole: true, Kind: RowKind.String, NamesChanges: false, HasTotals: false };
+
+    private bool IsOverwritten =>
+        _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);
 
     private void Count(int replica, bool remembers, bool isRead, in RowView row)
     {
@@ -115,7 +140,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         get
         {
             ReplicaSet open = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_applied).Except(_others).Except(_failed).Except(_unreachable);
-            return _rule.IsMetBy(_applied) ? CheckedOutcome.Committed
+            return _rule.IsMetBy(_applied) || IsOverwritten ? CheckedOutcome.Committed
                 : !MayBeQuorum(_applied.Or(open).Or(_failed)) ? CheckedOutcome.NotCommitted
                 : IsOnlyHereAndOnStalled() ? CheckedOutcome.NotCommitted
                 : open.IsEmpty ? CheckedOutcome.Unknown

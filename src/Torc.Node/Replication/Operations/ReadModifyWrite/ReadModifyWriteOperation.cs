@@ -200,7 +200,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Register();
         LeaveAttempt();
         Phase = UpdatePhase.CheckingOutcome;
-        OnOutcomeChecked(_outcomeCheck.Begin(RuleOf(ConsistencyLevel.Quorum), Request.RequestId, Shard.Clock.Stamp(Shard.Now, VersionLowerBound), ChecksFlush));
+        Version promise = Shard.Clock.Stamp(Shard.Now, VersionLowerBound);
+        Version plainAttempt = Request.Kind == CommandKind.Write && WasSent ? Stamp : Version.None;
+        QuorumRule quorum = RuleOf(ConsistencyLevel.Quorum);
+        OnOutcomeChecked(_outcomeCheck.Begin(quorum, Request.RequestId, promise, ChecksFlush, plainAttempt));
     }
 
     private void OnOutcomeChecked(CheckedOutcome outcome)

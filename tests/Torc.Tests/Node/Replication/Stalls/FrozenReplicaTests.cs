@@ -27,4 +27,27 @@ public sealed class FrozenReplicaTests
             stage.Call(B, "GET a").ShouldBe("$1 1");
         }
     }
+
+    /// <summary>A stores the retried SET, and B's later SET then replaces it at A and makes B refuse it.</summary>
+    [Fact]
+    public void A_retried_SET_that_a_quorum_has_overwritten_needs_no_frozen_peer()
+    {
+        foreach (int[] cast in Stage.Casts(3))
+        {
+            var stage = new Stage(cast);
+            stage[F].ClockErrorMs = 5;
+            stage.Delay(static (from, to, kind) => kind == Kind.Promise || (from, to, kind) == (F, A, Kind.Write));
+            stage.Call(F, "SET a first").ShouldBe("+OK");
+            stage.Call(A, "SET a retried").ShouldBeEmpty();
+            stage.Delay(static (from, _, kind) => from == A && kind == Kind.Write);
+            stage.Freeze(F);
+            stage.Cluster.WallMs += 20;
+            stage.Call(B, "SET a last").ShouldBe("+OK");
+            stage[A].TakeOutput().ShouldBeEmpty();
+            stage.Delay(static (_, to, _) => to == F);
+
+            stage.Await(A, WaitMsMax).ShouldBe("+OK");
+            stage.Call(A, "GET a").ShouldBe("$4 last");
+        }
+    }
 }
