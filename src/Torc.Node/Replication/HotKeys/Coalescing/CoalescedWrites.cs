@@ -1,6 +1,7 @@
 // A batch of requests for a hot key that a KeyLane sends together.
 //
 //   plain writes      Only the last one is sent. The others count as applied just before it, and share its outcome.
+//                     If other nodes write the key too, a replica sends it as a read-modify-write.
 //   increments        Their sum is sent as one SumCommand. Each gets the number that it would have produced alone.
 //   a GET in between  It gets the value of the write before it, once that write has met the GET's consistency level.
 //   other commands    They commit as one write batch (CommandSeries), or else are sent individually, all at once.
@@ -20,8 +21,11 @@ namespace Torc.Node.Replication.HotKeys.Coalescing;
 
 internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
 {
+    /// <summary>A larger write is not copied into the shared request, which keeps its buffer.</summary>
+    private const int CopiedBytesMax = 64 << 10;
+
     private readonly CommandSpec _sumSpec = key.Shard.Commands.Find(SumCommand.Name)!;
-    private readonly Request _sum = new();
+    private readonly Request _shared = new(); // a sum of increments, or a copy of the last write
     private readonly List<Waiter> _members = [];
     private readonly ByteWriter _reply = new(0);
     private Request? _last; // change
@@ -74,6 +78,11 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
         if (_last is not { } last)
             return;
         (_last, _shownBytes) = (null, 0);
+        if (_isMerged && NeedsRequestId(last))
+        {
+            Send(_leader = AsReadModifyWrite(last), Router.None);
+            return;
+        }
         int coordinator = CoordinatorOf(last);
         if (_isMerged && _members.Count > 1)
         {
@@ -114,7 +123,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             AnswerUnknown(reply);
         else // nothing was applied, and the cause may be the leader's alone
             waiting.InsertRange(0, _members.Where(member => member.Request != _leader).Select(static member => member with { IsAlone = true }));
-        (_leader, _sum.Session) = (null, null);
+        (_leader, _shared.Session) = (null, null);
         _members.Clear();
         _reply.Clear();
     }
@@ -142,10 +151,28 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
             if (member.Request.Kind != CommandKind.Read)
                 sums = sums.With(SumCommand.IncrementOf(member.Request));
         }
-        key.Prepare(_sum, one, _sumSpec, CommandKind.ReadModifyWrite, lane);
-        SumCommand.Write(_sum, key.Name, sums);
-        _sum.RouteByKey(1, Shard.View.Map!);
-        return _sum;
+        key.Prepare(_shared, one, _sumSpec, CommandKind.ReadModifyWrite, lane);
+        SumCommand.Write(_shared, key.Name, sums);
+        _shared.RouteByKey(1, Shard.View.Map!);
+        return _shared;
+    }
+
+    /// <summary>
+    /// Concurrent writes from several replicas supersede each other, and each loser takes several round trips, so a
+    /// replica that has lost sends its writes to the coordinator of read-modify-writes. They need a request ID for
+    /// that, because a plain write cannot be sent again if its coordinator freezes.
+    /// </summary>
+    private bool NeedsRequestId(Request write) =>
+        _isContended && write is { Kind: CommandKind.Write, Arguments.ArgumentBytes: <= CopiedBytesMax }
+        && RequestRouting.SupportsAtomicUpdate(Shard.View.Map!, write) && NearCoordinatorOf(write) != Router.None;
+
+    private Request AsReadModifyWrite(Request write)
+    {
+        key.Prepare(_shared, write, write.Spec, CommandKind.ReadModifyWrite, lane);
+        for (int index = 0; index < write.Arguments.Count; index++)
+            _shared.Arguments.Add(write.Arguments[index]);
+        _shared.RouteByKey(write.KeyIndex, Shard.View.Map!);
+        return _shared;
     }
 
     private void Send(Request change, int coordinator)
@@ -155,13 +182,19 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     }
 
     /// <summary>
-    /// Writes that several replicas stamp at once outrank each other, and each loser takes several round trips. So they
-    /// go where changes go, if they have to travel anyway or have lost before. None: the usual way.
+    /// Plain writes that must be forwarded anyway go to one replica, so that they do not supersede each other. Returns
+    /// <see cref="Router.None"/> for normal routing.
     /// </summary>
-    private int CoordinatorOf(Request change)
+    private int CoordinatorOf(Request change) =>
+        change.Kind == CommandKind.Write && !Shard.View.Map!.IsReplica(change.Partition, Shard.View.Self)
+            ? NearCoordinatorOf(change)
+            : Router.None;
+
+    /// <summary>The key's coordinator of read-modify-writes, if it is in this data center.</summary>
+    private int NearCoordinatorOf(Request change)
     {
         ClusterMap map = Shard.View.Map!;
-        if (change.Kind != CommandKind.Write || Shard.View.Refusal is not null || (!_isContended && map.IsReplica(change.Partition, Shard.View.Self)))
+        if (Shard.View.Refusal is not null)
             return Router.None;
         int first = Router.Coordinator(Shard.View, CommandKind.ReadModifyWrite, change.Partition, Shard.IsInSync(change.Partition), change.IsLocal);
         return first == Router.None || Shard.IsRemote(map, (ushort)first) ? Router.None : first;
@@ -181,7 +214,7 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
 
     private void AnswerDone(ReadOnlySpan<byte> reply)
     {
-        bool isSum = _leader == _sum;
+        bool isSum = _leader!.Spec == _sumSpec;
         long number = isSum ? ReplyReader.IntegerOf(reply) : 0;
         ReadOnlySpan<byte> value = default;
         int changes = 0;

@@ -69,6 +69,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool IsRead => Request.Kind == CommandKind.Read;
 
     /// <summary>
+    /// A SET that runs here only to have a request ID. Like INCR it changes any value, so it may skip the read. A
+    /// superseded write may not, because <see cref="OutcomeCheck"/> relies on its read.
+    /// </summary>
+    private bool IsUnconditionalSet => Request is { Kind: CommandKind.ReadModifyWrite, Spec.SetForm: not null }
+        && (Request.Spec.KindFor?.Invoke(Request.Arguments) ?? Request.Spec.Kind) == CommandKind.Write;
+
+    /// <summary>
     /// The request ID to send with the promise request, or none if no other attempt can have been committed.
     /// </summary>
     protected virtual RequestId PromiseRequestId => _isNew ? RequestId.None : Request.RequestId;
@@ -451,6 +458,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Count(Shard, context);
         _isCounted = true;
         isRelative = context.IsRelative || (context.Changed && Request.IsLinearizable); // no plain write can intervene
+        isRelative |= context.Changed && IsUnconditionalSet;
         _edit = context.Edit;
         Events = default;
         if (context.Changed && Shard.WantedEvents != KeyEventKinds.None)

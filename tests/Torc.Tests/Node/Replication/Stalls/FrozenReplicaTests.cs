@@ -1,4 +1,6 @@
+using Torc.Node;
 using Torc.Tests.Node.Replication.Commits;
+using Torc.Tests.Node.Replication.HotKeys;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
 
 namespace Torc.Tests.Node.Replication.Stalls;
@@ -49,5 +51,30 @@ public sealed class FrozenReplicaTests
             stage.Await(A, WaitMsMax).ShouldBe("+OK");
             stage.Call(A, "GET a").ShouldBe("$4 last");
         }
+    }
+
+    [Fact]
+    public void The_SETs_of_a_contended_hot_key_get_past_a_frozen_coordinator_and_are_applied_once()
+    {
+        var cluster = new LoopCluster(3, options: new NodeOptions { HotKeys = HotCluster.Eager });
+        LoopNode first = cluster.FirstReplica(), node = cluster.NodeOf(isReplica: true);
+        cluster.Heat(node, "SET k 0");
+        first.ClockErrorMs = 5;
+        cluster.Cut(first.Index, node.Index);
+        first.CallTogether("SET k newer").ShouldBe("+OK");
+        cluster.Lose(first.Index, node.Index);
+        cluster.Heal(first.Index, node.Index);
+        node.CallTogether("SET k superseded").ShouldBe("+OK");
+        cluster.Events.ShouldContain(happened => happened.Kind == NodeEventKind.Restamped);
+        cluster.Paused = first.Index;
+
+        string replies = node.CallTogether("SET k 1", "GET k", "SET k 2");
+        cluster.Elapse(WaitMsMax);
+        (replies + node.TakeOutput()).ShouldBe("+OK $1 1 +OK");
+        node.CallTogether("SET k last").ShouldBe("+OK");
+
+        cluster.Paused = -1;
+        cluster.Elapse(1_000);
+        first.CallPatiently("GET", "k").ShouldBe("$4 last");
     }
 }
