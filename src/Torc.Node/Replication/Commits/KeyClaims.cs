@@ -4,11 +4,13 @@
 // Work that had to wait, or was aborted, claims its keys on all their replicas, with its age as its priority. Younger
 // work waits for older claims, so the oldest always proceeds. Claims only affect the order of attempts, never safety,
 // so they are not logged, may be lost, and expire quickly unless their node renews them.
+// The claims of a peer that is stalled, or has only just woken, are dropped, because it could not use its turn.
 //
 //   message  | shard u16 | gate key u64 | claimant u8 | priority 16 |     a priority of none withdraws the claim
 
 using System.Runtime.InteropServices;
 using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
@@ -145,7 +147,7 @@ internal sealed class KeyClaims(Shard shard)
             Delete(gateKey, claim);
             claim = null;
         }
-        if (priority.IsNone)
+        if (priority.IsNone || !IsResponsive(node))
             return true;
         if (priority.WallMs < shard.Now.WallMs + shard.Options.ClockSkewMsMax)
             shard.Clock.Observe(priority);
@@ -165,11 +167,16 @@ internal sealed class KeyClaims(Shard shard)
             for (int index = claims.Count - 1; index >= 0; index--)
             {
                 Claim claim = claims[index];
-                if (claim.Owner != Self && (claim.SentMicros < expiredMicros || !shard.View.IsUp(claim.Owner.Node)))
+                ushort node = claim.Owner.Node;
+                bool isStale = claim.SentMicros < expiredMicros || !shard.View.IsUp(node) || !IsResponsive(node);
+                if (claim.Owner != Self && isStale)
                     Delete(gateKey, claim);
             }
         }
     }
+
+    private bool IsResponsive(ushort node) =>
+        shard.View.PeerOf(node) is not { Responsiveness: not Responsiveness.Responsive };
 
     private Span<Claim> Of(ulong gateKey) =>
         !IsEmpty && _byKey.TryGetValue(gateKey, out List<Claim>? claims) ? CollectionsMarshal.AsSpan(claims) : default;

@@ -1,5 +1,9 @@
+using Torc.Base;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
 using Torc.Tests.Node.Replication.Commits;
 using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
+using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Node.Replication.Stalls;
 
@@ -93,5 +97,28 @@ public sealed class FrozenTransactionTests
         stage.Delay(static (_, _, kind) => kind == Kind.Prepare);
         stage.Cluster.Elapse(stage.Cluster.Options.TickIntervalMs);
         stage.Delay(static (_, _, kind) => kind == Kind.Vote);
+    }
+
+    [Fact]
+    public void The_claims_of_a_node_that_has_woken_count_only_once_it_is_responsive()
+    {
+        var stage = new Stage([0, 1, 2]);
+        var key = new ClaimedKey((ushort)stage[F].PartitionOf("a"), Request.GateKeyOf(0, StableHash.Hash64("a"u8)));
+        Version priority = stage.ShardOf(F).Clock.Stamp(stage.Cluster.Now, Version.None);
+        stage.Freeze(F);
+        stage.Cluster.Elapse(800);
+        stage.Cluster.Paused = -1;
+        stage.Cluster.Elapse(40);
+
+        SetAfterClaim().ShouldBe("+OK");
+        stage.Cluster.Elapse(WaitMsMax);
+        SetAfterClaim().ShouldBeEmpty();
+
+        string SetAfterClaim()
+        {
+            stage[F].ShardTurn(0, shard => shard.Commits.Claims.Add(key, Claimants.Group, priority));
+            stage.Cluster.Run();
+            return stage.Call(A, "SET a 1");
+        }
     }
 }
