@@ -35,7 +35,7 @@ internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulo
 internal sealed class ForwardOperation(Shard shard, Request request) : Operation(shard)
 {
     private readonly List<ushort> _excluded = [];
-    private readonly long _startedMicros = shard.Now.MonotonicMicros;
+    private long _startedMicros = shard.Now.MonotonicMicros;
     private ushort _node;
     private int _forwards;
     private byte[]? _refusal; // the last one
@@ -55,6 +55,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
 
     public ushort Coordinator => _node;
 
+    /// <summary>Includes the time of an earlier attempt with the same request ID, up to the hedging delay.</summary>
     public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
 
     public bool CanHedge =>
@@ -67,6 +68,11 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public void AssignRequestId()
     {
         _hasRequestId = true;
+        if (request.RequestId is { IsNone: false, HasTime: true } earlier)
+        {
+            long ageMs = Shard.Now.WallMs - (long)(earlier.Number >> Version.CounterBits);
+            _startedMicros -= Math.Clamp(ageMs, 0, Stalls.HedgedWrites.DelayMs) * Instant.MicrosPerMs;
+        }
         Shard.InDoubt.AssignId(request);
         request.Attempt.WasForwarded = true;
     }

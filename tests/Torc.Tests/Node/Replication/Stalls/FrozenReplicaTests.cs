@@ -77,4 +77,25 @@ public sealed class FrozenReplicaTests
         cluster.Elapse(1_000);
         first.CallPatiently("GET", "k").ShouldBe("$4 last");
     }
+
+    /// <summary>B refuses A's stale proposal, and A falls back just before it detects the stall.</summary>
+    [Fact]
+    public void The_time_spent_on_a_proposal_counts_toward_the_hedge()
+    {
+        foreach (int[] cast in Stage.Casts(3))
+        {
+            var stage = new Stage(cast);
+            stage.Delay(static (_, to, _) => to == A);
+            stage.Call(B, "SET a 7").ShouldBe("+OK");
+            stage.LoseDelayed();
+            stage.Delay(static (_, to, kind) => to == F && kind == Kind.Proposal);
+            stage.Cluster.WallMs++;
+            stage.Call(A, "INCR a").ShouldBeEmpty();
+            stage.Await(A, 60).ShouldBeEmpty();
+            stage.Freeze(F);
+            stage[A].CallTogether("SET b 1").ShouldBeEmpty();
+
+            stage.Await(A, 260).ShouldBe(":8 +OK");
+        }
+    }
 }
