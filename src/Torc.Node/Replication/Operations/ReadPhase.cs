@@ -51,6 +51,9 @@ internal interface IReadPhaseOwner
 /// </remarks>
 internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 {
+    /// <summary>A read that waits for a silent replica speculates this many times sooner.</summary>
+    private const int EarlySpeculationFactor = 10;
+
     private readonly QuorumRead _quorum = new();
     private readonly ByteWriter _local = new();
     private readonly ByteWriter _merged = new();
@@ -275,11 +278,38 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             return;
         }
         long waited = Shard.Now.MonotonicMicros - _startedMicros;
-        if (!_isActive || !MayAskAnother || waited < Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs)
+        long patienceMicros = Shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
+        if (!_isActive || !MayAskAnother || waited < patienceMicros / EarlySpeculationFactor)
+            return;
+        if (waited < patienceMicros && !HasPrompterReplica())
             return;
         _startedMicros = Shard.Now.MonotonicMicros;
         if (AskAnother())
             Shard.Emit(new NodeEvent(NodeEventKind.SpeculativeRead, operation.Request.Partition));
+    }
+
+    /// <summary>
+    /// Whether a plain read has asked a replica that is late, and an equally near one is not. A busy peer that keeps
+    /// answering is never late, and after a pause of this node all peers are, so load alone rarely adds reads.
+    /// </summary>
+    private bool HasPrompterReplica()
+    {
+        if (!_promise.IsNone || _quorum.Decision != ReadDecision.Waiting || _asked.Count > _rule.Required)
+            return false;
+        int lateDistance = -1, promptDistance = int.MaxValue;
+        foreach (int replica in _rule.Members.Without(operation.LocalIndex))
+        {
+            if (!operation.CanAsk(replica))
+                continue;
+            ushort node = operation.Replicas[replica];
+            int distance = Shard.View.PeerOf(node)!.Distance;
+            bool isLate = Shard.Stalls.IsLate(node, Shard.Now);
+            if (isLate && _asked.Contains(replica))
+                lateDistance = Math.Max(lateDistance, distance);
+            else if (!isLate && !_asked.Contains(replica) && Shard.View.ReluctanceOf(node) == 0)
+                promptDistance = Math.Min(promptDistance, distance);
+        }
+        return promptDistance < int.MaxValue && promptDistance <= lateDistance;
     }
 
     /// <summary>Whether a replica has stalled after it sent its digest, and the others could do without it.</summary>

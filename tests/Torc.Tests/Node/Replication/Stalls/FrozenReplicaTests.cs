@@ -98,4 +98,27 @@ public sealed class FrozenReplicaTests
             stage.Await(A, 260).ShouldBe(":8 +OK");
         }
     }
+
+    [Fact]
+    public void A_read_that_asked_the_frozen_node_asks_another_replica_on_the_next_tick()
+    {
+        var stage = new Stage([0, 1, 2]);
+        stage.Freeze(F);
+        for (int reads = 0; stage.Call(A, "GET a").Length > 0; reads++)
+            reads.ShouldBeLessThan(100, "no read asked the frozen node");
+
+        stage.Await(A, stage.Cluster.Options.TickIntervalMs).ShouldBe("$1 0");
+    }
+
+    [Fact]
+    public void Reads_are_not_repeated_early_while_all_replicas_are_slow()
+    {
+        var stage = new Stage([0, 1, 2]);
+        stage.Delay(static (_, _, kind) => kind == Kind.ReadReply);
+        for (int reads = 0; reads < 20; reads++)
+            stage[A].CallTogether($"GET key{reads}").ShouldBeEmpty();
+
+        stage.Await(A, stage.Cluster.Options.TickIntervalMs).ShouldBeEmpty();
+        stage.Cluster.Events.ShouldNotContain(happened => happened.Kind == NodeEventKind.SpeculativeRead);
+    }
 }
