@@ -39,10 +39,15 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     private const int RecordsPerScan = 256;
     private const int CacheOneIn = 16;
 
+    /// <summary>Peers dial a missing node at least once a second, and the handshake takes some more time.</summary>
+    private const int ConnectingMsMax = 1_500;
+
     private readonly SortedDictionary<ushort, long> _waitingBytes = [];
     private readonly Dictionary<ushort, long> _downSinceMicros = [];
     private readonly HashSet<ushort> _overBudget = [];
     private readonly ByteWriter _name = new();
+    private HashSet<ushort>? _unreached; // the peers that have been down since the first view
+    private long _connectingUntilMicros;
 
     /// <summary>The stored bytes for each target that has hints.</summary>
     public IReadOnlyDictionary<ushort, long> WaitingBytes => _waitingBytes;
@@ -75,6 +80,15 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
 
     public void OnView(ClusterView view)
     {
+        if (_unreached is null)
+        {
+            _unreached = [.. view.Peers.Select(static peer => peer.Node.Id)];
+            // A write that waits for this time must not time out.
+            int connectingMs = Math.Min(ConnectingMsMax, shard.Options.OperationTimeoutMs / 4 * 3);
+            _connectingUntilMicros = shard.Deadline(connectingMs);
+        }
+        if (_unreached.Count > 0)
+            _unreached.RemoveWhere(view.IsUp);
         foreach (PeerState peer in view.Peers)
         {
             if (view.IsUp(peer.Node.Id))
@@ -83,6 +97,15 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
                 _downSinceMicros.TryAdd(peer.Node.Id, shard.Now.MonotonicMicros);
         }
     }
+
+    /// <summary>
+    /// Whether this node has just started and has not reached the peer yet. The peer is probably running and serving
+    /// reads, so a hint for it must not count toward a write's level.
+    /// </summary>
+    public bool IsConnectingTo(ushort node) => IsConnecting && _unreached!.Contains(node);
+
+    /// <summary>This node has started so recently that running peers may have no link to it yet.</summary>
+    public bool IsConnecting => shard.Now.MonotonicMicros < _connectingUntilMicros;
 
     /// <summary>Whether a node has been down since before the given monotonic time.</summary>
     public bool IsDownSince(ushort node, long micros) => _downSinceMicros.TryGetValue(node, out long since) && since < micros;

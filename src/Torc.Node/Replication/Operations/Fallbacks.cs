@@ -64,7 +64,7 @@ internal sealed class Fallbacks(Shard shard)
             if (fallback == None)
                 continue;
             used[replica] = (ushort)fallback;
-            if (Counts(map, (ushort)fallback, replicas[replica]))
+            if (Counts(map, (ushort)fallback, replicas[replica]) && !shard.Hints.IsConnectingTo(replicas[replica]))
                 hintable = hintable.With(replica);
         }
         return hintable;

@@ -81,9 +81,28 @@ internal sealed class WriteOperation(Shard shard) : MutationOperation(shard)
 
     protected override void OnResume(ColdRead? finished) => Run(finished);
 
+    /// <summary>
+    /// Delays or refuses a write that needs replicas to which this node is still connecting after its start, and for
+    /// which hints will count only later. The sender of a refused write tries another replica.
+    /// </summary>
+    private bool TryWaitForLinks()
+    {
+        bool isConnecting = false;
+        foreach (ushort node in Replicas)
+            isConnecting |= Shard.Hints.IsConnectingTo(node);
+        if (!isConnecting || WasSent || !HintsCount || Map.Nodes.Count <= Map.ReplicasPerPartition
+            || RuleOf(Request.WriteLevel).IsMetBy(InSyncReplicas))
+            return false;
+        if (Request is { Session: null, Owner: null })
+            Refuse("UNAVAILABLE the coordinator is still starting; try again");
+        else
+            Park(null);
+        return true;
+    }
+
     private void Run(ColdRead? finished)
     {
-        if (!MayStamp())
+        if ((Shard.Hints.IsConnecting && TryWaitForLinks()) || !MayStamp())
             return;
         if (SiblingRules.IsPut(Request))
             VersionLowerBound = Version.Max(VersionLowerBound, SiblingRules.NewestSeenBy(Request, Shard.Now.WallMs));

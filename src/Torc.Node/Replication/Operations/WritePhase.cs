@@ -255,7 +255,8 @@ internal sealed class WritePhase(KeyOperation operation, IWritePhaseOwner owner)
         _fallbacks[replica] = fallback == Fallbacks.None ? Fallbacks.NoNode : (ushort)fallback;
         if (fallback == Fallbacks.None)
             return false;
-        bool counts = operation.HintsCount && Fallbacks.Counts(operation.Map, (ushort)fallback, target);
+        bool counts = operation.HintsCount && Fallbacks.Counts(operation.Map, (ushort)fallback, target)
+            && !Shard.Hints.IsConnectingTo(target);
         HintMessage.Write(
             Shard.Outbox.Immediate((ushort)fallback), partition, counts ? operation.Id : HintMessage.NoOperation, target,
             operation.Request.Keyspace, operation.Request.Key, _version, _delta.Written);
