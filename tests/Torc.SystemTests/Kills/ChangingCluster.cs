@@ -165,7 +165,11 @@ internal sealed class ChangingCluster : IDisposable
 
     private TorcNode Add(int port, string how)
     {
-        var node = new TorcNode(_all.Count, port, _root.Sub(string.Create(CultureInfo.InvariantCulture, $"node-{_all.Count}")), [how, "--segment-bytes=4mb", string.Create(CultureInfo.InvariantCulture, $"--partitions={Partitions}")]);
+        string directory = _root.Sub(string.Create(CultureInfo.InvariantCulture, $"node-{_all.Count}"));
+        string partitions = string.Create(CultureInfo.InvariantCulture, $"--partitions={Partitions}");
+        // The load checks that reads are fresh, which only strict quorums guarantee.
+        var node = new TorcNode(
+            _all.Count, port, directory, [how, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions]);
         _all.Add(node);
         return node;
     }
