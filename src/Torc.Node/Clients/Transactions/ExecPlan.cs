@@ -9,10 +9,14 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>
 /// Runs the commands that MULTI has queued as one <see cref="Transaction"/>. Database-wide commands at the end of the
 /// queue run after the commit, so that no locks are held for them. A database-wide change such as FLUSHDB cannot be
-/// part of a transaction, so it splits the queue and runs between two transactions.
+/// part of a transaction, so it splits the queue and runs between two transactions. If one of these
+/// parts fails, the rest of the queue does not run.
 /// </summary>
 internal sealed class ExecPlan : CommandPlan, ITransactionBody
 {
+    private const string NotRunError =
+        "ERR this command did not run, because an earlier part of the transaction failed; check the earlier replies";
+
     private enum Phase
     {
         /// <summary>Between two transactions or commands.</summary>
@@ -143,6 +147,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             if (!TryWritePreparedReply(i))
                 _context.Reply.Error(error);
         }
+        SkipFrom(_end, NotRunError);
         EndTransaction();
     }
 
@@ -295,6 +300,15 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         Advance();
     }
 
+    /// <summary>Answers the rest of the queue with an error.</summary>
+    private void SkipFrom(int first, string error)
+    {
+        for (int i = first; i < _queued.Commands.Count; i++)
+            _context.Reply.Error(error);
+        _next = _end = _queued.Commands.Count;
+        Unwatch();
+    }
+
     private void Unwatch()
     {
         _watched.ForEach(static key => key.Release());
@@ -319,6 +333,10 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         _context.Reply.Write(answer.Bytes);
         _phase = Phase.Idle;
+        if (!MultiQueue.IsDatabaseWideChange(request))
+            return;
+        if (ReplyReader.IsError(answer.Bytes) && ErrorKinds.IsStoreFailure(ReplyReader.ErrorText(answer.Bytes)))
+            SkipFrom(_next, NotRunError);
     }
 
     /// <summary>

@@ -79,14 +79,19 @@ internal sealed class MultiQueue(Session session)
         return end;
     }
 
+    /// <summary>Whether a command may change a whole database or the server, which cannot be undone.</summary>
+    public static bool IsDatabaseWideChange(Request request) =>
+        TransactionExecutor.IsDatabaseWide(request)
+        && (request.Spec.IsWrite || request.Spec.Has(CommandFlags.Admin)
+            || request.Spec.Has(CommandTraits.SplitsTransaction));
+
     /// <summary>
     /// An index query splits the queue too, because only a commit puts earlier writes into the index.
     /// </summary>
     private static bool SplitsTransaction(Request request) =>
-        TransactionExecutor.IsDatabaseWide(request)
-        && (request.Spec.IsWrite || request.Spec.Has(CommandFlags.Admin)
-            || (request.Spec.Has(CommandFlags.ReadOnly) && request.Spec.Has(CommandFlags.NoScript))
-            || request.Spec.Has(CommandTraits.SplitsTransaction));
+        IsDatabaseWideChange(request)
+        || (TransactionExecutor.IsDatabaseWide(request)
+            && request.Spec.Has(CommandFlags.ReadOnly) && request.Spec.Has(CommandFlags.NoScript));
 
     public void End()
     {

@@ -89,6 +89,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public bool Publishes => _messages.Count > 0 || _events is { Length: > 0 };
 
+    /// <summary>The transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
+    private bool FollowsFlush => body is RowsAfterFlush;
+
     private KeyPositions.Places KeysOfCall =>
         _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
 
@@ -135,7 +138,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
         else if (OptimisticOutcome == BatchOutcome.Unknown)
         {
-            body.OnFailed(this, Encoding.ASCII.GetBytes(BatchResult.Unknown.Error!));
+            ReportFailure(Encoding.ASCII.GetBytes(BatchResult.Unknown.Error!));
         }
         else if (OptimisticOutcome is not null || (_optimistic = OptimisticRun.TryBegin(this, UsesKeysOfCall)) is null)
         {
@@ -464,6 +467,21 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private void Fail(ReadOnlySpan<byte> error)
     {
         ReleaseLocks();
+        ReportFailure(error);
+    }
+
+    /// <summary>Every error but TIMEOUT promises that nothing has changed, which is false after a flush.</summary>
+    private void ReportFailure(ReadOnlySpan<byte> error)
+    {
+        if (_hasFlushed || FollowsFlush)
+        {
+            string cause = ErrorKinds.IsStoreFailure(error)
+                ? ErrorKinds.CodeOf(error)
+                : Encoding.ASCII.GetString(error);
+            error = Encoding.ASCII.GetBytes(
+                $"TIMEOUT a script has flushed keys, but the rest of its transaction failed ({cause}); "
+                + "read the keys before you retry");
+        }
         body.OnFailed(this, error);
     }
 
@@ -510,7 +528,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         ReleaseLocks();
         if (++_attempts >= AttemptsMax)
-            body.OnFailed(this,
+            ReportFailure(
                 "BUSY the transaction kept losing its locks because coordinators were too slow; try again later"u8);
         else if (_attempts > ImmediateRetriesMax)
             BackOff();
@@ -544,9 +562,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         ReleaseLocks();
         bool isLate = context.Session.Now.MonotonicMicros - _startedMicros > WaitMsMax * Instant.MicrosPerMs;
         if (ErrorKinds.Of(error) != ErrorKind.KeyLocked)
-            body.OnFailed(this, error);
+            ReportFailure(error);
         else if (isLate)
-            body.OnFailed(this, Encoding.ASCII.GetBytes(ErrorKinds.KeyLockedForClients));
+            ReportFailure(Encoding.ASCII.GetBytes(ErrorKinds.KeyLockedForClients));
         else
             LockNext();
     }
@@ -558,18 +576,17 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         switch (commit.Result)
         {
             case null:
-                body.OnFailed(this, ReplyReader.ErrorText(reply));
+                ReportFailure(ReplyReader.ErrorText(reply));
                 break;
             case { Outcome: BatchOutcome.Committed }:
                 _rows.AddExpiredEvents(this);
                 End();
                 break;
             case { Error: { } error }:
-                body.OnFailed(this, Encoding.ASCII.GetBytes(error));
+                ReportFailure(Encoding.ASCII.GetBytes(error));
                 break;
             case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax:
-                body.OnFailed(
-                    this,
+                ReportFailure(
                     "UNAVAILABLE too few replicas accepted the transaction, so it changed nothing; wait for nodes to "u8
                     + "come back (torc status lists them)"u8);
                 break;
@@ -605,7 +622,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         else if (changes.MayRunAgain && ++_attempts < AttemptsMax)
             LockNext();
         else
-            body.OnFailed(this, changes.Error);
+            ReportFailure(changes.Error);
     }
 
     /// <summary>Lets held keys go. Nobody waits for the answers.</summary>

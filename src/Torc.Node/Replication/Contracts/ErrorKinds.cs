@@ -34,6 +34,14 @@ internal static class ErrorKinds
         : StartsWith(error, ValueTooLarge) ? ErrorKind.ValueTooLarge
         : ErrorKind.Other;
 
+    /// <summary>The first word of an error's text.</summary>
+    public static string CodeOf(ReadOnlySpan<byte> error) =>
+        Encoding.ASCII.GetString(error.IndexOf((byte)' ') is >= 0 and var end ? error[..end] : error);
+
+    /// <summary>Whether a command failed because of the state of the cluster, although it was valid.</summary>
+    public static bool IsStoreFailure(ReadOnlySpan<byte> error) =>
+        CodeOf(error) is "TIMEOUT" or "UNAVAILABLE" or "LOADING" or "BUSY" or "OOM" or "DISKFULL" or "DAMAGED";
+
     private static bool StartsWith(ReadOnlySpan<byte> error, string prefix) =>
         error.Length >= prefix.Length && Ascii.Equals(error[..prefix.Length], prefix);
 }
