@@ -10,12 +10,16 @@ namespace Torc.Node.Clients.Transactions;
 /// Runs the commands that MULTI has queued as one <see cref="Transaction"/>. Database-wide commands at the end of the
 /// queue run after the commit, so that no locks are held for them. A database-wide change such as FLUSHDB cannot be
 /// part of a transaction, so it splits the queue and runs between two transactions. If one of these
-/// parts fails, the rest of the queue does not run.
+/// parts fails, the rest of the queue does not run. Each part checks the watched keys until one part has written.
 /// </summary>
 internal sealed class ExecPlan : CommandPlan, ITransactionBody
 {
     private const string NotRunError =
         "ERR this command did not run, because an earlier part of the transaction failed; check the earlier replies";
+
+    private const string WatchError =
+        "ERR this command did not run, because a watched key changed after an earlier part of the transaction had "
+        + "taken effect; start again with WATCH";
 
     private enum Phase
     {
@@ -44,6 +48,9 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private int _start; // of the current transaction's replies
     private int _seed; // for scripts, the same in all runs
     private byte _keyspace; // selected by the commands that are prepared so far
+    private byte _firstKeyspace; // restored if EXEC aborts
+    private int _watchCheckedAt = -1; // the position in the queue at which the watched keys were last unchanged
+    private bool _hasSideEffects; // a message or an administrative command, after which EXEC cannot abort
     private bool _isAborted;
 
     private ExternalCommands External => _external ??= new ExternalCommands(_context);
@@ -59,6 +66,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         }
         _queued = transaction;
         _seed = context.NewSeed();
+        _firstKeyspace = session.Keyspace;
         session.MultiQueue = null;
         bool hasWatchFailed = session.Watched.HasFailed;
         (_watched, session.Watched.Keys) = (session.Watched.Keys, _watched);
@@ -124,11 +132,13 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     {
         if (_isAborted)
         {
-            _context.Reply.Clear();
-            _context.Reply.NullArray(_context.Call.Protocol);
-            Finish();
+            Abort();
             return;
         }
+        _watchCheckedAt = _end;
+        _hasSideEffects |= unit.Messages.Count > 0;
+        if (_watched.Count > 0 && (_end == _queued.Commands.Count || MayHaveWritten()))
+            Unwatch();
         foreach ((Request message, int at) in unit.Messages)
             (_published ??= []).Add(_context.SendToBroker(message), at);
         EndTransaction();
@@ -142,6 +152,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             return;
         }
         _context.Reply.Truncate(_start);
+        _end = Math.Max(_end, _next + 1); // a failed check of the watched keys is reported by the next command
         for (int i = _next; i < _end; i++)
         {
             if (!TryWritePreparedReply(i))
@@ -151,11 +162,50 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         EndTransaction();
     }
 
+    /// <summary>Ends EXEC because a watched key has changed.</summary>
+    private void Abort()
+    {
+        if (_hasSideEffects)
+        {
+            _context.Reply.Truncate(_start);
+            SkipFrom(_next, WatchError);
+            PutAnswers();
+        }
+        else
+        {
+            _context.Session.Keyspace = _firstKeyspace;
+            _context.Reply.Clear();
+            _context.Reply.NullArray(_context.Call.Protocol);
+        }
+        Finish();
+    }
+
+    /// <summary>Whether the current transaction has a write command or a script that is not read-only.</summary>
+    private bool MayHaveWritten()
+    {
+        for (int i = _next; i < _end; i++)
+        {
+            Request request = _queued.Commands[i];
+            if (request.Spec.IsWrite || request.Spec.Script?.MayWrite(_context.Session, request) == true)
+                return true;
+        }
+        return false;
+    }
+
+    /// <summary>
+    /// Whether an empty transaction has to check the watched keys, because the queue begins with a command that runs
+    /// alone, or because such a command is about to change something.
+    /// </summary>
+    private bool MustCheckWatch() =>
+        _watched.Count > 0 && _watchCheckedAt < _next
+        && (_watchCheckedAt < 0
+            || (_next < _queued.Commands.Count && MultiQueue.IsDatabaseWideChange(_queued.Commands[_next])));
+
     private void Advance()
     {
         while (!_context.Finished && _phase == Phase.Idle && _published is null or { Count: 0 })
         {
-            if (_next == _queued.Commands.Count && _watched.Count == 0)
+            if (_next == _queued.Commands.Count && !MustCheckWatch())
             {
                 PutAnswers();
                 Finish();
@@ -166,7 +216,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _external?.Clear();
             _context.RefreshMapping(); // SWAPDB may stand between two units, or between WATCH and EXEC
             _end = _queued.EndOfTransaction(_next);
-            if (_end > _next || _watched.Count > 0)
+            if (_end > _next || MustCheckWatch())
             {
                 BeginTransaction();
                 return;
@@ -292,7 +342,6 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     private void EndTransaction()
     {
-        Unwatch();
         _context.Session.Keyspace = _keyspace;
         _next = _end;
         _current = null;
@@ -335,8 +384,12 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         _phase = Phase.Idle;
         if (!MultiQueue.IsDatabaseWideChange(request))
             return;
-        if (ReplyReader.IsError(answer.Bytes) && ErrorKinds.IsStoreFailure(ReplyReader.ErrorText(answer.Bytes)))
+        bool isError = ReplyReader.IsError(answer.Bytes);
+        _hasSideEffects |= !isError;
+        if (isError && ErrorKinds.IsStoreFailure(ReplyReader.ErrorText(answer.Bytes)))
             SkipFrom(_next, NotRunError);
+        else if (!isError && request.Spec.IsWrite)
+            Unwatch();
     }
 
     /// <summary>
