@@ -23,26 +23,14 @@ internal sealed class QueuedScript(TransactionExecutor commands, Request call, S
     };
 
     private int _slices;
-    private long _recordedBytes;
 
     public Request Command => _run.Request;
 
     /// <summary>Returns true if the script has ended.</summary>
     public bool Start(ByteWriter reply) => RunSlices(_run.Start(commands, reply), reply);
 
-    public bool Resume(ExternalReply answer, ByteWriter reply)
-    {
-        _recordedBytes += answer.Bytes.Length;
-        for (int i = 0; i < Command.Arguments.Count; i++)
-            _recordedBytes += Command.Arguments[i].Length;
-        if (_recordedBytes > _run.Limits.MemoryBytesMax)
-        {
-            _run.Stop(_run.Limits.MemoryError, reply);
-            return true;
-        }
-        _run.Charge(answer.Requests, answer.Bytes.Length);
-        return RunSlices(_run.Resume(commands, answer.Bytes, reply), reply);
-    }
+    public bool Resume(ExternalReply answer, ByteWriter reply) =>
+        RunSlices(_run.Resume(commands, answer, reply), reply);
 
     public void Dispose() => _run.Dispose();
 

@@ -13,18 +13,15 @@ namespace Torc.Commands.Scripts;
 /// </summary>
 internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 {
-    private readonly List<byte[]> _answers = []; // to commands that others answer, in order: a script that runs again gets the same
     private PlanContext _context = null!;
     private ScriptCall? _script;
     private Transaction? _unit;
     private ScriptRun? _run;
     private TransactionExecutor _commands = null!;
-    private DatabaseWideCommand? _beside;
+    private ExternalCommands? _external;
     private LockRenewal? _renewal;
-    private int _issuedBeforeBeside;
-    private long _answerBytes;
     private long _cpuNanos; // of the current run
-    private int _answered, _turnPart = -1, _lookPart = -1, _brokerPart = -1;
+    private int _turnPart = -1, _lookPart = -1;
     private long _startedMicros;
     private int? _seed; // the same for all runs
     private bool _isCounted;
@@ -73,23 +70,19 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             _turnPart = -1;
             OnTurn();
         }
-        else if (part == _brokerPart)
-        {
-            _brokerPart = -1;
-            _unit!.Continue(Answer(reply.ToArray()));
-        }
         else if (_renewal is { IsUnderWay: true })
         {
             _renewal.OnReply(part, reply);
             if (!_renewal.IsUnderWay)
                 OnRenewed(_renewal);
         }
-        else if (_beside is not null)
+        else if (_external is { IsWaiting: true })
         {
-            _beside.OnReply(part, reply);
-            EndBesideIfDone();
+            _external.OnReply(part, reply);
+            if (!_external.IsWaiting)
+                _unit!.Continue(Handle(ScriptWait.Command));
         }
-        else
+        else if (_external is null || part >= _external.EndPart)
         {
             _unit?.OnReply(part, reply);
         }
@@ -98,6 +91,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     public override void OnClosed(PlanContext context)
     {
         _unit?.Close();
+        _external?.Close();
         if (!context.IsShared)
             EndRun();
     }
@@ -105,7 +99,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     TransactionOutcome ITransactionBody.Run(Transaction unit)
     {
         EndRun();
-        _answered = 0;
+        _external?.Rewind();
         _startedMicros = _context.Session.Now.MonotonicMicros;
         _cpuNanos = 0;
         _context.Reply.Clear();
@@ -162,13 +156,14 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     private TransactionOutcome Handle(ScriptWait wait)
     {
-        while (wait == ScriptWait.Command && _answered < _answers.Count)
-            wait = Resume(_answers[_answered++]);
+        while (wait == ScriptWait.Command && !_unit!.IsInTurn
+            && (_external ??= new ExternalCommands(_context)).TryRun(_run!.Request, _unit, out ExternalReply answer))
+            wait = _run.Resume(_commands, answer, _context.Reply);
         switch (wait)
         {
             case ScriptWait.None:
                 return _commands.NeedsSession ? TransactionOutcome.Waits : TransactionOutcome.Done;
-            case ScriptWait.Turn or ScriptWait.Command or ScriptWait.Limit when _unit!.IsInTurn:
+            case ScriptWait.Turn or ScriptWait.Limit when _unit!.IsInTurn:
                 return TransactionOutcome.Waits;
             case ScriptWait.Limit:
                 _unit!.Discard();
@@ -177,13 +172,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
                 CountRunning(true);
                 _turnPart = _context.Issue(LockCommands.NewRequest(_context, LockCommands.Release, _context.Call.Keyspace, default, hold: 0));
                 return TransactionOutcome.Waits;
-            case ScriptWait.Command when _run!.Request.Kind == CommandKind.Broker:
-                _brokerPart = _context.SendToBroker(CopyOf(_run.Request));
-                return TransactionOutcome.Waits;
             default:
-                _issuedBeforeBeside = _context.Issued;
-                _beside = new DatabaseWideCommand(_context, _run!.Request, _unit);
-                return _beside.IsDone ? EndBeside() : TransactionOutcome.Waits;
+                return TransactionOutcome.Waits;
         }
     }
 
@@ -222,44 +212,6 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _run!.Stop(error, _context.Reply);
         _unit!.Discard();
     }
-
-    private void EndBesideIfDone()
-    {
-        if (_beside!.IsDone)
-            _unit!.Continue(EndBeside());
-    }
-
-    private TransactionOutcome EndBeside()
-    {
-        byte[] answer = _beside!.Reply.ToArray();
-        _beside.Dispose();
-        _beside = null;
-        _run!.Charge(_context.Issued - _issuedBeforeBeside, answer.Length);
-        return Answer(answer);
-    }
-
-    private Request CopyOf(Request request)
-    {
-        Request copy = _context.Session.RentRequest();
-        copy.Arguments.CopyFrom(request.Arguments);
-        (copy.Spec, copy.Kind, copy.Protocol) = (request.Spec, request.Kind, request.Protocol);
-        return copy;
-    }
-
-    private TransactionOutcome Answer(byte[] answer)
-    {
-        _answerBytes += answer.Length;
-        if (_answerBytes > _run!.Limits.MemoryBytesMax)
-        {
-            Abort(_run.Limits.MemoryError);
-            return TransactionOutcome.Waits;
-        }
-        _answers.Add(answer);
-        _answered++;
-        return Handle(Resume(answer));
-    }
-
-    private ScriptWait Resume(byte[] answer) => _run!.Resume(_commands, answer, _context.Reply);
 
     private void CountRunning(bool isRunning)
     {

@@ -47,7 +47,7 @@ internal sealed class ScriptRun : IDisposable
     private readonly byte _keyspace; // of the connection, which a script does not change
     private readonly int _seed;
     private ScriptStep _step;
-    private long _bytesAtTurn, _stepsAtTurn;
+    private long _bytesAtTurn, _stepsAtTurn, _recordedBytes;
     private int _calls;
 
     public ScriptRun(Session session, Request call, ScriptCall script, int seed)
@@ -88,16 +88,24 @@ internal sealed class ScriptRun : IDisposable
         return GoOn(commands, reply);
     }
 
-    /// <summary>The command that it waits for was answered.</summary>
-    public ScriptWait Resume(TransactionExecutor commands, ReadOnlySpan<byte> answer, ByteWriter reply)
+    /// <summary>
+    /// Continues with the reply to an external command. The command and its reply are recorded for later runs, so they
+    /// count toward the script's memory limit.
+    /// </summary>
+    public ScriptWait Resume(TransactionExecutor commands, ExternalReply answer, ByteWriter reply)
     {
-        _step = Lua.Resume(commands.Reconcile(Request, answer));
+        _recordedBytes += answer.Bytes.Length;
+        for (int i = 0; i < Request.Arguments.Count; i++)
+            _recordedBytes += Request.Arguments[i].Length;
+        if (_recordedBytes > Limits.MemoryBytesMax)
+        {
+            Stop(Limits.MemoryError, reply);
+            return ScriptWait.Limit;
+        }
+        Lua.Charge(((long)answer.Requests * StepsPerRequest) + (answer.Bytes.Length / BytesPerStep));
+        _step = Lua.Resume(commands.Reconcile(Request, answer.Bytes));
         return GoOn(commands, reply);
     }
-
-    /// <summary>Counts the work for a command about all keys, which ran outside the script's transaction.</summary>
-    public void Charge(int requests, int replyBytes) =>
-        Lua.Charge(((long)requests * StepsPerRequest) + (replyBytes / BytesPerStep));
 
     /// <summary>Ends it with an error that it cannot catch.</summary>
     public void Stop(string error, ByteWriter reply)
