@@ -60,7 +60,9 @@ public sealed class ShardEviction : IKeyOwner
         Version version = RowWriter.Collapsed(_delete, row);
         if (!RowView.TryDecode(version, _delete.Written, out RowView delete))
             throw new InvariantException("the delete of an evicted row does not decode");
-        if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: map is { ReplicasPerPartition: 1, Nodes.Count: 1 }, _shard.Outbox))
+        // Without a tombstone, a restart would write a key of the last transaction again.
+        bool forgets = map is { ReplicasPerPartition: 1, Nodes.Count: 1 } && !_shard.Turns.Names(Promises.GateOf(key));
+        if (!_shard.Rows.TryEvict(key, row, place, delete, isAlone: forgets, _shard.Outbox))
             return false;
         foreach (ushort node in map.MembersOf(key.Partition))
         {

@@ -2,13 +2,15 @@
 //
 // All changes are logged as one record, and then written key by key. A crash can cut the log anywhere: without that
 // record none of the changes exists, and with it the next start completes the missing ones. The next transaction
-// overwrites the record, so no end marker is needed.
+// overwrites the record, so no end marker is needed. Until then, a key that the record names must leave a tombstone
+// when it is evicted, or the next start would take it for a missing write.
 //
 //   record  | format u8 | count u32 | partition u16, EntryList | ... |     in the local keyspace, named "turn"
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
@@ -22,6 +24,8 @@ internal sealed class TurnLog(Shard shard)
     private const byte FormatVersion = 2;
 
     private readonly ByteWriter _record = new();
+    private readonly List<ulong> _gateKeys = []; // of the keys in the record; sorted when eviction asks
+    private bool _isSorted;
     private PreparedPart? _unfinished; // needs the record until its rows are written
 
     private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
@@ -54,12 +58,26 @@ internal sealed class TurnLog(Shard shard)
     /// <summary>Locks the keys that an earlier run did not get to write, and has them written.</summary>
     public void Load(IDisk disk)
     {
-        if (ReadUnwritten(shard.Store, disk, shard.GcWatermarks) is { Count: > 0 } keys)
+        List<BatchKey> logged = ReadKeys(shard.Store, disk);
+        _gateKeys.AddRange(logged.Select(static key => key.GateKey));
+        if (Unwritten(logged, shard.Store, disk, shard.GcWatermarks) is { Count: > 0 } keys)
             Finish([.. keys]);
     }
 
+    /// <summary>Whether the current record names a key, or another key with the same hash.</summary>
+    public bool Names(ulong gateKey)
+    {
+        if (!_isSorted)
+            _gateKeys.Sort();
+        _isSorted = true;
+        return _gateKeys.BinarySearch(gateKey) >= 0;
+    }
+
     /// <summary>The writes of a log's last transaction that are missing. Reads the disk synchronously.</summary>
-    public static List<BatchKey> ReadUnwritten(ShardStore store, IDisk disk, GcWatermarks watermarks)
+    public static List<BatchKey> ReadUnwritten(ShardStore store, IDisk disk, GcWatermarks watermarks) =>
+        Unwritten(ReadKeys(store, disk), store, disk, watermarks);
+
+    private static List<BatchKey> ReadKeys(ShardStore store, IDisk disk)
     {
         List<BatchKey> keys = [];
         if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
@@ -73,6 +91,11 @@ internal sealed class TurnLog(Shard shard)
             foreach (BatchEntry entry in EntryList.Read(ref reader, out _) ?? [])
                 keys.Add(KeyOf(partition, entry));
         }
+        return keys;
+    }
+
+    private static List<BatchKey> Unwritten(List<BatchKey> keys, ShardStore store, IDisk disk, GcWatermarks watermarks)
+    {
         // A missing key at or below the watermark was written, and has been deleted and collected since.
         return keys.FindAll(key =>
             ShardRecovery.Find(store, disk, key.RecordKey, out RecordView row, out _) == FindOutcome.Found
@@ -135,8 +158,14 @@ internal sealed class TurnLog(Shard shard)
                 _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
         // The store wants a key found before it is put.
-        return shard.Store.Find(Key, null, out _, out _) != FindOutcome.Cold
-            && shard.Store.Put(Key, RecordFlags.None, UInt128.One, _record.Written) == PutOutcome.Done;
+        if (shard.Store.Find(Key, null, out _, out _) == FindOutcome.Cold
+            || shard.Store.Put(Key, RecordFlags.None, UInt128.One, _record.Written) != PutOutcome.Done)
+            return false;
+        _gateKeys.Clear();
+        _isSorted = false;
+        for (int index = 0; index < rows.Count; index++)
+            _gateKeys.Add(Request.GateKeyOf(rows[index].Keyspace, StableHash.Hash64(rows[index].Key)));
+        return true;
     }
 
     private RowView Encode(scoped in LockedValue value, Version stamp)
