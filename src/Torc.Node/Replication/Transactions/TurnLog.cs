@@ -19,13 +19,14 @@ using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Transactions;
 
-internal sealed class TurnLog(Shard shard)
+internal sealed class TurnLog(Shard shard) : IResumable
 {
     private const byte FormatVersion = 2;
 
     private readonly ByteWriter _record = new();
     private readonly List<ulong> _gateKeys = []; // of the keys in the record; sorted when eviction asks
-    private bool _isSorted;
+    private bool _isSorted, _isReading;
+    private ColdRead? _read; // brought the record from disk
     private PreparedPart? _unfinished; // needs the record until its rows are written
 
     private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
@@ -157,15 +158,34 @@ internal sealed class TurnLog(Shard shard)
             EntryList.WriteEntry(
                 _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
-        // The store wants a key found before it is put.
-        if (shard.Store.Find(Key, null, out _, out _) == FindOutcome.Cold
-            || shard.Store.Put(Key, RecordFlags.None, UInt128.One, _record.Written) != PutOutcome.Done)
+        if (!TryFindRecord() || shard.Store.Put(Key, RecordFlags.None, UInt128.One, _record.Written) != PutOutcome.Done)
             return false;
+        _read = null;
         _gateKeys.Clear();
         _isSorted = false;
         for (int index = 0; index < rows.Count; index++)
             _gateKeys.Add(Request.GateKeyOf(rows[index].Keyspace, StableHash.Hash64(rows[index].Key)));
         return true;
+    }
+
+    /// <summary>
+    /// The store must find a record before it can replace it. If the record is only on disk, this starts to read it
+    /// for a later transaction, and returns false.
+    /// </summary>
+    private bool TryFindRecord()
+    {
+        if (shard.Store.Find(Key, _read, out _, out ColdRead? cold) != FindOutcome.Cold)
+            return true;
+        if (!_isReading)
+            shard.Park(this, cold);
+        _isReading = true;
+        return false;
+    }
+
+    void IResumable.Resume(ColdRead? finished)
+    {
+        _read = finished;
+        _isReading = false;
     }
 
     private RowView Encode(scoped in LockedValue value, Version stamp)

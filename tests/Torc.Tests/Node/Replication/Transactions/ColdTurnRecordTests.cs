@@ -1,0 +1,35 @@
+using Torc.Core.Maps;
+using Torc.Storage;
+
+namespace Torc.Tests.Node.Replication.Transactions;
+
+public sealed class ColdTurnRecordTests
+{
+    [Fact]
+    public void Transactions_return_to_a_single_turn_after_their_record_has_left_memory()
+    {
+        var storage = new StorageOptions
+        {
+            SegmentBytes = 1 << 14,
+            ResidentBytesMax = 1 << 15,
+            DirectoryBytesMax = 16 << 20,
+            ReservedSegments = 0,
+        };
+        var cluster = new LoopCluster(1, shards: 1, storage: storage);
+        cluster[0].CallPatiently("MSET", "a", "1", "b", "1").ShouldBe("+OK");
+        for (int key = 0; key < 60; key++)
+        {
+            cluster[0].CallPatiently("SET", $"filler{key}", new string('f', 1_500)).ShouldBe("+OK");
+            cluster.Elapse(20);
+        }
+        FindRecord(cluster).ShouldBe(FindOutcome.Cold);
+
+        cluster[0].CallPatiently("MSET", "c", "1", "d", "1").ShouldBe("+OK");
+        cluster[0].CallPatiently("MSET", "e", "1", "f", "1").ShouldBe("+OK");
+
+        FindRecord(cluster).ShouldBe(FindOutcome.Found);
+    }
+
+    private static FindOutcome FindRecord(LoopCluster cluster) =>
+        cluster[0].Node.Shards[0].Store.Find(new RecordKey(KeyspaceSettings.LocalId, 0, "turn"u8), null, out _, out _);
+}
