@@ -47,7 +47,7 @@ public sealed record NodeOptions
     /// <summary>A refused request is offered to this many coordinators.</summary>
     public int ForwardsMax { get; init; } = 3;
 
-    /// <summary>Operations under way in one shard; beyond it requests are refused with BUSY.</summary>
+    /// <summary>Operations in progress in one shard, not counting holds. Further requests get BUSY.</summary>
     public int OperationsMax { get; init; } = 65_536;
 
     /// <summary>Requests waiting behind one key in one shard; beyond it requests are refused with BUSY.</summary>

@@ -46,6 +46,8 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
 
     public ForwardLine Line { get; } = ForwardLine.Of(request);
 
+    public bool IsForHold { get; } = request.Kind == CommandKind.Lock;
+
     public override Request? Subject => request;
 
     /// <summary>It is not under way: see <see cref="RefusedForwards"/>.</summary>

@@ -29,6 +29,12 @@ internal sealed class RequestRouting(Shard shard)
     /// <summary>The time that it takes to read what piled up in the sockets during a pause.</summary>
     private const int StaleForwardsMs = 200;
 
+    /// <summary>
+    /// The holds that a shard allows beyond <see cref="NodeOptions.OperationsMax"/>. The widest transaction needs two
+    /// for each key when it runs again, because its releases are still on their way.
+    /// </summary>
+    private const int ExtraHoldsMax = 2 * TransactionRow.CountMax;
+
     private const string BusyError = "BUSY this node has too many commands in progress; try again later";
 
     private const string NotCoordinatorError =
@@ -86,7 +92,7 @@ internal sealed class RequestRouting(Shard shard)
     /// <param name="chosen">A replica to use instead of the usual coordinator.</param>
     public void Route(Request request, bool maySendOn, int chosen = Router.None)
     {
-        if ((shard.View.Refusal ?? (shard.Operations.IsFull && !IsCommit(request) ? BusyError : null)) is { } refusal)
+        if ((shard.View.Refusal ?? (IsTooBusyFor(request) ? BusyError : null)) is { } refusal)
         {
             shard.Replies.Error(request, refusal, refused: true);
             return;
@@ -125,6 +131,17 @@ internal sealed class RequestRouting(Shard shard)
             shard.RefusedForwards.Defer(NewForward(request));
         else
             Forward(request, (ushort)coordinator, chosen == Router.None && coordinator != request.Coordinator);
+    }
+
+    /// <summary>Requests that finish a transaction are never refused, because its keys would stay locked.</summary>
+    private bool IsTooBusyFor(Request request)
+    {
+        OperationTable operations = shard.Operations;
+        if (request.Kind != CommandKind.Lock)
+            return operations.IsFull && !IsCommit(request);
+        if (LockCommands.IsLock(request.Spec))
+            return operations.IsFull || operations.Holds - ExtraHoldsMax >= shard.Options.OperationsMax;
+        return operations.IsFull && request.Work is not null;
     }
 
     private static string NoCoordinatorError(Request request) =>

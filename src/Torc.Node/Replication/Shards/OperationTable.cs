@@ -26,7 +26,10 @@ internal sealed class OperationTable(int operationsMax)
     /// <summary>Of the operation that was added last; those added later have greater numbers.</summary>
     public ulong LastNumber => _added;
 
-    public bool IsFull => Count >= operationsMax;
+    /// <summary>The operations that belong to transactions' holds. They have a limit of their own.</summary>
+    public int Holds { get; private set; }
+
+    public bool IsFull => Count - Holds >= operationsMax;
 
     public void Add(Operation operation, long deadlineMicros)
     {
@@ -46,12 +49,16 @@ internal sealed class OperationTable(int operationsMax)
         operation.IsRegistered = true;
         operation.Number = ++_added;
         Count++;
+        Holds += IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
             CountForward(forward.Line.GateKey, 1);
     }
 
     /// <summary>Whether a request on the key is at another coordinator, or waits to be sent to one.</summary>
     public bool HasForwardOn(ulong gateKey) => _forwardsByKey.Count > 0 && _forwardsByKey.ContainsKey(gateKey);
+
+    private static bool IsHold(Operation operation) =>
+        operation is LockOperation or ForwardOperation { IsForHold: true };
 
     private void CountForward(ulong gateKey, int change)
     {
@@ -147,6 +154,7 @@ internal sealed class OperationTable(int operationsMax)
         _generations[slot]++;
         _free.Push(slot);
         Count--;
+        Holds -= IsHold(operation) ? 1 : 0;
         if (operation is ForwardOperation forward)
             CountForward(forward.Line.GateKey, -1);
     }
