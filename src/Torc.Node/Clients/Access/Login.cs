@@ -168,6 +168,9 @@ public sealed class Login
         return denial.IsNone ? null : isOfExec ? denial.ErrorAtExec : denial.Error(request.Spec, CommandOrigin.TopLevel);
     }
 
+    /// <summary>Whether the user may still run an admitted command. This records no denial.</summary>
+    internal bool MayRun(Request request) => IsUnrestricted || User.Authorize(request.Spec, request.Arguments).IsNone;
+
     /// <summary>Judges an admitted command that uses all keys of a prefix. False: the error is written.</summary>
     internal bool TryAdmitPrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)
     {

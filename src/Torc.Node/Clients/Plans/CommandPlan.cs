@@ -105,6 +105,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>A shard runs the plan just now, or is about to: whoever ends the session must not take away what it works with.</summary>
     internal bool IsShared { get; set; }
 
+    /// <summary>An <see cref="OptimisticRun"/> has committed the plan's transaction, or may have.</summary>
+    internal bool HasRun { get; set; }
+
     /// <summary>Requests issued and not yet answered.</summary>
     public int Outstanding { get; private set; }
 

@@ -83,6 +83,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         if (_paused is not { } request || session.Node.Pause.Delays(session, request))
             return;
         EndPause();
+        if (Pipeline.Count > 0)
+            return; // the request is the pipeline's next plan, which TryAdvancePipeline starts
         IsStalled = false;
         scratch.Clear();
         if (session.Login.Reauthorize(request, isOfExec: false) is not { } error)
@@ -122,7 +124,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     public bool TryAdvancePipeline()
     {
         _isPipelineRunning = Pipeline.Count > 0 || _held is not null;
-        if (!_isPipelineRunning || _exclusive is not null)
+        if (!_isPipelineRunning || _exclusive is not null || _paused is not null)
             return false;
         if (Pipeline.Count == 0)
         {
@@ -134,7 +136,31 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         }
         if (_unfinished > Pipeline.Count + (_held is null ? 0 : 1))
             return false;
-        PlanContext next = Pipeline.Dequeue();
+        return TryStartGathered();
+    }
+
+    /// <summary>
+    /// A pause may have begun, or the user's permissions may have changed, since the plan was admitted. Neither matters
+    /// to a plan that has already run together with an earlier one.
+    /// </summary>
+    private bool TryStartGathered()
+    {
+        PlanContext next = Pipeline.Peek();
+        if (!next.HasRun && session.Node.Pause.Delays(session, next.Call))
+        {
+            _paused = next.Call;
+            session.Node.Pause.Count(1);
+            return false;
+        }
+        Pipeline.Dequeue();
+        session.Login.Refresh();
+        if (!next.HasRun && session.Login.Reauthorize(next.Call, isOfExec: false) is { } error)
+        {
+            next.Reply.Clear();
+            next.Reply.Error(error);
+            session.Finish(next.Call, next.Reply.Written);
+            return true;
+        }
         next.RefreshMapping();
         StartOrWait(next.Call, mayStart: true);
         return true;

@@ -55,8 +55,10 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         List<Transaction> transactions = [first];
         foreach (PlanContext next in session.PipelinedPlans)
         {
+            if (!takesPipeline || session.Node.Pause.MayDelay || !session.Login.MayRun(next.Call))
+                break;
             next.RefreshMapping();
-            if (!takesPipeline || next.Plan.Prepare(next) is not { } later || !MayJoin(later, shard, isOnlyReplica))
+            if (next.Plan.Prepare(next) is not { } later || !MayJoin(later, shard, isOnlyReplica))
                 break;
             transactions.Add(later);
         }
@@ -82,7 +84,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         {
             Transaction transaction = _transactions[index];
             transaction.Context.IsShared = false;
-            if (index < Committed + _unknown)
+            transaction.Context.HasRun = index < Committed + _unknown;
+            if (transaction.Context.HasRun)
                 transaction.OptimisticOutcome = index < Committed ? BatchOutcome.Committed : BatchOutcome.Unknown;
             else if (index == Committed && _betterShard is { } shard)
                 transaction.MovedTo = transaction.Context.Session.TransactionShard = shard;
