@@ -13,6 +13,8 @@ internal static class PopFirstCommand
             static () => new FirstKeyPlan(static arguments => arguments[FirstKeyPlan.WordAt(arguments)].Is("LEFT"u8) ? "lpop" : "rpop", hasScores: false),
             new KeyPositions(0, 0, 0, CountAt: 1), ["RW access delete"],
                 "Pops up to count elements from the first non-empty list.",
-            isWrite: true, grows: false, check: static (request, reply) => FirstKeyPlan.Accepts(request, "LEFT"u8, "RIGHT"u8, reply)),
+            isWrite: true, grows: false,
+            check: static (request, reply) => FirstKeyPlan.Accepts(request, "LEFT"u8, "RIGHT"u8, reply))
+            with { Traits = CommandTraits.AtomicAtQuorum },
     ];
 }

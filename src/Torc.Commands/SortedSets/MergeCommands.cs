@@ -40,7 +40,8 @@ internal static class MergeCommands
             static () => new FirstKeyPlan(static arguments => arguments[FirstKeyPlan.WordAt(arguments)].Is("MIN"u8) ? "zpopmin" : "zpopmax", hasScores: true), Counted, ["RW access delete"],
             "Pops up to count of the lowest- or highest-scoring members from the first non-empty sorted set.",
             isWrite: true, grows: false,
-            check: static (request, reply) => FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply)),
+            check: static (request, reply) => FirstKeyPlan.Accepts(request, "MIN"u8, "MAX"u8, reply))
+            with { Traits = CommandTraits.AtomicAtQuorum },
     ];
 
     private static CommandSpec Make(string name, string syntax, Combination combination, string summary) => ScoreCommands.Family.Plan(

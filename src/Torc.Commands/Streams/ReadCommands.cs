@@ -6,7 +6,7 @@ namespace Torc.Commands.Streams;
 
 /// <summary>
 /// XREAD and XREADGROUP. With one key, they are a single read or read-modify-write. With several,
-/// <see cref="ReadPlan"/> sends a request for each key.
+/// <see cref="ReadPlan"/> sends a request for each key, and XREADGROUP runs that plan as a transaction.
 /// </summary>
 internal static class ReadCommands
 {
@@ -33,6 +33,7 @@ internal static class ReadCommands
             check: Check) with
         {
             Flags = CommandFlags.Write | CommandFlags.Blocking | CommandFlags.MovableKeys,
+            Traits = CommandTraits.AtomicAtQuorum,
             Blocking = AwaitedEntries.Of(4),
             Categories = ["write", "stream", "slow", "blocking"],
             KindFor = static arguments => KindOf(arguments, 4, CommandKind.ReadModifyWrite),

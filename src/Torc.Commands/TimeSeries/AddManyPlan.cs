@@ -21,6 +21,18 @@ internal sealed class AddManyPlan : CommandPlan
     /// <summary>A series whose turn comes later could be overtaken. And a pipeline of long ones would add buckets faster than its roll-ups get them.</summary>
     public override bool IsExclusive(CommandBuffer arguments) => arguments.Count / 3 > OverlappingSamplesMax;
 
+    /// <summary>The number of distinct keys. This allocates nothing if there is only one.</summary>
+    public static int CountSeries(CommandBuffer arguments)
+    {
+        HashSet<ulong>? others = null;
+        for (int at = 4; at < arguments.Count; at += 3)
+        {
+            if (!arguments[at].SequenceEqual(arguments[1]))
+                (others ??= []).Add(StableHash.Hash64(arguments[at]));
+        }
+        return 1 + (others?.Count ?? 0);
+    }
+
     public override void Start(PlanContext context)
     {
         int count = context.Arguments.Count / 3;

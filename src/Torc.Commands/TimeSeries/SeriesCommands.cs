@@ -34,9 +34,10 @@ internal static class SeriesCommands
             "Deletes the samples in a time range and returns their number.", grows: false),
         Family.Plan(
             "ts.madd", -4, Since, "key time value [key time value ...]", static () => new AddManyPlan(), new KeyPositions(1, -1, 3), ["RW insert"],
-            "Adds samples to existing series, and returns a timestamp or an error for each sample. Each series is "
-                + "updated separately.",
-            isWrite: true, check: JsonManyCommands.CheckTriples),
+            "Adds samples to existing series, and returns a timestamp or an error for each sample. Several series "
+                + "are updated in one transaction.",
+            isWrite: true, check: JsonManyCommands.CheckTriples)
+            with { Traits = CommandTraits.AtomicAtQuorum, CountKeys = AddManyPlan.CountSeries },
         Rule("ts.createrule", -6, "source destination AGGREGATION aggregator milliseconds [align]", creates: true,
             "Makes the destination a roll-up of the source series. It receives one sample for each bucket that "
                 + "closes."),

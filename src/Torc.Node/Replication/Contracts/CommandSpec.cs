@@ -198,6 +198,11 @@ public sealed record CommandSpec
     /// <summary>Whether a call changes several keys as one, or none of them. Null: none does.</summary>
     public Func<CommandBuffer, bool>? IsTransaction { get; init; }
 
+    /// <summary>
+    /// Counts a call's keys for <see cref="CommandTraits.AtomicAtQuorum"/>, if a repeated key counts only once.
+    /// </summary>
+    internal Func<CommandBuffer, int>? CountKeys { get; init; }
+
     /// <summary>Null unless the command runs a script or a function.</summary>
     internal IScriptCommand? Script { get; init; }
 
@@ -224,7 +229,7 @@ public sealed record CommandSpec
 
     private bool IsAtomicAt(Request call, ClusterMap map) =>
         map.Level >= ClusterLevel.AtomicCommits
-            && (call.Arguments.Count - 1) / Keys.Step is > 1 and <= Transaction.KeysMax
+        && (CountKeys?.Invoke(call.Arguments) ?? Keys.CountIn(call.Arguments)) is > 1 and <= Transaction.KeysMax
         && map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) switch
         {
             KeyspacePolicy.Lww => call.WriteLevel == Levels.AtLeastQuorumOfAll(call.WriteLevel),

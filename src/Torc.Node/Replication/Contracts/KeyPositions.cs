@@ -32,6 +32,15 @@ public readonly record struct KeyPositions(int First, int Last, int Step, int Co
     /// <summary>The keys' places among the arguments of a command that begins at <paramref name="from"/>.</summary>
     public Places Of(CommandBuffer arguments, int from = 0) => new(this, arguments, from);
 
+    /// <summary>The number of arguments that are keys.</summary>
+    internal int CountIn(CommandBuffer arguments)
+    {
+        int count = 0;
+        for (Places places = Of(arguments); places.MoveNext();)
+            count++;
+        return count;
+    }
+
     private int FindFirst(CommandBuffer arguments)
     {
         Places places = Of(arguments);

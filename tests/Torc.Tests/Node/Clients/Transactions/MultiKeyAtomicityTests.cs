@@ -1,0 +1,33 @@
+namespace Torc.Tests.Node.Clients.Transactions;
+
+/// <summary>Commands that are transactions only when they name several keys.</summary>
+public sealed class MultiKeyAtomicityTests
+{
+    [Theory]
+    [InlineData("RPUSH @b x", "LMPOP 2 @a @b LEFT", "MULTI|RPUSH @a y|DEL @b|EXEC")]
+    [InlineData("ZADD @b 1 x", "ZMPOP 2 @a @b MIN", "MULTI|ZADD @a 1 y|DEL @b|EXEC")]
+    [InlineData("TS.CREATE @a|TS.CREATE @b", "TS.MADD @a 1 1 @b 1 1", "MULTI|TS.GET @a|TS.GET @b|EXEC")]
+    [InlineData(
+        "XGROUP CREATE @a g 0 MKSTREAM|XGROUP CREATE @b g 0 MKSTREAM|XADD @a 1 f v|XADD @b 1 f v",
+        "XREADGROUP GROUP g c STREAMS @a @b > >",
+        "XGROUP DESTROY @b g")]
+    public void A_command_on_several_keys_is_atomic(string setup, string command, string other) =>
+        Interleavings.ShouldBeSerializable(setup, command, other);
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(3, 1)]
+    [InlineData(5, 2)]
+    public void Samples_for_several_series_fail_separately_and_reach_their_roll_ups(int nodes, int shards)
+    {
+        var cluster = new LoopCluster(nodes, shards: shards);
+        LoopNode client = cluster[0];
+        client.CallTogether("TS.CREATE a", "TS.CREATE b", "TS.CREATE sums");
+        client.CallPatiently("TS.CREATERULE a sums AGGREGATION sum 10".Split(' ')).ShouldBe("+OK");
+
+        client.CallPatiently("TS.MADD a 1 2 missing 1 1 b 1 x a 2 3 b 2 1 a 11 1".Split(' '))
+            .ShouldMatch(@"^\*6 :1 -ERR .* -ERR .* :2 :2 :11$");
+
+        client.CallPatiently("TS.GET", "sums").ShouldMatch(@"^\*2 :0 .*5$");
+    }
+}
