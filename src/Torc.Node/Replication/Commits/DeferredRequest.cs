@@ -20,11 +20,11 @@ internal sealed class DeferredRequest(Shard shard, Request request) : IBatchWait
         shard.Route(Leave(), isStillHere ? shard.View.Self : Router.None);
     }
 
-    public void GiveUp() => shard.Replies.Error(
-        Leave(),
+    public void GiveUp() => Refuse(
         "UNAVAILABLE this key belongs to an unfinished transaction, and too few replicas respond to finish it; "
-        + "try again later",
-        refused: true);
+        + "try again later");
+
+    public void Refuse(string error) => shard.Replies.Error(Leave(), error, refused: true);
 
     /// <summary>It begins to wait.</summary>
     public static DeferredRequest Of(Shard shard, Request request)

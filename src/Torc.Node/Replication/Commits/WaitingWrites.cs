@@ -14,6 +14,12 @@ internal sealed class WaitingWrites(Shard shard)
     /// <summary>How long running commands keep their claim if no transaction wants the key.</summary>
     private const int UnopposedMsMax = 100;
 
+    /// <summary>
+    /// After this time a command goes ahead of optimistic transactions. They keep their priority across aborts, so a
+    /// wide one could keep the key until the command times out.
+    /// </summary>
+    private const int YieldMsMax = 400;
+
     private static readonly Version Oldest = new(1, 0), Youngest = new(ulong.MaxValue, 0);
 
     private readonly Dictionary<ulong, KeyQueue> _queues = [];
@@ -62,7 +68,7 @@ internal sealed class WaitingWrites(Shard shard)
             return;
         foreach (KeyQueue queue in _queues.Values.ToArray())
         {
-            if (queue.StartedMicros is null && !IsTaken(queue.Key.GateKey, queue.Priority))
+            if (queue.StartedMicros is null && !MustWait(queue))
                 Start(queue);
             if (queue.StartedMicros is not { } started)
                 continue;
@@ -80,13 +86,30 @@ internal sealed class WaitingWrites(Shard shard)
         foreach (KeyQueue queue in _queues.Values.ToArray())
         {
             while (queue.Waiting.Count > 0 && queue.Waiting.Peek().SinceMicros < lateMicros)
-                queue.Waiting.Dequeue().Request.GiveUp();
+                GiveUp(queue);
+            if (queue.StartedMicros is null && queue.Waiting.Count > 0
+                && queue.Waiting.Peek().SinceMicros < shard.Deadline(-YieldMsMax))
+                queue.Priority = Oldest;
             if (queue.Waiting.Count == 0 && shard.Gate.HolderOf(queue.Key.GateKey) is null)
                 EndTurn(queue);
             else
                 shard.Commits.Claims.Add(queue.Key, Claimants.Writes, queue.Priority);
         }
     }
+
+    private void GiveUp(KeyQueue queue)
+    {
+        DeferredRequest request = queue.Waiting.Dequeue().Request;
+        if (shard.Locks.HolderOf(queue.Key.GateKey) is null)
+            request.Refuse(ErrorKinds.KeyLockedForClients);
+        else
+            request.GiveUp();
+    }
+
+    /// <summary>Commands never overtake an older hold, because its script would have to start again.</summary>
+    private bool MustWait(KeyQueue queue) =>
+        IsTaken(queue.Key.GateKey, queue.Priority)
+        || shard.Commits.Claims.HasOlder(queue.Key.GateKey, queue.Age, own: Claimants.None, others: Claimants.Hold);
 
     /// <summary>A hold on this node does not count, because commands queue behind it in the key's gate.</summary>
     private bool IsTaken(ulong gateKey, Version priority)
@@ -111,7 +134,8 @@ internal sealed class WaitingWrites(Shard shard)
     private void Claim(KeyQueue queue)
     {
         queue.StartedMicros = null;
-        queue.Priority = shard.Clock.Stamp(shard.Now, Version.None);
+        queue.Age = shard.Clock.Stamp(shard.Now, Version.None);
+        queue.Priority = queue.Age;
         shard.Commits.Claims.Add(queue.Key, Claimants.Writes, queue.Priority);
     }
 
@@ -138,6 +162,9 @@ internal sealed class WaitingWrites(Shard shard)
         public ClaimedKey Key => key;
 
         public Queue<(DeferredRequest Request, long SinceMicros)> Waiting { get; } = new();
+
+        /// <summary>The timestamp of the current claim, which is its priority unless that was raised.</summary>
+        public Version Age { get; set; }
 
         public Version Priority { get; set; }
 
