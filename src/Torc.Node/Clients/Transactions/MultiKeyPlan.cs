@@ -1,4 +1,5 @@
 using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
@@ -9,13 +10,27 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class MultiKeyPlan : CommandPlan, ITransactionBody
 {
     private Transaction _transaction = null!;
+    private DatabaseWideCommand? _keyByKey; // runs the command outside the transaction, which has too many keys
 
     public override void Start(PlanContext context) => Prepare(context).Begin();
 
     internal override Transaction Prepare(PlanContext context) =>
         _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
 
-    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply) => _transaction.OnReply(part, reply);
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    {
+        if (_keyByKey is null)
+        {
+            _transaction.OnReply(part, reply);
+            return;
+        }
+        _keyByKey.OnReply(part, reply);
+        if (!_keyByKey.IsDone)
+            return;
+        context.Reply.Write(_keyByKey.Reply);
+        _keyByKey.Dispose();
+        context.Finish();
+    }
 
     public override void OnClosed(PlanContext context) => _transaction.Close();
 
@@ -31,6 +46,12 @@ internal sealed class MultiKeyPlan : CommandPlan, ITransactionBody
     public void OnFailed(Transaction unit, ReadOnlySpan<byte> error)
     {
         unit.Context.Reply.Clear();
+        // The roll-ups of TS.MADD can exceed the limit although the keys in its arguments do not.
+        if (unit.Rows.Count > Transaction.KeysMax && unit.Context.Call.Spec.Has(CommandTraits.AtomicAtQuorum))
+        {
+            _keyByKey = new DatabaseWideCommand(unit.Context, unit.Context.Call, transaction: null);
+            return;
+        }
         unit.Context.Reply.Error(error);
         unit.Context.Finish();
     }

@@ -1,3 +1,5 @@
+using Torc.Tests.Node.Replication.Eviction;
+
 namespace Torc.Tests.Node.Clients.Transactions;
 
 /// <summary>Commands that are transactions only when they name several keys.</summary>
@@ -29,5 +31,26 @@ public sealed class MultiKeyAtomicityTests
             .ShouldMatch(@"^\*6 :1 -ERR .* -ERR .* :2 :2 :11$");
 
         client.CallPatiently("TS.GET", "sums").ShouldMatch(@"^\*2 :0 .*5$");
+    }
+
+    [Fact]
+    public void Samples_are_added_key_by_key_if_their_roll_ups_exceed_the_key_limit()
+    {
+        const int Series = 50_001;
+        var cluster = new LoopCluster(1, shards: 1);
+        for (int key = 0; key < Series; key++)
+        {
+            Ask($"TS.ADD s{key} 1 1").ShouldBe(":1");
+            Ask($"TS.CREATE r{key}").ShouldBe("+OK");
+            Ask($"TS.CREATERULE s{key} r{key} AGGREGATION sum 10").ShouldBe("+OK");
+        }
+        IEnumerable<string> samples = Enumerable.Range(0, Series).Select(static key => $"s{key} 11 1");
+
+        string reply = Ask($"TS.MADD {string.Join(' ', samples)}");
+
+        reply.Split(' ').Distinct().ShouldBe([$"*{Series}", ":11"]);
+        Ask($"TS.GET r{Series - 1}").ShouldBe("*2 :0 +1");
+
+        string Ask(string command) => Caches.Ask(cluster, 0, command.Split(' '));
     }
 }
