@@ -20,4 +20,11 @@ public static unsafe class CpuCache
         for (int offset = 0; offset < bytes; offset += LineBytes)
             Sse.Prefetch0(first + offset);
     }
+
+    /// <summary>Begins to load an element of an array.</summary>
+    public static void Prefetch(ref ulong element)
+    {
+        if (Sse.IsSupported)
+            Sse.Prefetch0(Unsafe.AsPointer(ref element));
+    }
 }

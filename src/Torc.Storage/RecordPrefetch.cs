@@ -10,6 +10,12 @@ public struct RecordPrefetch
 {
     internal DirectoryPrefetch Way;
 
+    /// <summary>The key, while its partition's directory is being loaded.</summary>
+    internal ulong Hash;
+    internal ushort Partition;
+    internal byte Keyspace;
+    internal bool AwaitsDirectory;
+
     /// <summary>Where the way leads.</summary>
     internal int Directory;
 
@@ -17,8 +23,12 @@ public struct RecordPrefetch
     internal bool IsReplaced;
 
     /// <summary>There is more to ask the memory for.</summary>
-    public readonly bool IsUnderWay => Way.IsUnderWay;
+    public readonly bool IsUnderWay => AwaitsDirectory || Way.IsUnderWay;
 
     /// <summary>There is nothing to ask for.</summary>
-    public void End() => Way.End();
+    public void End()
+    {
+        AwaitsDirectory = false;
+        Way.End();
+    }
 }

@@ -159,26 +159,34 @@ public sealed unsafe class ShardStore : IDisposable
         place.Segment is { } segment && _segments.OffsetOf(place.Address) is var offset && segment.Holds(offset) ? RecordCodec.UseOf(segment.Bytes(offset, place.Size), hasFile: _budget == null) : 0;
 
     /// <summary>
-    /// Begins to bring a key's record towards the processor's cache: asks the memory for its bucket. For a batch of keys call it for
+    /// Begins to bring a key's record towards the processor's cache: asks the memory for its directory. For a batch of keys call it for
     /// each, then <see cref="FinishPrefetch"/> for all, and only then the first Find: so the loads of a batch overlap instead of following one another.
     /// </summary>
     public void Prefetch(in RecordKey key, RecordUse use, ref RecordPrefetch approach)
     {
-        PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
-        if (partition == null)
-        {
-            approach.End();
+        approach.End();
+        if (!_partitions.TryPrefetch(key.Keyspace, key.Partition))
             return;
-        }
         Cache.Prefetch(key.Hash);
-        approach.Directory = partition.Directory.Number;
+        approach.Hash = key.Hash;
+        approach.Partition = key.Partition;
+        approach.Keyspace = key.Keyspace;
         approach.IsReplaced = use == RecordUse.Change && _budget == null;
-        partition.Directory.Approach(key.Hash, ref approach.Way);
+        approach.AwaitsDirectory = true;
     }
 
     /// <summary>Goes on until all are there: looks at the buckets that have arrived and asks for records, or for the next bucket of a key that found its own full.</summary>
     public void FinishPrefetch(Span<RecordPrefetch> approaches)
     {
+        foreach (ref RecordPrefetch approach in approaches)
+        {
+            if (!approach.AwaitsDirectory)
+                continue;
+            approach.AwaitsDirectory = false;
+            KeyDirectory directory = _partitions.Get(approach.Keyspace, approach.Partition)!.Directory;
+            approach.Directory = directory.Number;
+            directory.Approach(approach.Hash, ref approach.Way);
+        }
         for (bool underWay = true; underWay;)
         {
             underWay = false;

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Storage.Directory;
 
 namespace Torc.Storage.Partitions;
@@ -5,7 +6,11 @@ namespace Torc.Storage.Partitions;
 /// <summary>The (keyspace, partition) pairs that have been written to, found by two array lookups.</summary>
 internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : IDisposable
 {
+    /// <summary>Either object may cross the boundary of a cache line.</summary>
+    private const int PrefetchedBytes = 128;
+
     private readonly PartitionState?[]?[] _byKeyspace = new PartitionState?[byte.MaxValue + 1][];
+    private readonly KeyDirectory?[]?[] _directories = new KeyDirectory?[byte.MaxValue + 1][]; // for Prefetch
 
     /// <summary>Where all directories are.</summary>
     public BucketArena Buckets => buckets;
@@ -20,14 +25,26 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         return partitions != null && partition < partitions.Length ? partitions[partition] : null;
     }
 
+    /// <summary>Starts loading a partition's state and directory, without waiting for either. False if it has none.</summary>
+    public bool TryPrefetch(byte keyspace, ushort partition)
+    {
+        if (Get(keyspace, partition) is not { } state)
+            return false;
+        CpuCache.Prefetch(state, PrefetchedBytes);
+        CpuCache.Prefetch(_directories[keyspace]![partition]!, PrefetchedBytes);
+        return true;
+    }
+
     public PartitionState GetOrAdd(byte keyspace, ushort partition) => Get(keyspace, partition) ?? Make(keyspace, partition);
 
     /// <summary>Takes a partition out: it is empty from now on, and its directory belongs to the caller.</summary>
     public PartitionState? Detach(byte keyspace, ushort partition)
     {
         PartitionState? state = Get(keyspace, partition);
-        if (state != null)
-            _byKeyspace[keyspace]![partition] = null;
+        if (state == null)
+            return null;
+        _byKeyspace[keyspace]![partition] = null;
+        _directories[keyspace]![partition] = null;
         return state;
     }
 
@@ -73,6 +90,8 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         if (partition >= partitions.Length)
             Array.Resize(ref partitions, Math.Min(Math.Max(16, (partition + 1) * 2), ushort.MaxValue + 1));
         _byKeyspace[keyspace] = partitions;
-        return partitions[partition] = new PartitionState(new KeyDirectory(buckets, hashes));
+        Array.Resize(ref _directories[keyspace], partitions.Length);
+        KeyDirectory directory = _directories[keyspace]![partition] = new KeyDirectory(buckets, hashes);
+        return partitions[partition] = new PartitionState(directory);
     }
 }

@@ -8,13 +8,13 @@ namespace Torc.Core.Cells.Large;
 public sealed class LargeDraft(LargeRow row)
 {
     /// <summary>A place where the draft differs from the row as it was.</summary>
-    private sealed class Run(int offset)
+    /// <remarks>Every change searches the runs, so they lie side by side, with all that the search needs.</remarks>
+    private struct Run(int offset)
     {
-        public int Offset => offset;
-
-        public int Removed { get; set; }
-
-        public List<byte> Added { get; } = [];
+        public readonly int Offset = offset;
+        public readonly List<byte> Added = [];
+        public int Removed;
+        public int AddedCount;
     }
 
     private readonly List<Run> _runs = [];
@@ -90,11 +90,10 @@ public sealed class LargeDraft(LargeRow row)
     /// <param name="gained">By those.</param>
     private void Note(int offset, int removed, ReadOnlySpan<byte> added, ref int next, ref int gained)
     {
-        for (; next < _runs.Count && _runs[next].Offset + gained + _runs[next].Added.Count < offset; next++)
-            gained += _runs[next].Added.Count - _runs[next].Removed;
+        Skip(offset, ref next, ref gained);
         if (next == _runs.Count || _runs[next].Offset + gained > offset)
             _runs.Insert(next, new Run(offset - gained));
-        Run run = _runs[next];
+        ref Run run = ref CollectionsMarshal.AsSpan(_runs)[next];
         int at = offset - gained - run.Offset;
         while (true)
         {
@@ -110,5 +109,17 @@ public sealed class LargeDraft(LargeRow row)
             _runs.RemoveAt(next + 1);
         }
         run.Added.InsertRange(at, added);
+        run.AddedCount = run.Added.Count;
+    }
+
+    /// <summary>Passes the runs that end before the offset.</summary>
+    private void Skip(int offset, ref int next, ref int gained)
+    {
+        ReadOnlySpan<Run> runs = CollectionsMarshal.AsSpan(_runs);
+        int index = next, rest = offset - gained;
+        for (; index < runs.Length && runs[index].Offset + runs[index].AddedCount < rest; index++)
+            rest -= runs[index].AddedCount - runs[index].Removed;
+        next = index;
+        gained = offset - rest;
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells.Large;
 
@@ -22,6 +23,8 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
 /// </summary>
 internal sealed class LargeElements : LargeContent
 {
+    public const int PrefetchedPiecesMax = 16;
+
     /// <summary>Pages begin with room for more.</summary>
     private const int FilledBytes = Page.BytesMax / 4 * 3;
 
@@ -102,7 +105,8 @@ internal sealed class LargeElements : LargeContent
         for (int id = _names!.Next(hash, ref at); id >= 0; id = _names.Next(hash, ref at))
         {
             Page page = _pages[id]!;
-            ReadOnlySpan<byte> packed = page.Prefetched();
+            page.Prefetch();
+            ReadOnlySpan<byte> packed = page.Packed;
             PackedElement element = default;
             for (int index = 0; element.MoveNext(Kind, packed); index++)
             {
@@ -140,8 +144,9 @@ internal sealed class LargeElements : LargeContent
         if (Count == 0)
             return default;
         Page page = _tree.Search(score, name);
-        ReadOnlySpan<byte> packed = page.Prefetched();
+        page.Prefetch();
         (int rank, int offset) = PageTree.PlaceOf(page);
+        ReadOnlySpan<byte> packed = page.Packed;
         PackedElement element = default;
         while (element.MoveNext(Kind, packed))
         {
@@ -210,6 +215,46 @@ internal sealed class LargeElements : LargeContent
             added = added[part..];
         }
         ReplaceSome(offset, removed, added);
+    }
+
+    /// <summary>
+    /// Loads the pages and index entries that the next pieces of a difference will change. Each needs the one before,
+    /// so the pieces take each step together, and their cache misses overlap.
+    /// </summary>
+    /// <param name="pieces">A copy of the reader, which is in front of those pieces.</param>
+    /// <param name="length">The length before the difference.</param>
+    /// <param name="moved">What the earlier pieces have added to it.</param>
+    public void Prefetch(LargePieces pieces, int length, int moved)
+    {
+        Targets targets = default;
+        int count = 0, height = _tree.Height;
+        while (count < PrefetchedPiecesMax && pieces.MoveNext(length) && pieces.Offset < length)
+        {
+            int start = pieces.Offset + moved;
+            TreePart page = _tree.PrefetchAtOffset(ref start, height);
+            targets[count++] = (page, start, pieces.Removed > 0);
+            PrefetchName(pieces.Added);
+        }
+        foreach ((TreePart page, _, _) in targets[..count])
+            ((Page)page).Prefetch();
+        foreach ((TreePart page, int start, bool removes) in targets[..count])
+        {
+            if (removes)
+                PrefetchName(((Page)page).Packed[start..]);
+        }
+    }
+
+    private void PrefetchName(ReadOnlySpan<byte> packed)
+    {
+        PackedElement first = default;
+        if (_names is not null && first.MoveNext(Kind, packed))
+            _names.Prefetch(StableHash.Hash64(first.Name(packed)));
+    }
+
+    [InlineArray(PrefetchedPiecesMax)]
+    private struct Targets
+    {
+        private (TreePart Page, int Start, bool Removes) _first;
     }
 
     public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);

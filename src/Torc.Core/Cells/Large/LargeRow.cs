@@ -17,6 +17,9 @@ public sealed class LargeRow : LargeValue
 
     private const int KeptBytesMax = 4_096;
 
+    /// <summary>A shorter difference has too few pieces for their cache misses to overlap.</summary>
+    private const int PrefetchedBytesMin = 256;
+
     private readonly ByteWriter _all = new(0);
     private LargeEdit? _edit;
     private ByteWriter? _entry; // on its way to the journal
@@ -300,8 +303,13 @@ public sealed class LargeRow : LargeValue
     {
         var pieces = new LargePieces(difference, _summary);
         int moved = 0, length = Content.Length;
-        while (pieces.MoveNext(length))
+        LargeElements? prefetching = difference.Length >= PrefetchedBytesMin ? Content as LargeElements : null;
+        for (int index = 0; ; index++)
         {
+            if (index % LargeElements.PrefetchedPiecesMax == 0)
+                prefetching?.Prefetch(pieces, length, moved);
+            if (!pieces.MoveNext(length))
+                break;
             Content.Replace(pieces.Offset + moved, pieces.Removed, pieces.Added);
             moved += pieces.Added.Length - pieces.Removed;
         }

@@ -37,6 +37,12 @@ internal sealed class NameIndex
     /// <summary>Where to look for pages of a hash first.</summary>
     public static uint Start(ulong hash) => (uint)hash;
 
+    public void Prefetch(ulong hash)
+    {
+        ulong[] entries = _parts[hash >> (64 - PartBits)];
+        CpuCache.Prefetch(ref entries[Start(hash) & (entries.Length - 1)]);
+    }
+
     /// <summary>The next page that may have a name of the hash; -1: there is none.</summary>
     public int Next(ulong hash, ref uint at)
     {

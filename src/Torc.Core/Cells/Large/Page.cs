@@ -35,12 +35,8 @@ internal sealed class Page(int id) : TreePart
 
     public ReadOnlySpan<byte> Packed => _room.AsSpan(0, Length);
 
-    /// <summary>Its bytes, loaded into the CPU cache at once, because a search would wait for one line after another.</summary>
-    public ReadOnlySpan<byte> Prefetched()
-    {
-        CpuCache.Prefetch(_room, Math.Min(Length, BytesMax));
-        return Packed;
-    }
+    /// <summary>Loads all its bytes at once, because a search would wait for one cache line after another.</summary>
+    public void Prefetch() => CpuCache.Prefetch(_room, Math.Min(Length, BytesMax));
 
     /// <summary>Its bytes, which stay as they are: the next change moves the page.</summary>
     public ReadOnlyMemory<byte> Freeze()

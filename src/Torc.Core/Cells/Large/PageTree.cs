@@ -8,6 +8,8 @@ namespace Torc.Core.Cells.Large;
 /// </summary>
 internal sealed class PageTree(RowKind kind)
 {
+    private const int PageObjectBytes = 64;
+
     private Branch _root = new();
 
     /// <summary>Of elements.</summary>
@@ -38,6 +40,31 @@ internal sealed class PageTree(RowKind kind)
 
     /// <summary>The page with a byte, whose place becomes that within it.</summary>
     public Page AtOffset(ref int offset) => Descend(ref offset, byCount: false);
+
+    /// <summary>The number of branches above each page.</summary>
+    public int Height
+    {
+        get
+        {
+            int height = 1;
+            for (Branch branch = _root; branch.Parts[0] is Branch lower; branch = lower)
+                height++;
+            return height;
+        }
+    }
+
+    /// <summary>Like <see cref="AtOffset"/>, but only begins to load the page, which even a cast would wait for.</summary>
+    public TreePart PrefetchAtOffset(ref int offset, int height)
+    {
+        TreePart part = _root;
+        for (; height > 0; height--)
+        {
+            var branch = (Branch)part;
+            part = branch.Parts[Branch.IndexOf(branch.Lengths, branch.Size, ref offset)];
+        }
+        CpuCache.Prefetch(part, PageObjectBytes);
+        return part;
+    }
 
     /// <summary>From a byte to the end of its page.</summary>
     public ReadOnlySpan<byte> From(int offset)

@@ -106,6 +106,15 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
 
     public override void DeclareKeys(int index, Workspace workspace) => _transactions[index].DeclareKeys(workspace);
 
+    public override int Prefetch(int index, Prefetcher prefetcher)
+    {
+        bool hasRoom = true;
+        while (hasRoom && index < Count)
+            hasRoom = _transactions[index++].TryPrefetchKeys(prefetcher);
+        prefetcher.FinishAdded();
+        return index;
+    }
+
     public override bool TryRun(int index, Workspace workspace) => _transactions[index].TryRunIn(workspace);
 
     public override bool TryMoveTo(int shard)

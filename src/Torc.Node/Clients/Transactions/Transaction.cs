@@ -186,6 +186,17 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             workspace.Declare(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
     }
 
+    /// <summary>Returns false if the prefetcher had no room for all keys of the call.</summary>
+    public bool TryPrefetchKeys(Prefetcher prefetcher)
+    {
+        foreach (int place in KeysOfCall)
+        {
+            if (!prefetcher.TryAdd(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]))
+                return false;
+        }
+        return true;
+    }
+
     /// <summary>
     /// Runs in a turn of a shard. Returns false if it has to wait for something, or needs its session.
     /// </summary>

@@ -1,12 +1,22 @@
+using System.Buffers.Binary;
+
 namespace Torc.Node.Cluster.Messages;
 
 /// <summary>Encodes a version for the wire: the timestamp and then the actor, 8 bytes each.</summary>
 internal static class VersionCodec
 {
+    private const int Bytes = 2 * sizeof(ulong);
+
     public static void WriteVersion(this ByteWriter to, Version version)
     {
-        to.WriteUInt64(version.Stamp);
-        to.WriteUInt64(version.ActorValue);
+        Write(to.GetSpan(Bytes), version);
+        to.Advance(Bytes);
+    }
+
+    public static void Write(Span<byte> to, Version version)
+    {
+        BinaryPrimitives.WriteUInt64LittleEndian(to, version.Stamp);
+        BinaryPrimitives.WriteUInt64LittleEndian(to[sizeof(ulong)..], version.ActorValue);
     }
 
     public static Version ReadVersion(this ref ByteReader reader)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Contracts;
@@ -36,6 +37,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
 
     public RecordKey KeyIn(ushort partition) => new(Keyspace, partition, KeyHash, Key);
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public LockedValue ValueAt(long wallMs) => IsPatch ? LockedValue.OfPatch(View(), Base, wallMs) : LockedValue.Of(View(), wallMs);
 
     /// <summary>It is a patch for that row.</summary>
@@ -71,6 +73,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         IsPatch && shard.Rows.Read(KeyIn(partition), null, shard.Outbox, out RowView row, out _) == FindOutcome.Found ? WithFullRow(row) : this;
 
     /// <summary>What the patch makes of the row that it is for.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public RowView ResultOn(scoped in RowView row)
     {
         if (row.Large is not LargeRow large)

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -19,7 +20,9 @@ namespace Torc.Node.Replication.Commits;
 /// <param name="Entry">The key and its new row. The row is empty if the key was only read.</param>
 internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version Below, ulong Digest, BatchEntry Entry)
 {
-    public const int HeaderBytes = 76;
+    public const int HeaderBytes = FixedBytes + (2 * sizeof(uint));
+
+    private const int FixedBytes = 68;
 
     public bool IsWrite => Entry.Row.Length > 0;
 
@@ -50,15 +53,18 @@ internal readonly record struct BatchKey(ushort Partition, ulong Epoch, Version 
 
     public void Write(ByteWriter to)
     {
-        to.WriteUInt16(Partition);
-        to.WriteUInt64(Epoch);
-        to.WriteVersion(Below);
-        to.WriteUInt64(Digest);
-        to.WriteByte(IsPromised ? (byte)1 : (byte)0);
-        to.WriteByte(Entry.Keyspace);
-        to.WriteVersion(Entry.Stamp);
-        to.WriteVersion(Entry.Base);
-        to.WriteBlob(Entry.Key);
-        to.WriteBlob(Entry.Row);
+        BatchEntry entry = Entry;
+        Span<byte> head = to.GetSpan(FixedBytes)[..FixedBytes];
+        BinaryPrimitives.WriteUInt16LittleEndian(head, Partition);
+        BinaryPrimitives.WriteUInt64LittleEndian(head[2..], Epoch);
+        VersionCodec.Write(head[10..], Below);
+        BinaryPrimitives.WriteUInt64LittleEndian(head[26..], Digest);
+        head[34] = IsPromised ? (byte)1 : (byte)0;
+        head[35] = entry.Keyspace;
+        VersionCodec.Write(head[36..], entry.Stamp);
+        VersionCodec.Write(head[52..], entry.Base);
+        to.Advance(FixedBytes);
+        to.WriteBlob(entry.Key);
+        to.WriteBlob(entry.Row);
     }
 }

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
@@ -23,7 +24,7 @@ public sealed class Prefetcher
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];
     private readonly ulong[] _answered = new ulong[BatchMax]; // operation IDs, because references cost a write barrier
-    private int _answeredCount;
+    private int _answeredCount, _addedCount;
 
     internal Prefetcher(Shard shard) => _shard = shard;
 
@@ -78,6 +79,23 @@ public sealed class Prefetcher
             Begin(keys[next + index].RecordKey, RecordUse.Change, ref _prefetches[index]);
         _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, count));
         _shard.Rows.Observers.FinishPrefetch();
+    }
+
+    /// <summary>Adds a key that a transaction is about to use. Returns false if the batch is full.</summary>
+    internal bool TryAdd(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        if (_addedCount == BatchMax)
+            return false;
+        var partition = (ushort)_shard.View.Map!.PartitionOf(Slots.Of(key));
+        _shard.Store.Prefetch(new RecordKey(keyspace, partition, key), RecordUse.Read, ref _prefetches[_addedCount++]);
+        return true;
+    }
+
+    /// <summary>Loads the records of the keys from <see cref="TryAdd"/>.</summary>
+    internal void FinishAdded()
+    {
+        _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, _addedCount));
+        _addedCount = 0;
     }
 
     private void Begin(in PeerMessage message, ref RecordPrefetch approach)

@@ -23,10 +23,12 @@ internal sealed class TransactionGroup(Workspace workspace)
     /// <summary>Runs the series' next transactions. Returns what stopped it if not even the first could run.</summary>
     public Obstacle Add(TransactionSeries series, int countMax = int.MaxValue)
     {
-        int count = 0;
+        int count = 0, prefetched = series.Committed + 1; // the first transaction may have to wait
         Obstacle obstacle;
         do
         {
+            if (series.Committed + count == prefetched)
+                prefetched = series.Prefetch(prefetched, workspace.Shard.Prefetcher);
             obstacle = Run(series, series.Committed + count);
             count += obstacle == Obstacle.None ? 1 : 0;
         }

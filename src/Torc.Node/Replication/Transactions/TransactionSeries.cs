@@ -1,3 +1,5 @@
+using Torc.Node.Replication.Shards;
+
 namespace Torc.Node.Replication.Transactions;
 
 /// <summary>
@@ -24,6 +26,9 @@ internal abstract class TransactionSeries
 
     /// <summary>Calls <see cref="Workspace.Declare"/> for the keys that are known before a transaction runs.</summary>
     public abstract void DeclareKeys(int index, Workspace workspace);
+
+    /// <summary>Prefetches the rows of some transactions from this one on. Returns the index of the first other.</summary>
+    public virtual int Prefetch(int index, Prefetcher prefetcher) => Count;
 
     /// <summary>Runs a transaction. Returns false if it cannot finish within a turn of the shard.</summary>
     public abstract bool TryRun(int index, Workspace workspace);
