@@ -28,6 +28,16 @@ public static class FreeList<T>
         return loaded is { Count: > 0 } ? loaded.Pop() : RentFromElsewhere();
     }
 
+    /// <summary>Like <see cref="Rent()"/>, and begins to load the first bytes of the object that is rented next.</summary>
+    public static T Rent(int prefetchedBytes)
+    {
+        Magazine? loaded = _loaded;
+        if (loaded is not { Count: > 1 })
+            return Rent();
+        CpuCache.Prefetch(loaded.Items[loaded.Count - 2].Value, prefetchedBytes);
+        return loaded.Pop();
+    }
+
     public static void Return(T item)
     {
         Magazine? loaded = _loaded;

@@ -1,9 +1,11 @@
+using System.Runtime.CompilerServices;
 using Torc.Base;
 
 namespace Torc.Protocols.Resp;
 
 /// <summary>
-/// One command: its name and arguments as bytes, end to end in one pooled array, and the places where they end.
+/// One command: its name and arguments as bytes, end to end, and the places where they end. A short command lies inside
+/// this object, which saves two cache misses, and a longer one in pooled arrays.
 /// One owner; reusable without allocation. Spans given out are valid until the next <see cref="Clear"/>,
 /// <see cref="Add"/> or read into this buffer.
 /// </summary>
@@ -19,8 +21,13 @@ public sealed class CommandBuffer : IDisposable
     /// <summary>Larger arrays are given up by <see cref="Clear"/>: idle connections hold little.</summary>
     public const int RetainedBytesMax = 4 * 1024;
 
+    private const int InlineBytesMax = 96, InlineArgumentsMax = 6;
+
     private byte[] _bytes = [];
     private int[] _ends = [];
+    private InlineBytes _inlineBytes;
+    private InlineEnds _inlineEnds;
+    private bool _usesBytes, _usesEnds; // the command has outgrown the inline storage
     private int _length;
     private bool _isLarge; // known without a look at the arrays: a command that waited for its quorum has left the processor's caches
 
@@ -33,7 +40,7 @@ public sealed class CommandBuffer : IDisposable
     /// <summary>What the command counts towards <see cref="RespLimits.CommandBytesMax"/>.</summary>
     public long HeldBytes => _length + (long)Count * ArgumentOverheadBytes;
 
-    /// <summary>Bytes of memory that this buffer owns, used or not.</summary>
+    /// <summary>Bytes of the arrays that this buffer owns, used or not.</summary>
     public long CapacityBytes => _bytes.Length + (long)_ends.Length * sizeof(int);
 
     /// <summary>The argument at <paramref name="index"/>; 0 is the command's name.</summary>
@@ -42,8 +49,9 @@ public sealed class CommandBuffer : IDisposable
         get
         {
             Check.That((uint)index < (uint)Count);
-            int start = index == 0 ? 0 : _ends[index - 1];
-            return _bytes.AsSpan(start, _ends[index] - start);
+            Span<int> ends = Ends;
+            int start = index == 0 ? 0 : ends[index - 1];
+            return Bytes[start..ends[index]];
         }
     }
 
@@ -57,13 +65,14 @@ public sealed class CommandBuffer : IDisposable
     /// <summary>Drops the first arguments: what follows them is the command.</summary>
     public void RemoveFirst(int count)
     {
-        Check.That(count > 0 && count < Count && _length == _ends[Count - 1]);
-        int start = _ends[count - 1];
-        _bytes.AsSpan(start, _length - start).CopyTo(_bytes);
+        Span<int> ends = Ends;
+        Check.That(count > 0 && count < Count && _length == ends[Count - 1]);
+        int start = ends[count - 1];
+        Bytes[start.._length].CopyTo(Bytes);
         _length -= start;
         Count -= count;
         for (int index = 0; index < Count; index++)
-            _ends[index] = _ends[index + count] - start;
+            ends[index] = ends[index + count] - start;
     }
 
     /// <summary>Appends the arguments of a line as redis-cli reads one, quotes and escapes included; false when its quotes do not match.</summary>
@@ -81,11 +90,10 @@ public sealed class CommandBuffer : IDisposable
         int count = other.Count;
         if (count == 0)
             return;
-        int length = other._ends[count - 1];
-        AppendPart(other._bytes.AsSpan(0, length), 0);
-        if (_ends.Length < count)
-            GrowEnds(0, count, count);
-        other._ends.AsSpan(0, count).CopyTo(_ends);
+        AppendPart(other.Bytes[..other.Ends[count - 1]], 0);
+        if (Ends.Length < count)
+            GrowEnds(count, count);
+        other.Ends[..count].CopyTo(Ends);
         Count = count;
     }
 
@@ -94,6 +102,8 @@ public sealed class CommandBuffer : IDisposable
     {
         Count = 0;
         _length = 0;
+        _usesBytes = false;
+        _usesEnds = false;
         if (_isLarge)
             GiveUpLargeArrays();
     }
@@ -101,9 +111,8 @@ public sealed class CommandBuffer : IDisposable
     /// <summary>Gives the memory back. The buffer is then empty, and usable.</summary>
     public void Dispose()
     {
-        Count = 0;
-        _length = 0;
         _isLarge = false;
+        Clear();
         PooledArray<byte>.Return(ref _bytes);
         PooledArray<int>.Return(ref _ends);
     }
@@ -112,42 +121,56 @@ public sealed class CommandBuffer : IDisposable
     internal void AppendPart(ReadOnlySpan<byte> part, long toCome)
     {
         int needed = checked(_length + part.Length);
-        if (needed > _bytes.Length)
-        {
-            PooledArray<byte>.Grow(ref _bytes, _length, needed, needed + toCome);
-            _isLarge |= _bytes.Length > RetainedBytesMax;
-        }
-        part.CopyTo(_bytes.AsSpan(_length));
+        if (needed > Bytes.Length)
+            GrowBytes(needed, needed + toCome);
+        part.CopyTo(Bytes[_length..]);
         _length = needed;
     }
 
     /// <summary>Makes the pieces appended since the last argument the next argument.</summary>
-    internal void EndArgument()
-    {
-        if (Count == _ends.Length)
-            GrowEnds(Count, Count + 1, 0);
-        _ends[Count++] = _length;
-    }
+    internal void EndArgument() => AddEnd(_length);
 
     /// <summary>Bytes appended after the last argument.</summary>
-    internal Span<byte> Unended() => _bytes.AsSpan(UnendedStart, _length - UnendedStart);
+    internal Span<byte> Unended() => Bytes[UnendedStart.._length];
 
     /// <summary>Makes the first <paramref name="length"/> of the unended bytes the next argument; the rest stays where it is.</summary>
     internal void EndArgumentAt(int length)
     {
         Check.That(length >= 0 && length <= _length - UnendedStart);
-        int end = UnendedStart + length;
-        if (Count == _ends.Length)
-            GrowEnds(Count, Count + 1, 0);
-        _ends[Count++] = end;
+        AddEnd(UnendedStart + length);
     }
 
     /// <summary>Drops the bytes that belong to no argument.</summary>
     internal void DropUnended() => _length = UnendedStart;
 
-    private void GrowEnds(int used, int needed, long wanted)
+    private Span<byte> Bytes => _usesBytes ? _bytes.AsSpan() : _inlineBytes;
+
+    private Span<int> Ends => _usesEnds ? _ends.AsSpan() : _inlineEnds;
+
+    private void AddEnd(int end)
     {
-        PooledArray<int>.Grow(ref _ends, used, needed, wanted);
+        if (Count == Ends.Length)
+            GrowEnds(Count + 1, 0);
+        Ends[Count++] = end;
+    }
+
+    private void GrowBytes(int needed, long wanted)
+    {
+        if (needed > _bytes.Length)
+            PooledArray<byte>.Grow(ref _bytes, _usesBytes ? _length : 0, needed, wanted);
+        if (!_usesBytes)
+            _inlineBytes[.._length].CopyTo(_bytes);
+        _usesBytes = true;
+        _isLarge |= _bytes.Length > RetainedBytesMax;
+    }
+
+    private void GrowEnds(int needed, long wanted)
+    {
+        if (needed > _ends.Length)
+            PooledArray<int>.Grow(ref _ends, _usesEnds ? Count : 0, needed, wanted);
+        if (!_usesEnds)
+            _inlineEnds[..Count].CopyTo(_ends);
+        _usesEnds = true;
         _isLarge |= _ends.Length > RetainedBytesMax / sizeof(int);
     }
 
@@ -160,5 +183,17 @@ public sealed class CommandBuffer : IDisposable
         _isLarge = false;
     }
 
-    private int UnendedStart => Count == 0 ? 0 : _ends[Count - 1];
+    private int UnendedStart => Count == 0 ? 0 : Ends[Count - 1];
+
+    [InlineArray(InlineBytesMax)]
+    private struct InlineBytes
+    {
+        private byte _first;
+    }
+
+    [InlineArray(InlineArgumentsMax)]
+    private struct InlineEnds
+    {
+        private int _first;
+    }
 }

@@ -18,8 +18,10 @@ public sealed class LargeDraft(LargeRow row)
     }
 
     private readonly List<Run> _runs = [];
-    private readonly Stack<(int Offset, int Added, byte[] Removed)> _made = [];
-    private byte[]? _firstSummary, _next;
+    private readonly Stack<(int Offset, int Added, Range Removed)> _made = [];
+    private readonly List<byte> _removed = []; // the bytes that the ranges of _made refer to
+    private readonly List<byte> _next = []; // the difference that was taken last, until it is made
+    private byte[]? _firstSummary;
 
     /// <summary>Of the row with all changes.</summary>
     public byte[] Summary { get; private set; } = row.Summary.ToArray();
@@ -27,18 +29,18 @@ public sealed class LargeDraft(LargeRow row)
     /// <summary>The row with all changes so far.</summary>
     public void View(Version version, out RowView view)
     {
-        if (_next is not null)
-            Make(_next);
-        _next = null;
+        if (_next.Count > 0)
+            Make(CollectionsMarshal.AsSpan(_next));
+        _next.Clear();
         row.View(version, out view);
     }
 
     /// <summary>One more change, of what <see cref="View"/> gave last.</summary>
     public void Take(LargeEdit edit)
     {
-        Check.That(_next is null && edit.Row == row);
-        _next = edit.Difference.ToArray();
-        var pieces = new LargePieces(_next, row.Summary);
+        Check.That(_next.Count == 0 && edit.Row == row);
+        _next.AddRange(edit.Difference);
+        var pieces = new LargePieces(edit.Difference, row.Summary);
         _firstSummary ??= Summary;
         Summary = pieces.Summary.ToArray();
         for (int gained = 0, next = 0, moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
@@ -57,30 +59,31 @@ public sealed class LargeDraft(LargeRow row)
     /// <summary>The row is as it was.</summary>
     public void End()
     {
-        while (_made.TryPop(out (int Offset, int Added, byte[] Removed) made))
-            row.Content.Replace(made.Offset, made.Added, made.Removed);
+        while (_made.TryPop(out (int Offset, int Added, Range Removed) made))
+            row.Content.Replace(made.Offset, made.Added, CollectionsMarshal.AsSpan(_removed)[made.Removed]);
         if (_firstSummary is not null)
             row.Settle(_firstSummary);
     }
 
-    private void Make(byte[] difference)
+    private void Make(ReadOnlySpan<byte> difference)
     {
         var pieces = new LargePieces(difference, row.Summary);
         for (int moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
         {
             int offset = pieces.Offset + moved;
             // A change within the bytes that the previous one added is undone with it, as in a run of pushes.
-            if (_made.TryPeek(out (int Offset, int Added, byte[] Removed) last)
+            if (_made.TryPeek(out (int Offset, int Added, Range Removed) last)
                 && offset >= last.Offset && offset + pieces.Removed <= last.Offset + last.Added)
             {
                 _made.Push(_made.Pop() with { Added = last.Added + pieces.Added.Length - pieces.Removed });
                 continue;
             }
-            byte[] removed = pieces.Removed == 0 ? [] : new byte[pieces.Removed];
-            row.Content.CopyTo(pieces.Offset, removed);
+            Range removed = _removed.Count..(_removed.Count + pieces.Removed);
+            CollectionsMarshal.SetCount(_removed, removed.End.Value);
+            row.Content.CopyTo(pieces.Offset, CollectionsMarshal.AsSpan(_removed)[removed]);
             _made.Push((offset, pieces.Added.Length, removed));
         }
-        row.ApplyUnrecorded(difference);
+        row.ApplyUnrecorded(difference, Summary);
     }
 
     /// <param name="offset">In the row with all that was noted before.</param>

@@ -299,7 +299,9 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Makes a change that the journal does not get.</summary>
-    internal void ApplyUnrecorded(ReadOnlySpan<byte> difference)
+    /// <param name="difference">The change.</param>
+    /// <param name="summary">The difference's summary, if the caller has a copy that it will never change.</param>
+    internal void ApplyUnrecorded(ReadOnlySpan<byte> difference, byte[]? summary = null)
     {
         var pieces = new LargePieces(difference, _summary);
         int moved = 0, length = Content.Length;
@@ -314,7 +316,7 @@ public sealed class LargeRow : LargeValue
             moved += pieces.Added.Length - pieces.Removed;
         }
         Check.That(pieces.IsComplete);
-        Settle(pieces.Summary.ToArray());
+        Settle(summary ?? pieces.Summary.ToArray());
     }
 
     /// <summary>The content is changed, and this stands in front of it now.</summary>

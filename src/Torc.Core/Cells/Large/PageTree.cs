@@ -115,6 +115,8 @@ internal sealed class PageTree(RowKind kind)
             while (low < high)
             {
                 int middle = (low + high) >>> 1;
+                if (branch.Scores[middle] == score)
+                    PrefetchNextProbes(branch, low, middle, high);
                 if (IsBehind(branch, middle, score, name))
                     high = middle;
                 else
@@ -187,6 +189,13 @@ internal sealed class PageTree(RowKind kind)
         while (part is Branch branch)
             part = branch.Parts[Branch.IndexOf(byCount ? branch.Counts : branch.Lengths, branch.Size, ref at)];
         return (Page)part;
+    }
+
+    /// <summary>Equal scores are ordered by names, which are on the pages. Either half may be searched next.</summary>
+    private static void PrefetchNextProbes(Branch branch, int low, int middle, int high)
+    {
+        CpuCache.Prefetch(branch.Parts[(low + middle) >>> 1], PageObjectBytes);
+        CpuCache.Prefetch(branch.Parts[Math.Min((middle + 1 + high) >>> 1, high - 1)], PageObjectBytes);
     }
 
     private bool IsBehind(Branch branch, int at, double score, scoped ReadOnlySpan<byte> name)

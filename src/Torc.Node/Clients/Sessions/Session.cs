@@ -402,7 +402,7 @@ public sealed class Session
 
     internal Request RentRequest()
     {
-        Request request = FreeList<Request>.Rent();
+        Request request = FreeList<Request>.Rent(Request.PrefetchBytes);
         request.Session = this;
         return request;
     }

@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 
@@ -14,13 +16,16 @@ public readonly record struct ProposalBase(Version Version, bool IsDeleted, ulon
 /// <c>base version 16 | base is deleted u8 | GC watermark u64 | write message</c>. A replica that stores the row
 /// answers with a <see cref="WriteReply"/>, and any other with a <see cref="ProposalRefusal"/>.
 /// </summary>
-public readonly ref struct ProposalMessage
+public ref struct ProposalMessage
 {
-    private const int BaseBytes = 25;
+    private const int DeletedPlace = 16, WatermarkPlace = 17, BaseBytes = 25;
 
-    public ProposalBase Base { get; private init; }
+    private WriteMessage _write;
 
-    public WriteMessage Write { get; private init; }
+    public ProposalBase Base { readonly get; private set; }
+
+    [UnscopedRef]
+    public readonly ref readonly WriteMessage Write => ref _write;
 
     public static ReadOnlySpan<byte> WriteBodyOf(ReadOnlySpan<byte> body) =>
         body.Length < BaseBytes ? default : body[BaseBytes..];
@@ -30,9 +35,11 @@ public readonly ref struct ProposalMessage
         in ProposalBase basis)
     {
         ByteWriter body = to.Begin(PeerMessageKind.Proposal, partition);
-        body.WriteVersion(basis.Version);
-        body.WriteByte(basis.IsDeleted ? (byte)1 : (byte)0);
-        body.WriteUInt64(basis.GcWatermark);
+        Span<byte> head = body.GetSpan(BaseBytes)[..BaseBytes];
+        VersionCodec.Write(head, basis.Version);
+        head[DeletedPlace] = basis.IsDeleted ? (byte)1 : (byte)0;
+        BinaryPrimitives.WriteUInt64LittleEndian(head[WatermarkPlace..], basis.GcWatermark);
+        body.Advance(BaseBytes);
         WriteMessage.WriteBody(body, operation, keyspace, key, row.MaxVersion, row.Encoded);
         to.End();
     }
@@ -40,12 +47,12 @@ public readonly ref struct ProposalMessage
     public static bool TryRead(ReadOnlySpan<byte> body, out ProposalMessage message)
     {
         message = default;
-        if (!WriteMessage.TryRead(WriteBodyOf(body), out WriteMessage write))
+        if (!WriteMessage.TryRead(WriteBodyOf(body), out message._write))
             return false;
-        var reader = new ByteReader(body);
-        var basis = new ProposalBase(reader.ReadVersion(), reader.ReadByte() != 0, reader.ReadUInt64());
-        message = new ProposalMessage { Base = basis, Write = write };
-        Version version = write.Delta.MaxVersion;
+        ulong watermark = BinaryPrimitives.ReadUInt64LittleEndian(body[WatermarkPlace..]);
+        var basis = new ProposalBase(VersionCodec.Read(body), body[DeletedPlace] != 0, watermark);
+        message.Base = basis;
+        Version version = message._write.Delta.MaxVersion;
         return basis.Version < version && basis.GcWatermark < version.Stamp;
     }
 }

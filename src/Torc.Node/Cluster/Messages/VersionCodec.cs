@@ -19,6 +19,9 @@ internal static class VersionCodec
         BinaryPrimitives.WriteUInt64LittleEndian(to[sizeof(ulong)..], version.ActorValue);
     }
 
+    public static Version Read(ReadOnlySpan<byte> from) => new(
+        BinaryPrimitives.ReadUInt64LittleEndian(from), BinaryPrimitives.ReadUInt64LittleEndian(from[sizeof(ulong)..]));
+
     public static Version ReadVersion(this ref ByteReader reader)
     {
         ulong stamp = reader.ReadUInt64();

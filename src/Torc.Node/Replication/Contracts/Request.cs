@@ -20,8 +20,8 @@ namespace Torc.Node.Replication.Contracts;
 /// </remarks>
 public sealed class Request
 {
-    /// <summary>The size of the part of a request that is prefetched before it is answered.</summary>
-    internal const int PrefetchBytes = 192;
+    /// <summary>About the size of a request and its <see cref="Arguments"/>, which are allocated side by side.</summary>
+    internal const int PrefetchBytes = 384;
 
     private const int RetainedReplyBytesMax = 4096;
     private ByteWriter? _reply;

@@ -27,8 +27,14 @@ internal sealed class OperationPool(Shard shard)
 
     public ReadModifyWriteOperation TakeReadModifyWrite() => _readModifyWrites.TryPop(out ReadModifyWriteOperation? free) ? free : new ReadModifyWriteOperation(shard);
 
-    public OneRoundOperation TakeOneRound() =>
-        _oneRounds.TryPop(out OneRoundOperation? free) ? free : new OneRoundOperation(shard);
+    public OneRoundOperation TakeOneRound()
+    {
+        if (!_oneRounds.TryPop(out OneRoundOperation? free))
+            return new OneRoundOperation(shard);
+        if (_oneRounds.TryPeek(out OneRoundOperation? next))
+            CpuCache.Prefetch(next, OneRoundOperation.ObjectBytes);
+        return free;
+    }
 
     public LockOperation TakeLock() => _locks.TryPop(out LockOperation? free) ? free : new LockOperation(shard);
 

@@ -15,6 +15,7 @@
 // A key's only replica needs no tombstones if it is stored in memory, because no older version can come back from
 // anywhere. It forgets deleted keys immediately.
 
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
@@ -155,8 +156,11 @@ internal sealed class LocalRows(
 
     private void JoinFlushWatermark(scoped in RecordKey key, ref RowView row, Outbox outbox)
     {
+        FlushWatermark floor = floors.Of(key.Keyspace, key.Partition);
+        if (floor.Version.IsNone)
+            return;
         ReadOnlySpan<byte> changes = row.Changes;
-        JoinFlushWatermark(key.Keyspace, key.Partition, ref row, outbox);
+        Join(floor, ref row, outbox);
         if (!changes.IsEmpty && !row.NamesChanges)
             replaced.Add(key, changes);
     }
@@ -417,8 +421,13 @@ internal sealed class LocalRows(
     public void JoinFlushWatermark(byte keyspace, ushort partition, ref RowView row, Outbox outbox)
     {
         FlushWatermark floor = floors.Of(keyspace, partition);
-        if (floor.Version.IsNone)
-            return;
+        if (!floor.Version.IsNone)
+            Join(floor, ref row, outbox);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Join(FlushWatermark floor, ref RowView row, Outbox outbox)
+    {
         outbox.Observe(floor.EndOffset);
         RowView tombstone = RowView.Tombstone(floor.Version);
         _joined.Clear();
@@ -530,6 +539,7 @@ internal sealed class LocalRows(
 
     private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row) => ApplyOutcomes.Of(store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isReplicated));
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView row)
     {
         if (row.Large is not LargeEdit edit || !IsEditOf(key, place, edit))

@@ -52,6 +52,7 @@ internal sealed class Promises : IResumable
     private readonly Dictionary<ulong, Version> _pinned = [];
     private readonly Dictionary<ulong, Bypass> _bypassed = [];
     private readonly ExpiredPromises _expired = new();
+    private (ulong Gate, Version Promised) _last; // always agrees with _recent and _older
     private ColdRead? _finished; // the disk read of the reservation record
     private long _turnedMicros;
     private ulong _reserved;
@@ -91,10 +92,22 @@ internal sealed class Promises : IResumable
         return _pinned.Count == 0 ? Unpinned(gate) : Version.Max(Unpinned(gate), _pinned.GetValueOrDefault(gate));
     }
 
-    private Version Unpinned(ulong gate) =>
-        _recent.TryGetValue(gate, out Version promised) || (_older.Count > 0 && _older.TryGetValue(gate, out promised))
-            ? promised
-            : Version.None;
+    /// <summary>A write asks for its key's promise several times, so the last answer is remembered.</summary>
+    private Version Unpinned(ulong gate)
+    {
+        if (_last.Gate == gate)
+            return _last.Promised;
+        if (!_recent.TryGetValue(gate, out Version promised) && _older.Count > 0)
+            _older.TryGetValue(gate, out promised);
+        _last = (gate, promised);
+        return promised;
+    }
+
+    private void Set(ulong gate, Version promised)
+    {
+        _recent[gate] = promised;
+        _last = (gate, promised);
+    }
 
     /// <summary>While eviction is on: commands with a promise from this timestamp on may still be running.</summary>
     public ulong? ProtectsValuesFrom { get; set; }
@@ -172,7 +185,7 @@ internal sealed class Promises : IResumable
         ulong gate = GateOf(key);
         if (_older.Count > 0)
             _older.Remove(gate);
-        _recent[gate] = stamp;
+        Set(gate, stamp);
         _newest = Version.Max(_newest, stamp);
         return PromiseOutcome.Given;
     }
@@ -185,13 +198,13 @@ internal sealed class Promises : IResumable
     {
         ulong gate = GateOf(key);
         promised = Version.None;
-        return !_pinned.ContainsKey(gate) && (_recent.Remove(gate, out promised) || _older.Remove(gate, out promised));
+        return !_pinned.ContainsKey(gate) && TryRemove(gate, out promised);
     }
 
     public void Reinstate(in RecordKey key, Version promised, bool wasBypassed)
     {
         ulong gate = GateOf(key);
-        _recent[gate] = promised;
+        Set(gate, promised);
         if (wasBypassed)
             _bypassed[gate] = new Bypass(key.Partition);
     }
@@ -228,12 +241,18 @@ internal sealed class Promises : IResumable
             _expired.Add(gate, promised);
         (_older, _recent) = (_recent, _older);
         _recent.Clear();
+        _last.Promised = _older.GetValueOrDefault(_last.Gate);
+    }
+
+    private bool TryRemove(ulong gate, out Version promised)
+    {
+        _last = (gate, Version.None);
+        return _recent.Remove(gate, out promised) || _older.Remove(gate, out promised);
     }
 
     private void Forget(ulong gate)
     {
-        if (!_recent.Remove(gate))
-            _older.Remove(gate);
+        TryRemove(gate, out _);
         if (_bypassed.Count > 0)
             _bypassed.Remove(gate);
     }

@@ -28,6 +28,9 @@ namespace Torc.Node.Replication.Operations.OneRound;
 
 internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IReadPhaseOwner
 {
+    /// <summary>About the size of an instance, for prefetching.</summary>
+    public const int ObjectBytes = 256 + PendingResult.InlineBytes;
+
     /// <summary>How long a silent peer may delay the fallback after a refusal, or a competing promise.</summary>
     private const int PatienceMs = 150;
 
@@ -35,7 +38,6 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private const int RecordOverheadBytes = 64;
 
     private const int Majority = 2;
-    private const int SmallObjectBytes = 64;
 
     private PendingResult _result;
     private List<Request>? _followers;
@@ -115,7 +117,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     public override void Prefetch()
     {
         base.Prefetch();
-        CpuCache.Prefetch(this, PrefetchBytes + PendingResult.InlineBytes + SmallObjectBytes);
+        CpuCache.Prefetch(this, ObjectBytes);
     }
 
     /// <summary>Prefetches what an acceptance needs. Returns false if the next answer will store no row.</summary>

@@ -23,7 +23,7 @@ internal static class ProposalAcceptor
     {
         if (!ProposalMessage.TryRead(message.Body, out ProposalMessage proposal))
             return false;
-        WriteMessage write = proposal.Write;
+        ref readonly WriteMessage write = ref proposal.Write;
         if (write.Keyspace >= KeyspaceSettings.UserKeyspacesMax || message.Partition >= shard.ClusterPartitionCount)
             return false;
         Version version = write.Delta.MaxVersion;
