@@ -46,6 +46,17 @@ public static class StableHash
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ulong Combine(ulong hash, ulong word) => Avalanche(MergeRound(hash, word) + Prime5);
 
+    /// <summary>The same for several hashes at once.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static Vector<ulong> Combine(Vector<ulong> hashes, Vector<ulong> words)
+    {
+        words *= Prime2;
+        hashes = (hashes ^ ((words << 31 | words >> 33) * Prime1)) * Prime1 + Vector.Create(Prime4 + Prime5);
+        hashes = (hashes ^ (hashes >> 33)) * Prime2;
+        hashes = (hashes ^ (hashes >> 29)) * Prime3;
+        return hashes ^ (hashes >> 32);
+    }
+
     private static ulong Finish(ulong hash, ReadOnlySpan<byte> tail)
     {
         for (; tail.Length >= 8; tail = tail[8..])

@@ -49,7 +49,9 @@ public readonly ref struct RowCell(RowKind kind, ReadOnlySpan<byte> subKey, Vers
     /// <summary>The <see cref="Digest"/> of a cell in a <see cref="SimpleRow"/>.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static ulong DigestOfWhole(RowKind kind, Version version) =>
-        StableHash.Combine(StableHash.Combine(WholePlaces[(int)kind], version.Stamp), version.ActorValue);
+        StableHash.Combine(StableHash.Combine(PlaceOfWhole(kind), version.Stamp), version.ActorValue);
+
+    internal static ulong PlaceOfWhole(RowKind kind) => WholePlaces[(int)kind];
 
     /// <summary>What this cell adds to the row's digest: place, version and whether it is a tombstone, never the value.</summary>
     internal ulong Digest()

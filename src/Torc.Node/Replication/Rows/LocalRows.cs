@@ -19,6 +19,7 @@ using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Core.Repair;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Repair;
@@ -298,7 +299,7 @@ internal sealed class LocalRows(
             return true;
         if (found != FindOutcome.Found)
             return false;
-        (ulong before, _) = trees.HashesOf(key, row, RowView.Absent);
+        trees.ReadHash(key, row, out RowHashInput before);
         replaced.AddIfRecent(key, row);
         if (store.Forget(key) != PutOutcome.Done)
             return false;
@@ -499,7 +500,8 @@ internal sealed class LocalRows(
     {
         if (locks.Blocks(key))
             return ApplyOutcome.Stalled;
-        (ulong before, ulong after) = trees.HashesOf(key, current, row);
+        trees.ReadHash(key, current, out RowHashInput before);
+        trees.ReadHash(key, row, out RowHashInput after);
         bool isOfUsers = IsUserDatabase(key.Keyspace), isTombstone = IsTombstone(row);
         bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);

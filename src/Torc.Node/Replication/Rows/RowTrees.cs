@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Rows;
 /// </summary>
 /// <remarks>
 /// A write finds its tree outside the CPU cache, so changes are collected and applied together, at the latest when a
-/// tree is read. Their cache misses then overlap.
+/// tree is read. Their cache misses then overlap, and their hashes are computed with vector instructions.
 /// <para>
 /// A missing tree means an empty tree if there are no records. Otherwise it has not been built yet, and an exchange
 /// lists the rows instead. A corrupt record or a new flush watermark discards the tree, because the old hashes of the
@@ -29,11 +29,14 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     private const int DeferredMax = 1024;
 
     private readonly DeferredChange[] _deferred = new DeferredChange[DeferredMax];
+    private readonly ulong[] _differences = new ulong[DeferredMax]; // each change's old hash XOR its new hash
     private readonly PartitionTree?[]?[] _trees = new PartitionTree?[Keyspaces][];
     private readonly byte[] _drops = new byte[partitions];
     private int _deferredCount;
 
-    private readonly record struct DeferredChange(ulong KeyHash, ulong Difference, byte Keyspace, ushort Partition);
+    private readonly record struct DeferredChange(ulong KeyHash, byte Keyspace, ushort Partition);
+
+    private RowHashBatch Hashes => field ??= new RowHashBatch(_differences);
 
     /// <summary>Keyspaces whose rows are replicated: the users' and the system's.</summary>
     public const int Keyspaces = KeyspaceSettings.UserKeyspacesMax + 1;
@@ -46,32 +49,41 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
     {
         if (IsOn == isOn)
             return;
+        ApplyDeferred();
         IsOn = isOn;
-        _deferredCount = 0;
         Array.Clear(_trees);
     }
 
-    /// <summary>What the row of a key adds to its tree before and after a change; 0 while off.</summary>
-    public (ulong Before, ulong After) HashesOf(in RecordKey key, in RowView before, in RowView after)
+    /// <summary>Reads what a row adds to its tree, which is nothing while trees are off.</summary>
+    public void ReadHash(in RecordKey key, in RowView row, out RowHashInput hash)
     {
-        if (!IsCompared(key.Keyspace))
-            return default;
-        Version floor = floors.Of(key.Keyspace, key.Partition).Version;
-        return (RowHash.Of(key.Hash, before, floor), RowHash.Of(key.Hash, after, floor));
+        if (IsCompared(key.Keyspace))
+            RowHashInput.Read(key.Hash, row, floors.Of(key.Keyspace, key.Partition).Version, out hash);
+        else
+            hash = default;
     }
 
     /// <summary>The record of a key was stored.</summary>
-    public void Changed(in RecordKey key, ulong before, ulong after)
+    public void Changed(in RecordKey key, in RowHashInput before, in RowHashInput after)
     {
-        if (IsCompared(key.Keyspace) && !TryDefer(key, before, after))
-            FirstChange(key, after);
+        if (!IsCompared(key.Keyspace))
+            return;
+        if (HasTree(key))
+        {
+            Defer(key, before, after);
+        }
+        else if (store.Counts(key.Keyspace, key.Partition).Records == 1)
+        {
+            Add(key.Keyspace, key.Partition, isEmpty: true);
+            Defer(key, default, after);
+        }
     }
 
     /// <summary>The record of a key is gone; <paramref name="before"/> is what it added.</summary>
-    public void Removed(in RecordKey key, ulong before)
+    public void Removed(in RecordKey key, in RowHashInput before)
     {
-        if (IsCompared(key.Keyspace))
-            TryDefer(key, before, 0);
+        if (IsCompared(key.Keyspace) && HasTree(key))
+            Defer(key, before, default);
     }
 
     /// <summary>The tree with all changes so far. Find it again after any row has changed.</summary>
@@ -150,28 +162,30 @@ internal sealed class RowTrees(ShardStore store, FlushWatermarks floors, int par
 
     private static int IndexOf(byte keyspace) => Math.Min((int)keyspace, KeyspaceSettings.UserKeyspacesMax);
 
-    /// <summary>Returns false if the partition has no tree.</summary>
-    private bool TryDefer(in RecordKey key, ulong before, ulong after)
+    private bool HasTree(in RecordKey key) => _trees[IndexOf(key.Keyspace)]?[key.Partition] is not null;
+
+    private void Defer(in RecordKey key, in RowHashInput before, in RowHashInput after)
     {
-        if (_trees[IndexOf(key.Keyspace)]?[key.Partition] is null)
-            return false;
         if (_deferredCount == DeferredMax)
             ApplyDeferred();
-        _deferred[_deferredCount++] = new DeferredChange(key.Hash, before ^ after, key.Keyspace, key.Partition);
-        return true;
+        int index = _deferredCount++;
+        _deferred[index] = new DeferredChange(key.Hash, key.Keyspace, key.Partition);
+        _differences[index] = 0;
+        Hashes.Add(index, key.Hash, before);
+        Hashes.Add(index, key.Hash, after);
     }
 
     private void ApplyDeferred()
     {
-        foreach (ref readonly DeferredChange change in _deferred.AsSpan(0, _deferredCount))
-            _trees[IndexOf(change.Keyspace)]![change.Partition]!.Change(change.KeyHash, change.Difference, 0);
+        if (_deferredCount == 0)
+            return;
+        Hashes.Flush();
+        for (int index = 0; index < _deferredCount; index++)
+        {
+            DeferredChange change = _deferred[index];
+            _trees[IndexOf(change.Keyspace)]![change.Partition]!.Change(change.KeyHash, _differences[index], 0);
+        }
         _deferredCount = 0;
-    }
-
-    private void FirstChange(in RecordKey key, ulong after)
-    {
-        if (store.Counts(key.Keyspace, key.Partition).Records == 1)
-            Add(key.Keyspace, key.Partition, isEmpty: true).Change(key.Hash, 0, after);
     }
 
     private PartitionTree Add(byte keyspace, ushort partition, bool isEmpty)

@@ -1,0 +1,109 @@
+using System.Numerics;
+using Torc.Core.Cells;
+
+namespace Torc.Core.Repair;
+
+/// <summary>A row's <see cref="RowHash"/>, or all that is needed to compute it after the row's bytes are gone.</summary>
+public struct RowHashInput
+{
+    internal Version Version;
+    internal long DeadlineMs;
+    internal ulong Hash;
+
+    /// <summary>None if <see cref="Hash"/> is already known.</summary>
+    internal RowKind Kind;
+    internal bool HasExpiry;
+    internal bool HasChanges;
+
+    /// <summary>The parameters are those of <see cref="RowHash.Of"/>.</summary>
+    public static void Read(ulong keyHash, in RowView row, Version floor, out RowHashInput input)
+    {
+        input = default;
+        if (row.IsPlainString || row.MaxVersion <= floor || row.Large is not null || !SimpleRow.Is(row.Encoded))
+        {
+            input.Hash = RowHash.Of(keyHash, row, floor);
+            return;
+        }
+        byte flags = row.Encoded[0];
+        input.Version = row.MaxVersion;
+        input.DeadlineMs = row.DeadlineMs;
+        input.Kind = row.Kind;
+        input.HasExpiry = RowCodec.HasExpiry(flags);
+        input.HasChanges = RowCodec.HasChanges(flags);
+    }
+}
+
+/// <summary>
+/// Computes <see cref="RowHash.Of"/> for many rows at once, with vector instructions. The hash of a
+/// <see cref="SimpleRow"/> takes about fifty multiplications, and every update needs two hashes on each replica.
+/// </summary>
+/// <param name="sums">Each hash is XORed into one of these, at the latest by <see cref="Flush"/>.</param>
+public sealed class RowHashBatch(ulong[] sums)
+{
+    /// <summary>A multiple of every vector length, and small enough for the first cache level.</summary>
+    private const int RowsMax = 32;
+
+    private const int KindBits = 8;
+    private const ulong KindMask = (1 << KindBits) - 1, ExpiryFlag = 1 << KindBits, ChangesFlag = 2 << KindBits;
+
+    private readonly ulong[] _keyHashes = new ulong[RowsMax];
+    private readonly ulong[] _stamps = new ulong[RowsMax];
+    private readonly ulong[] _actors = new ulong[RowsMax];
+    private readonly ulong[] _deadlines = new ulong[RowsMax];
+    private readonly ulong[] _shapes = new ulong[RowsMax]; // the kind and the flags
+    private readonly ulong[] _places = new ulong[RowsMax];
+    private readonly int[] _targets = new int[RowsMax];
+    private int _count;
+
+    /// <summary>XORs a row's hash into the sum with the given index, now or later.</summary>
+    public void Add(int target, ulong keyHash, in RowHashInput row)
+    {
+        if (row.Kind == RowKind.None)
+        {
+            sums[target] ^= row.Hash;
+            return;
+        }
+        int index = _count++;
+        _targets[index] = target;
+        _keyHashes[index] = keyHash;
+        _stamps[index] = row.Version.Stamp;
+        _actors[index] = row.Version.ActorValue;
+        _deadlines[index] = (ulong)row.DeadlineMs;
+        _shapes[index] = (ulong)row.Kind | (row.HasExpiry ? ExpiryFlag : 0) | (row.HasChanges ? ChangesFlag : 0);
+        _places[index] = RowCell.PlaceOfWhole(row.Kind);
+        if (_count == RowsMax)
+            Flush();
+    }
+
+    public void Flush()
+    {
+        for (int first = 0; first < _count; first += Vector<ulong>.Count)
+            HashesFrom(first).CopyTo(_keyHashes, first);
+        for (int index = 0; index < _count; index++)
+            sums[_targets[index]] ^= _keyHashes[index];
+        _count = 0;
+    }
+
+    /// <summary>The same steps as <see cref="RowView.Digest"/> and <see cref="RowHash.Of"/>.</summary>
+    private Vector<ulong> HashesFrom(int first)
+    {
+        var stamps = new Vector<ulong>(_stamps, first);
+        var actors = new Vector<ulong>(_actors, first);
+        var shapes = new Vector<ulong>(_shapes, first);
+        Vector<ulong> lacksExpiry = Vector.IsZero(shapes & Vector.Create(ExpiryFlag));
+        Vector<ulong> lacksChanges = Vector.IsZero(shapes & Vector.Create(ChangesFlag));
+
+        Vector<ulong> value = StableHash.Combine(StableHash.Combine(new Vector<ulong>(_places, first), stamps), actors);
+        Vector<ulong> changes = Vector.Create(RowCell.PlaceOfWhole(RowKind.None));
+        changes = StableHash.Combine(StableHash.Combine(changes, stamps), actors);
+
+        Vector<ulong> digests = StableHash.Combine((shapes & Vector.Create(KindMask)) + Vector<ulong>.One, stamps);
+        digests = StableHash.Combine(digests, actors);
+        digests = StableHash.Combine(digests, Vector.AndNot(stamps, lacksExpiry));
+        digests = StableHash.Combine(digests, Vector.AndNot(actors, lacksExpiry));
+        digests = StableHash.Combine(digests, new Vector<ulong>(_deadlines, first));
+        digests = StableHash.Combine(digests, value + Vector.AndNot(changes, lacksChanges));
+        digests = Vector.Max(digests, Vector<ulong>.One);
+        return StableHash.Combine(StableHash.Combine(~new Vector<ulong>(_keyHashes, first), stamps), digests);
+    }
+}
