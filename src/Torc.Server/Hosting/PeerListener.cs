@@ -130,12 +130,13 @@ internal sealed class PeerListener(
     private void OnFrame(PeerLink? link, ByteWriter messages)
     {
         Span<bool> addressed = stackalloc bool[shards.Length];
-        bool toControl = false, toBroker = false;
+        bool toControl = false, toBroker = false, waitsForNextRound = false;
         int addressees = 0, count = 0;
         var reader = new PeerMessageReader(messages.Written);
         while (reader.TryRead(out PeerMessage message))
         {
             count++;
+            waitsForNextRound |= message.Kind == PeerMessageKind.Wake;
             ref bool seen = ref toControl;
             if (message.Partition != PeerFrame.ControlPartition && link is { IsGuest: true })
                 continue;
@@ -148,12 +149,13 @@ internal sealed class PeerListener(
         }
         if (reader.Failed)
             link?.End("received a malformed frame");
+        ushort from = link?.Node ?? node.View.Self;
         if (reader.Failed || addressees == 0)
         {
-            new ReceivedFrame(link, messages, count, 1).Release();
+            new ReceivedFrame(link, from, messages, count, 1).Release();
             return;
         }
-        var frame = new ReceivedFrame(link, messages, count, addressees) { From = link?.Node ?? node.View.Self };
+        var frame = new ReceivedFrame(link, from, messages, count, addressees);
         if (toControl)
             control.OnFrame(frame);
         if (toBroker)
@@ -161,7 +163,7 @@ internal sealed class PeerListener(
         for (int shard = 0; shard < shards.Length; shard++)
         {
             if (addressed[shard])
-                shards[shard].OnFrame(frame);
+                shards[shard].OnFrame(frame, waitsForNextRound);
         }
     }
 }

@@ -24,6 +24,12 @@ internal sealed class BatchCommit
     /// <summary>Later attempts wait for stalled replicas too, because retries have not helped.</summary>
     private const int AttemptsWithoutStalledMax = 10;
 
+    /// <summary>
+    /// This shard applies a part of this size in a later turn. Otherwise the other replicas, and the node that is next
+    /// on a hot key, would hear of the commit only afterward.
+    /// </summary>
+    private const int DeferredBytesMin = 4 << 10;
+
     /// <summary>How often, and for how long, replicas are reminded of a commit that they have not confirmed.</summary>
     private const int ResendMs = 1_000, ResolveMsMax = 60_000;
 
@@ -293,9 +299,13 @@ internal sealed class BatchCommit
         {
             if (!part.IsSent || part.IsResolved || !_shard.View.IsUp(part.Node))
                 continue;
-            new ResolveMessage(Id, part.Number, isCommitted, part.Node == _shard.View.Self ? _author : 0)
-                .Write(_shard.Commits.Links.BeginRequest(part.Node, PeerMessageKind.Resolve, part.Partition));
-            _shard.Commits.Links.End();
+            CommitLinks links = _shard.Commits.Links;
+            bool isDeferred = isCommitted && IsHere(part) && part.Bytes >= DeferredBytesMin && _votes.Parts.Count > 1;
+            ByteWriter body = isDeferred
+                ? links.BeginDeferred(PeerMessageKind.Resolve, part.Partition)
+                : links.BeginRequest(part.Node, PeerMessageKind.Resolve, part.Partition);
+            new ResolveMessage(Id, part.Number, isCommitted, part.Node == _shard.View.Self ? _author : 0).Write(body);
+            links.End();
         }
     }
 

@@ -68,6 +68,13 @@ internal sealed class CommitLinks(Shard shard)
         End();
     }
 
+    /// <summary>Starts a message that this shard handles only after the host has sent this turn's messages.</summary>
+    public ByteWriter BeginDeferred(PeerMessageKind kind, ushort partition)
+    {
+        RequestTurn();
+        return Begin(shard.Outbox.Immediate(shard.View.Self), kind, partition);
+    }
+
     /// <summary>Takes the next message that this shard has sent to itself.</summary>
     public bool TryTakeLocal(out PeerMessage message)
     {

@@ -6,14 +6,14 @@ namespace Torc.Server.Hosting.Peers;
 /// The messages of one frame from a peer, on their way to the shards they address. Each addressee releases it once;
 /// the last one returns the memory and lets the link read on.
 /// </summary>
-internal sealed class ReceivedFrame(PeerLink? link, ByteWriter messages, int messageCount, int addressees)
+internal sealed class ReceivedFrame(PeerLink? link, ushort from, ByteWriter messages, int messageCount, int addressees)
 {
     private int _addressees = addressees;
 
     internal int MessageCount => messageCount;
 
     /// <summary>The sender. A frame without a link comes from another shard of this node.</summary>
-    internal ushort From { get; init; } = link?.Node ?? 0;
+    internal ushort From => from;
 
     /// <summary>False once a newer connection of the same peer has taken over: what the older one still carried is of the past.</summary>
     internal bool IsCurrent(PeerLinks links) => links.Of(From) == link;

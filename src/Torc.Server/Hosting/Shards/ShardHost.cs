@@ -133,10 +133,14 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             AddAndPump(ShardWork.Tick);
     }
 
-    internal void OnFrame(ReceivedFrame frame)
+    /// <summary>Queues a frame, and runs it in this round of the loop or after the round's output has been sent.</summary>
+    internal void OnFrame(ReceivedFrame frame, bool waitsForNextRound)
     {
         Add(ShardWork.Of(frame));
-        PumpInRound(frame.MessageCount);
+        if (waitsForNextRound && _home is not null)
+            _home.Post(this);
+        else
+            PumpInRound(frame.MessageCount);
     }
 
     internal void OnViewChanged(ClusterView view) => AddAndPump(ShardWork.Of(view));
