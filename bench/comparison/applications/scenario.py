@@ -28,7 +28,7 @@ INSTALL = (f"run `micromamba create -p DIR -c conda-forge redis-server={REDIS_VE
            "and pass --redis-server DIR/bin/redis-server")
 SIDES = ("torc", "redis")
 WARM_UP_STEP_S = 2
-COMPILER_SHARE_MAX = 0.04  # of the CPU time of a warm server
+COMPILER_SHARE_MAX = 0.02  # of the CPU time of a warm server
 REDIS_WARM_UP_S = 0.5
 BULLMQ_WARM_UP_S = 4
 CATCH_UP_MAX_MS = 10_000
@@ -68,8 +68,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
                        help=f"the Redis {REDIS_VERSION} executable (default: redis-server on the PATH)")
     group.add_argument("--entry-nodes", type=int, choices=(1, 2, 3), default=3,
                        help="the number of Torc nodes that the clients are spread over (default 3)")
-    group.add_argument("--warm-up", type=float, default=40, metavar="S",
-                       help="the longest warm-up of a load; it ends earlier once the JIT compiler is idle (default 40)")
+    group.add_argument("--warm-up", type=float, default=60, metavar="S",
+                       help="the longest warm-up of a load; it ends earlier once the JIT compiler is idle (default 60)")
 
 
 def measure(options: argparse.Namespace, settings: Settings, quiet: bool) -> dict[str, Any]:
