@@ -52,7 +52,7 @@ public sealed class CommandBufferTests
     [Fact]
     public void Large_memory_is_given_up_and_small_memory_kept()
     {
-        using CommandBuffer command = Of("SET", "k", "v");
+        using CommandBuffer command = Of("SET", "k", new string('v', 200));
         command.Clear();
         long small = command.CapacityBytes;
         small.ShouldBeGreaterThan(0);
@@ -64,6 +64,13 @@ public sealed class CommandBufferTests
         command.CapacityBytes.ShouldBe(0);
         command.Add("again"u8);
         Text(command).ShouldBe("again");
+    }
+
+    [Fact]
+    public void A_short_command_needs_no_arrays()
+    {
+        using CommandBuffer command = Of("SET", "lock:000000000042", "token", "NX", "PX", "30000");
+        command.CapacityBytes.ShouldBe(0);
     }
 
     [Theory]
