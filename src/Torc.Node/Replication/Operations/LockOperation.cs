@@ -21,10 +21,14 @@ namespace Torc.Node.Replication.Operations;
 /// </summary>
 internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shard)
 {
+    /// <summary>How often a long-held lock renews its promise on the replicas outside its quorum.</summary>
+    private const int RenewAllMs = 4_000;
+
     private readonly ByteWriter _row = new();
     private readonly HoldClaim _claim = new(shard);
     private Version _version, _stamp;
     private AwaitedRow _awaited;
+    private long _renewsAllMicros;
     private ushort _origin;
     private State _state;
     private bool _isOfPeer, _isAwaiting;
@@ -258,6 +262,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         Request asked = Request;
         _stamp = stamp;
+        _renewsAllMicros = Shard.Deadline(RenewAllMs);
         _isLarge = row is { Large: not null, IsLoaded: true };
         _version = RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
         _state = State.Locked;
@@ -396,7 +401,12 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             return;
         }
         Phase = UpdatePhase.Reading;
+        Shard.Operations.Renew(this); // a late answer to an earlier read confirms nothing
         Reading.Begin(row, RuleOf(ConsistencyLevel.Quorum), _stamp);
+        if (Shard.Now.MonotonicMicros < _renewsAllMicros)
+            return;
+        _renewsAllMicros = Shard.Deadline(RenewAllMs);
+        Reading.AskRemaining(); // a replica whose promise has lapsed would vote against the commit
     }
 
     private void EndConfirming(bool isHeld)

@@ -130,6 +130,14 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         Begin(QuorumRule.Of(whole, whole.Count));
     }
 
+    /// <summary>Also asks the replicas that the quorum does not need. The read does not wait for them.</summary>
+    public void AskRemaining()
+    {
+        while (_isActive && AskAnother())
+        {
+        }
+    }
+
     private void Begin(in QuorumRule rule)
     {
         ReadOnlySpan<ushort> replicas = operation.Replicas;
@@ -290,12 +298,18 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>
     /// Whether a plain read has asked a replica that is late, and an equally near one is not. A busy peer that keeps
-    /// answering is never late, and after a pause of this node all peers are, so load alone rarely adds reads.
+    /// answering is never late, and after a pause of this node all peers are, so load alone rarely adds reads. While
+    /// a replica has a slow disk, the others do its share of the work, and are often late without being frozen.
     /// </summary>
     private bool HasPrompterReplica()
     {
         if (!_promise.IsNone || _quorum.Decision != ReadDecision.Waiting || _asked.Count > _rule.Required)
             return false;
+        foreach (ushort node in operation.Replicas)
+        {
+            if (Shard.View.HasSlowDisk(node))
+                return false;
+        }
         int lateDistance = -1, promptDistance = int.MaxValue;
         foreach (int replica in _rule.Members.Without(operation.LocalIndex))
         {
