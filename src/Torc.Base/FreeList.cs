@@ -28,7 +28,7 @@ public static class FreeList<T>
         return loaded is { Count: > 0 } ? loaded.Pop() : RentFromElsewhere();
     }
 
-    /// <summary>Like <see cref="Rent()"/>, and begins to load the first bytes of the object that is rented next.</summary>
+    /// <summary>Like <see cref="Rent()"/>, and prefetches the start of the object that is rented next.</summary>
     public static T Rent(int prefetchedBytes)
     {
         Magazine? loaded = _loaded;

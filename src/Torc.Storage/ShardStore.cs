@@ -159,8 +159,8 @@ public sealed unsafe class ShardStore : IDisposable
         place.Segment is { } segment && _segments.OffsetOf(place.Address) is var offset && segment.Holds(offset) ? RecordCodec.UseOf(segment.Bytes(offset, place.Size), hasFile: _budget == null) : 0;
 
     /// <summary>
-    /// Begins to bring a key's record towards the processor's cache: asks the memory for its directory. For a batch of keys call it for
-    /// each, then <see cref="FinishPrefetch"/> for all, and only then the first Find: so the loads of a batch overlap instead of following one another.
+    /// Starts to prefetch a key's record. Call it for each key of a batch, then <see cref="FinishPrefetch"/> for all
+    /// of them, and only then the first Find, so that the cache misses overlap.
     /// </summary>
     public void Prefetch(in RecordKey key, RecordUse use, ref RecordPrefetch approach)
     {

@@ -3,7 +3,7 @@ using Torc.Core.Cells;
 
 namespace Torc.Core.Repair;
 
-/// <summary>A row's <see cref="RowHash"/>, or all that is needed to compute it after the row's bytes are gone.</summary>
+/// <summary>A row's <see cref="RowHash"/>, or the input to compute it after the row's bytes are gone.</summary>
 public struct RowHashInput
 {
     internal Version Version;

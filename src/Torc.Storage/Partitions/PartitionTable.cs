@@ -25,7 +25,7 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
         return partitions != null && partition < partitions.Length ? partitions[partition] : null;
     }
 
-    /// <summary>Starts loading a partition's state and directory, without waiting for either. False if it has none.</summary>
+    /// <summary>Prefetches a partition's state and directory. Returns false if it has none.</summary>
     public bool TryPrefetch(byte keyspace, ushort partition)
     {
         if (Get(keyspace, partition) is not { } state)

@@ -53,7 +53,7 @@ internal sealed class PageTree(RowKind kind)
         }
     }
 
-    /// <summary>Like <see cref="AtOffset"/>, but only begins to load the page, which even a cast would wait for.</summary>
+    /// <summary>Like <see cref="AtOffset"/>, but only prefetches the page, which even a cast would wait for.</summary>
     public TreePart PrefetchAtOffset(ref int offset, int height)
     {
         TreePart part = _root;

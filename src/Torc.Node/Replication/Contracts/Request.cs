@@ -20,7 +20,7 @@ namespace Torc.Node.Replication.Contracts;
 /// </remarks>
 public sealed class Request
 {
-    /// <summary>About the size of a request and its <see cref="Arguments"/>, which are allocated side by side.</summary>
+    /// <summary>About the size of a request and its <see cref="Arguments"/>, which are adjacent in memory.</summary>
     internal const int PrefetchBytes = 384;
 
     private const int RetainedReplyBytesMax = 4096;

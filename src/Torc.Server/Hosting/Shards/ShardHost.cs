@@ -133,7 +133,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             AddAndPump(ShardWork.Tick);
     }
 
-    /// <summary>Queues a frame, and runs it in this round of the loop or after the round's output has been sent.</summary>
+    /// <summary>Queues a frame to run in this round of the loop, or after the round's output is sent.</summary>
     internal void OnFrame(ReceivedFrame frame, bool waitsForNextRound)
     {
         Add(ShardWork.Of(frame));
