@@ -162,7 +162,8 @@ public sealed class Outbox
         if (place >= buffers.Length)
             Array.Resize(ref buffers, place + 1);
         PeerBuffer buffer = buffers[place] ??= new PeerBuffer(this);
-        if (buffer.IsEmpty)
+        // An earlier caller may have left the buffer empty, and a node that is listed twice gets its frames twice.
+        if (buffer.IsEmpty && !nodes.Contains(node))
             nodes.Add(node);
         return buffer;
     }

@@ -1,0 +1,25 @@
+using Torc.Node;
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Tests.Node;
+
+public sealed class OutboxTests
+{
+    /// <summary>The host sends a node's frames once for each time that the node is listed.</summary>
+    [Fact]
+    public void A_node_is_listed_once_however_often_its_empty_buffer_is_asked_for()
+    {
+        var outbox = new Outbox();
+        outbox.Gated(1);
+        outbox.Immediate(2);
+
+        foreach (PeerBuffer buffer in (PeerBuffer[])[outbox.Gated(1), outbox.Immediate(2)])
+        {
+            buffer.Begin(PeerMessageKind.Wake, partition: 0);
+            buffer.End();
+        }
+
+        outbox.GatedNodes.ShouldBe([(ushort)1]);
+        outbox.ImmediateNodes.ShouldBe([(ushort)2]);
+    }
+}
