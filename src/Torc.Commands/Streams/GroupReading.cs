@@ -44,7 +44,7 @@ internal static class GroupReading
     }
 
     /// <summary><c>&gt;</c> asks for new entries, and is the greatest id; any other asks for those behind it that the consumer has.</summary>
-    private static bool TryParseAfter(ReadOnlySpan<byte> text, ByteWriter reply, out StreamId after)
+    public static bool TryParseAfter(ReadOnlySpan<byte> text, ByteWriter reply, out StreamId after)
     {
         after = StreamId.Max;
         if (text.SequenceEqual(">"u8) || StreamIdText.TryParse(text, 0, out after))

@@ -8,8 +8,8 @@ namespace Torc.Commands.Streams;
 
 /// <summary>
 /// XREAD and XREADGROUP on several keys, with one request per key. XREADGROUP first checks that every stream has the
-/// group, because a later error would hide entries that other streams have already delivered. If a stream still fails,
-/// the reply contains the entries of the others.
+/// group and a valid ID, because a later error would hide entries that other streams have already delivered. If a
+/// stream still fails, the reply contains the entries of the others.
 /// </summary>
 internal sealed class ReadPlan : PartsPlan
 {
@@ -83,6 +83,8 @@ internal sealed class ReadPlan : PartsPlan
 
     protected override void OnAllDone(PlanContext context)
     {
+        if (_isLooking)
+            CheckIds(context.Arguments);
         if (_isLooking && _error is null)
         {
             _isLooking = false;
@@ -107,6 +109,17 @@ internal sealed class ReadPlan : PartsPlan
         }
         _replies.Release();
         context.Finish();
+    }
+
+    /// <summary>As in Redis, the error is that of the first stream that has one.</summary>
+    private void CheckIds(CommandBuffer arguments)
+    {
+        using var error = new ByteWriter();
+        for (int part = 0; part < (_error is null ? _options.KeyCount : _errorAt); part++)
+        {
+            if (!GroupReading.TryParseAfter(arguments[_options.KeysAt + _options.KeyCount + part], error, out _))
+                (_error, _errorAt) = (error.Written.ToArray(), part);
+        }
     }
 
     private bool HasEntries(int part) => _replies[part].Length > 0 && !ReplyReader.IsNull(_replies[part]);

@@ -33,6 +33,20 @@ public sealed class MultiKeyAtomicityTests
         client.CallPatiently("TS.GET", "sums").ShouldMatch(@"^\*2 :0 .*5$");
     }
 
+    [Theory]
+    [InlineData("> $", "-ERR The $ ID is meaningless")]
+    [InlineData("+ >", "-ERR The + ID is meaningless")]
+    [InlineData("> x", "-ERR Invalid stream ID")]
+    public void An_invalid_ID_for_one_stream_delivers_nothing_from_the_others(string ids, string error)
+    {
+        LoopNode client = new LoopCluster(3)[0];
+        client.CallTogether("XADD a 1 f v", "XADD b 1 f v", "XGROUP CREATE a g 0", "XGROUP CREATE b g 0");
+
+        client.CallTogether($"XREADGROUP GROUP g c STREAMS a b {ids}").ShouldStartWith(error);
+
+        client.CallTogether("XPENDING a g - + 9", "XPENDING b g - + 9").ShouldBe("*0 *0");
+    }
+
     [Fact]
     public void Samples_are_added_key_by_key_if_their_roll_ups_exceed_the_key_limit()
     {
