@@ -35,13 +35,16 @@ public sealed class LargeRow : LargeValue
     /// <summary>That gets each change: <see cref="Parts"/>, or what will be that when its first checkpoint is written.</summary>
     public ChunkManifest? Journal { get; private set; }
 
+    /// <summary>Receives every difference while a copy follows this row.</summary>
+    public ChangeFeed? Feed { get; set; }
+
     /// <summary>Its content can be looked at. If not, it still takes differences, patches and deadlines.</summary>
     public bool IsLoaded => Content is not AbsentContent;
 
     public override int Length => _summary.Length + Content.Length;
 
     /// <summary>That it takes, about.</summary>
-    public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0);
+    public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0);
 
     /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
     public ReadOnlySpan<byte> Summary => _summary;
@@ -283,6 +286,8 @@ public sealed class LargeRow : LargeValue
             Journal.Append(_entry.Written);
             _entry.ClearAndKeep(KeptBytesMax);
         }
+        if (Feed?.TryAppend(difference) == false)
+            Feed = null;
         ApplyUnrecorded(difference);
     }
 

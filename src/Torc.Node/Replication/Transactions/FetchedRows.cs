@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
@@ -10,7 +11,7 @@ using Torc.Storage;
 
 namespace Torc.Node.Replication.Transactions;
 
-/// <summary>The state of a <see cref="FetchedRow"/>. The numbers from 1 to 4 are sent between nodes.</summary>
+/// <summary>The state of a <see cref="FetchedRow"/>. The numbers from 1 to 5 are sent between nodes.</summary>
 internal enum FetchState : byte
 {
     Requested = 0,
@@ -21,8 +22,11 @@ internal enum FetchState : byte
     TooLarge = 3,
     Unavailable = 4,
 
+    /// <summary>Only in a reply, which updates the key's mirror. The row is then ready.</summary>
+    Mirrored = 5,
+
     /// <summary>A batch that was built on the copy is being committed.</summary>
-    InUse = 5,
+    InUse = 6,
 }
 
 /// <summary>A copy of a row that another shard or node stores.</summary>
@@ -34,6 +38,8 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
 
     public byte[] Key => key;
 
+    public ulong GateKey => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
+
     public FetchState State { get; set; }
 
     /// <summary>When the row was last requested; null until the first request.</summary>
@@ -44,14 +50,30 @@ internal sealed class FetchedRow(byte keyspace, ushort partition, byte[] key)
     public Version Version { get; set; }
 
     public byte[] Bytes { get; set; } = [];
+
+    /// <summary>Takes the place of <see cref="Bytes"/> for a large row.</summary>
+    public LargeRow? Mirror { get; set; }
+
+    /// <summary>The length of a row that is too large to copy but could be mirrored, and otherwise 0.</summary>
+    public int MirrorBytes { get; set; }
+
+    public RowView View()
+    {
+        if (Mirror is null)
+            return RowView.OfDecoded(Version, Bytes);
+        Mirror.View(Version, out RowView row);
+        return row;
+    }
 }
 
 /// <summary>
 /// Copies small rows from other shards and nodes, so that a transaction whose keys are spread out can still run in a
 /// <see cref="Workspace"/>. A copy comes from one replica and takes no lock, because the batch validates it anyway.
 /// <code>
-/// request  sender's shard u16 | priority 16 | keyspace u8 | key
+/// request  sender's shard u16 | priority 16 | has mirror u8 | if so: position | keyspace u8 | key
 /// reply    state u8 | keyspace u8 | key blob | if ready: bounds | version 16 | row
+///                                            | if mirrored: bounds | version 16 | update (RowMirrors)
+///                                            | if too large: mirror bytes u32
 /// </code>
 /// </summary>
 internal sealed class FetchedRows(Shard shard)
@@ -62,6 +84,8 @@ internal sealed class FetchedRows(Shard shard)
     private const int RepeatMs = 100;
 
     private readonly Dictionary<ulong, FetchedRow> _byKey = [];
+
+    public RowMirrors Mirrors { get; } = new(shard);
 
     /// <summary>
     /// Returns the key's copy, which may still have to be requested. Null if there is no room for it.
@@ -95,6 +119,10 @@ internal sealed class FetchedRows(Shard shard)
         ByteWriter body = shard.Commits.Links.BeginRequest((ushort)node, PeerMessageKind.Fetch, row.Partition);
         body.WriteUInt16((ushort)shard.Index);
         body.WriteVersion(priority);
+        RowMirrors.Position? mirrored = Mirrors.PositionOf(row.GateKey);
+        body.WriteByte(mirrored is null ? (byte)0 : (byte)1);
+        if (mirrored is { } position)
+            RowMirrors.WritePosition(body, position);
         body.WriteByte(row.Keyspace);
         body.Write(row.Key);
         shard.Commits.Links.End();
@@ -119,7 +147,7 @@ internal sealed class FetchedRows(Shard shard)
     /// <summary>Drops a copy that its transaction has not used, before it gets outdated.</summary>
     public void Drop(FetchedRow row)
     {
-        ulong gateKey = Contracts.Request.GateKeyOf(row.Keyspace, StableHash.Hash64(row.Key));
+        ulong gateKey = row.GateKey;
         if (row.State != FetchState.InUse && _byKey.GetValueOrDefault(gateKey) == row)
             shard.Locks.HasReleased |= _byKey.Remove(gateKey);
     }
@@ -127,6 +155,7 @@ internal sealed class FetchedRows(Shard shard)
     /// <summary>Drops the entries that nobody went on to request.</summary>
     public void OnTick()
     {
+        Mirrors.OnTick();
         foreach ((ulong gateKey, FetchedRow row) in _byKey)
         {
             if (row.RequestedMicros is null)
@@ -142,6 +171,7 @@ internal sealed class FetchedRows(Shard shard)
             return TryTakeReply(ref body);
         var request = new Served(
             shard, new ShardAddress(from, body.ReadUInt16()), body.ReadVersion(),
+            body.ReadByte() == 0 ? null : RowMirrors.ReadPosition(ref body),
             new FetchedRow(body.ReadByte(), message.Partition, body.TakeRest().ToArray()));
         if (body.Failed || !request.IsValid)
             return false;
@@ -154,18 +184,27 @@ internal sealed class FetchedRows(Shard shard)
         var state = (FetchState)body.ReadByte();
         byte keyspace = body.ReadByte();
         ReadOnlySpan<byte> key = body.ReadBlob();
-        if (body.Failed || state is < FetchState.Ready or > FetchState.Unavailable)
+        if (body.Failed || state is < FetchState.Ready or > FetchState.Mirrored)
             return false;
         FetchedRow? row = _byKey.GetValueOrDefault(Contracts.Request.GateKeyOf(keyspace, StableHash.Hash64(key)));
         if (row is not { State: FetchState.Requested or FetchState.Busy } || !key.SequenceEqual(row.Key))
             return true;
+        if (state is FetchState.Ready or FetchState.Mirrored)
+            (row.Bounds, row.Version) = (RowBounds.Read(ref body), body.ReadVersion());
         if (state == FetchState.Ready)
         {
-            row.Bounds = RowBounds.Read(ref body);
-            row.Version = body.ReadVersion();
             row.Bytes = body.TakeRest().ToArray();
             if (body.Failed || !RowView.TryDecode(row.Version, row.Bytes, out _))
                 return false;
+        }
+        else if (state == FetchState.Mirrored)
+        {
+            row.Mirror = Mirrors.Update(row.GateKey, row.Version, ref body);
+            state = row.Mirror is null ? FetchState.TooLarge : FetchState.Ready;
+        }
+        else if (state == FetchState.TooLarge)
+        {
+            row.MirrorBytes = int.CreateSaturating(body.ReadUInt32());
         }
         row.State = state;
         shard.Transactions.Rescan();
@@ -173,7 +212,8 @@ internal sealed class FetchedRows(Shard shard)
     }
 
     /// <summary>A request at the replica, which waits until the key is free and its row is in memory.</summary>
-    private sealed class Served(Shard shard, ShardAddress from, Version priority, FetchedRow wanted) : IResumable
+    private sealed class Served(
+        Shard shard, ShardAddress from, Version priority, RowMirrors.Position? mirror, FetchedRow wanted) : IResumable
     {
         private readonly long _deadlineMicros = shard.Deadline(RepeatMs);
 
@@ -197,11 +237,13 @@ internal sealed class FetchedRows(Shard shard)
                 shard.Park(this, cold);
             else if (found == FindOutcome.Damaged || row.LacksValue || !RowBounds.MayRunOn(shard, key))
                 Reply(FetchState.Unavailable, key, default);
-            else if (row.Large is not null || row.Length > RowBytesMax)
-                Reply(FetchState.TooLarge, key, default);
-            else
+            else if (row.Large is null && row.Length <= RowBytesMax)
                 Reply(FetchState.Ready, key, row);
+            else
+                Reply(mirror is not null && MayMirror(row) ? FetchState.Mirrored : FetchState.TooLarge, key, row);
         }
+
+        private bool MayMirror(in RowView row) => from.Node == shard.View.Self && RowMirrors.CanMirror(row);
 
         private void Reply(FetchState state, in RecordKey key, in RowView row)
         {
@@ -210,14 +252,19 @@ internal sealed class FetchedRows(Shard shard)
             body.WriteByte((byte)state);
             body.WriteByte(key.Keyspace);
             body.WriteBlob(key.Key);
-            if (state == FetchState.Ready)
+            if (state is FetchState.Ready or FetchState.Mirrored)
             {
                 RowBounds.Of(shard, key, row).Write(body);
                 body.WriteVersion(row.MaxVersion);
-                body.Write(row.Encoded);
             }
+            if (state == FetchState.Ready)
+                body.Write(row.Encoded);
+            else if (state == FetchState.Mirrored)
+                shard.Transactions.Fetched.Mirrors.WriteUpdate(body, row, mirror!.Value);
+            else if (state == FetchState.TooLarge)
+                body.WriteUInt32(MayMirror(row) ? (uint)row.Length : 0);
             shard.Commits.Links.End();
-            if (row.HasValue)
+            if (row.HasValue && state != FetchState.TooLarge)
                 shard.Store.Cache.CountUse(key.Hash);
         }
     }

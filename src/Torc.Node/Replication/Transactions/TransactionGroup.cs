@@ -39,6 +39,25 @@ internal sealed class TransactionGroup(Workspace workspace)
         return Obstacle.None;
     }
 
+    /// <summary>
+    /// Runs a series on an empty group, only to find the rows that it will need (<see cref="Workspace.MissingRows"/>).
+    /// Returns the number of transactions that ran.
+    /// </summary>
+    public int DryRun(TransactionSeries series)
+    {
+        int first = series.Committed, index = first;
+        workspace.BeginTransaction();
+        workspace.IsDryRun = true;
+        while (index < series.Count && index - first < SizeMax && !workspace.IsFull)
+        {
+            if (!series.TryRun(index++, workspace) || workspace.Obstacle != Obstacle.None)
+                break;
+        }
+        workspace.IsDryRun = false;
+        Clear();
+        return index - first;
+    }
+
     /// <summary>Completes the rows, which may drop trailing members. Returns false if the members need holds.</summary>
     public bool TrySeal()
     {

@@ -2,7 +2,7 @@
 // rows, oldest first, and commits them as one write batch (BatchCommit), which also validates what they read.
 // Transactions whose keys are in use wait, and form the next group. So the busier a key is, the larger its groups get.
 //
-// Small rows of other shards and nodes are copied first (FetchedRows).
+// Small rows of other shards and nodes are copied first (FetchedRows), and busy large rows are mirrored (RowMirrors).
 //
 // A transaction that waits or was aborted claims its keys (KeyClaims), so that nodes take turns. After repeated aborts,
 // or when it needs something that the shard does not have, it returns to its owner, which runs it with holds.
@@ -26,7 +26,7 @@ internal sealed class TransactionGroups
     private const int WideKeysMin = 64;
 
     /// <summary>
-    /// A script learns its undeclared keys one run at a time, and holds cope better with many of them.
+    /// Each step in a chain of undeclared keys takes another run, and holds cope better with long chains.
     /// </summary>
     private const int DiscoveriesMax = 4;
 
@@ -168,8 +168,18 @@ internal sealed class TransactionGroups
         if (!hasAllKeys && MustWaitForCopies(waiter))
             return;
         Obstacle obstacle = _group.Add(waiter.Series);
-        if (obstacle != Obstacle.None && Wait(waiter, obstacle) && ++waiter.Discoveries > DiscoveriesMax)
+        if (obstacle == Obstacle.None || !Wait(waiter, obstacle) || _group.Size > 0)
+            return;
+        if (++waiter.Discoveries > DiscoveriesMax)
+        {
             End(waiter);
+        }
+        else if (obstacle == Obstacle.Fetching)
+        {
+            // Otherwise each undeclared key, such as a job's hash, would cost a run, a fetch and a batch of its own.
+            _ranInTurn += _group.DryRun(waiter.Series);
+            Fetch(waiter);
+        }
     }
 
     /// <summary>Fetches the declared keys of the whole series at once, and waits until they have arrived.</summary>
@@ -187,7 +197,22 @@ internal sealed class TransactionGroups
         for (int index = series.Committed + 1; index < series.Count; index++)
             series.DeclareKeys(index, _workspace);
         Fetch(waiter);
-        return waits || _workspace.MissingRows.Exists(static row => row.State == FetchState.Requested);
+        return waits || _workspace.MissingRows.Exists(static row => row.State == FetchState.Requested)
+            || AwaitsUndeclared(waiter);
+    }
+
+    /// <summary>Whether a copy that a dry run has asked for is still missing. Repeats overdue requests.</summary>
+    private bool AwaitsUndeclared(Waiter waiter)
+    {
+        bool waits = false;
+        foreach (FetchedRow row in CollectionsMarshal.AsSpan(waiter.Copies))
+        {
+            if (row.State != FetchState.Requested)
+                continue;
+            Fetched.Request(row, _workspace.Priority);
+            waits = true;
+        }
+        return waits;
     }
 
     /// <summary>Acts on what has stopped a series' next transaction. Returns whether it requested a new copy.</summary>
@@ -197,6 +222,8 @@ internal sealed class TransactionGroups
             _workspace is { IsContendedHere: false, BetterShard: { } better } && waiter.Series.TryMoveTo(better);
         if (moves || obstacle == Obstacle.NeedsHolds)
         {
+            foreach (FetchedRow row in moves ? [] : _workspace.UnmirroredRows)
+                Fetched.Mirrors.CountFallback(row.GateKey, row.MirrorBytes);
             End(waiter);
             return false;
         }

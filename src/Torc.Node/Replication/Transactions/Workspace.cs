@@ -51,6 +51,12 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>This shard has the only replica of each key, so the group commits within the turn.</summary>
     public bool IsOnlyReplica { get; set; }
 
+    /// <summary>
+    /// Rows that have not been fetched yet count as missing keys, so that one run finds many of them. Its results are
+    /// discarded.
+    /// </summary>
+    public bool IsDryRun { get; set; }
+
     /// <summary>The priority of the group's oldest transaction; see <see cref="KeyClaims"/>.</summary>
     public Version Priority { get; set; }
 
@@ -72,6 +78,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>The copies that the current transaction is waiting for.</summary>
     public List<FetchedRow> MissingRows { get; } = [];
 
+    /// <summary>The current transaction's rows that are too large to copy, but could be mirrored.</summary>
+    public List<FetchedRow> UnmirroredRows { get; } = [];
+
     /// <summary>Another shard of this node with a large or busy key of the current transaction, or null.</summary>
     public int? BetterShard { get; private set; }
 
@@ -87,6 +96,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         IsContendedHere = false;
         BetterShard = null;
         MissingRows.Clear();
+        UnmirroredRows.Clear();
         WantedKeys.Clear();
         _rowsBefore = _rows.Count;
     }
@@ -215,13 +225,15 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         Meet(copy?.State switch
         {
             FetchState.Ready => Obstacle.None,
-            FetchState.Requested => Obstacle.Fetching,
+            FetchState.Requested => IsDryRun ? Obstacle.None : Obstacle.Fetching,
             FetchState.InUse => Obstacle.Queued,
             FetchState.Busy => Obstacle.Contended,
             _ => Obstacle.NeedsHolds,
         });
         if (copy?.State is FetchState.Requested or FetchState.Busy)
             MissingRows.Add(copy);
+        else if (copy is { State: FetchState.TooLarge, MirrorBytes: > 0 })
+            UnmirroredRows.Add(copy);
         if (copy?.State is FetchState.Busy or FetchState.TooLarge && shard.Node.IsCompleteHere(key.Partition))
             BetterShard ??= shard.Node.ShardOf(key.Partition);
         return copy;
@@ -232,7 +244,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
             return null;
         if (copy is not null)
-            return Draft(key, RowView.OfDecoded(copy.Version, copy.Bytes), copy.Bounds);
+            return Draft(key, copy.View(), copy.Bounds);
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out RowView found, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || found.LacksValue || !found.IsLoaded)
             return null;
