@@ -49,7 +49,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
         _begun[partition] = floor;
     }
 
-    /// <summary>Whether this run has swept, or is about to sweep, up to the watermark.</summary>
+    /// <summary>Whether this run has swept, or is about to sweep, up to the watermark, and skipped nothing.</summary>
     public bool Covers(ushort partition, ulong floor) => _begun.GetValueOrDefault(partition) >= floor;
 
     /// <summary>The copy is not what it was when the floor was agreed.</summary>
@@ -84,7 +84,13 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
-        bool isCandidate = (record.Flags & RecordFlags.Tombstone) != 0 && record.EndOffset <= _offset && (ulong)(record.Version >> 64) <= _watermark && !_young.Contains(record.Hash);
+        bool isCandidate = (record.Flags & RecordFlags.Tombstone) != 0 && (ulong)(record.Version >> 64) <= _watermark
+            && !_young.Contains(record.Hash);
+        if (isCandidate && record.EndOffset > _offset)
+        {
+            _begun.Remove(_partition); // compaction has moved it, so only the next sweep can tell that it is old
+            return;
+        }
         if (!isCandidate || !RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row) || !LocalRows.IsTombstone(row))
             return;
         shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
@@ -134,9 +140,12 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
         foreach ((byte[] key, Version version, ulong digest) in _found)
         {
             if (shard.Rows.TryForget(new RecordKey(_keyspace, _partition, key), version, digest, finished, shard.Outbox))
+            {
                 _collected++;
-            else
-                shard.Tombstones.Young.OnLeftOver(_partition); // the log may be full
+                continue;
+            }
+            shard.Tombstones.Young.OnLeftOver(_partition); // the log may be full
+            _begun.Remove(_partition);
         }
         _from = end;
         if (end == 0)
