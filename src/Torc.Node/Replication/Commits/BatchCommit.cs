@@ -172,6 +172,8 @@ internal sealed class BatchCommit
 
     private static bool IsConflict(KeyVote vote) => vote is >= KeyVote.Conflict and <= KeyVote.Misdirected;
 
+    private bool HasPartOnPeer => _votes.Parts.Exists(part => part.Node != _shard.View.Self);
+
     private bool IsHere(BatchPart part) => _shard.Commits.Links.IsLocal(part.Node, part.Partition);
 
     private void Lose(ushort node) => _votes.Parts.ForEach(part => part.IsLost |= part.Node == node);
@@ -300,7 +302,7 @@ internal sealed class BatchCommit
             if (!part.IsSent || part.IsResolved || !_shard.View.IsUp(part.Node))
                 continue;
             CommitLinks links = _shard.Commits.Links;
-            bool isDeferred = isCommitted && IsHere(part) && part.Bytes >= DeferredBytesMin && _votes.Parts.Count > 1;
+            bool isDeferred = isCommitted && IsHere(part) && part.Bytes >= DeferredBytesMin && HasPartOnPeer;
             ByteWriter body = isDeferred
                 ? links.BeginDeferred(PeerMessageKind.Resolve, part.Partition)
                 : links.BeginRequest(part.Node, PeerMessageKind.Resolve, part.Partition);

@@ -71,9 +71,10 @@ internal sealed class ShardCommits(Shard shard)
         {
             case CommandKind.Write or CommandKind.ReadModifyWrite:
                 return Writes.TryDefer(request);
-            // On a single node, a connection's read does not wait for the replies to its earlier writes.
-            case CommandKind.Read when !shard.Node.MayHaveOtherReplicas && Writes.HasWaiting(request.GateKey):
-                return Writes.TryDefer(request);
+            // On a single node, a connection's reads and writes of a key overlap, so they must wait in one queue.
+            case CommandKind.Read when !shard.Node.MayHaveOtherReplicas:
+                return (Writes.HasWaiting(request.GateKey)
+                    || shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is not null) && Writes.TryDefer(request);
             case CommandKind.Read when shard.Locks.HolderOf(request.GateKey, onlyWrites: true) is { } holder:
                 holder.AddWaiter(DeferredRequest.Of(shard, request));
                 return true;

@@ -56,6 +56,27 @@ public class PipelineOrderTests
     }
 
     [Fact]
+    public void On_one_node_a_read_that_waits_for_a_transaction_stays_ahead_of_a_later_write()
+    {
+        string[] keys = [.. Enumerable.Range(0, 100).Select(static number => $"k{number}")];
+        string[] mset = ["MSET", .. keys.SelectMany(static key => (string[])[key, "old"])];
+        LoopNode node = new LoopCluster(1)[0];
+        node.Call(mset).ShouldBe("+OK");
+        node.HoldsOwnFrames = true;
+        node.Send(mset).ShouldBeEmpty();
+        while (node.Node.Shards.All(static shard => shard.Locks.IsEmpty))
+            node.CarryOwnFrame().ShouldBeTrue();
+        string locked = keys.First(key => !node.Node.Shards[node.ShardOf(key)].Locks.IsEmpty);
+        node.Reconnect();
+
+        node.CallTogether($"GET {locked}", $"APPEND {locked} er").ShouldBeEmpty();
+        node.HoldsOwnFrames = false;
+        node.CarryOwnFrame().ShouldBeTrue();
+
+        node.TakeOutput().ShouldBe("$3 old :5");
+    }
+
+    [Fact]
     public void Commands_of_more_keys_than_may_be_under_way_at_once_keep_their_place_too()
     {
         const int keys = 600;
