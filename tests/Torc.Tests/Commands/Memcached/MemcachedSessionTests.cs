@@ -19,6 +19,21 @@ public sealed class MemcachedSessionTests
     private LoopNode Redis => _cluster[2];
 
     [Fact]
+    public void A_hot_key_never_gets_the_same_cas_value_twice()
+    {
+        string pipeline = string.Join('|', Enumerable.Repeat("ma k N0 c", 20));
+        var seen = new List<string>();
+        for (int round = 0; round < 5; round++)
+        {
+            seen.AddRange(Client.Call(pipeline).Split('|'));
+            Client.Call("flush_all").ShouldBe("OK");
+        }
+        seen.Count.ShouldBe(100);
+        seen.ShouldAllBe(reply => reply.StartsWith("HD c", StringComparison.Ordinal));
+        seen.ShouldBeUnique();
+    }
+
+    [Fact]
     public void Both_kinds_of_clients_see_the_same_strings()
     {
         Client.Call("set a 7 100 2|41|incr a 1").ShouldBe("STORED|42");
