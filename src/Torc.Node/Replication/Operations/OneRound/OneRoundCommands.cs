@@ -140,7 +140,24 @@ internal sealed class OneRoundCommands(Shard shard)
         && shard.View.ClockIsTrusted
         && shard.View.ReluctanceOf(shard.View.Self) == 0
         && !shard.IsStorageFull()
-        && !shard.Operations.IsFull;
+        && !shard.Operations.IsFull
+        && !NeedsSerialSyncs(map, partition);
+
+    /// <summary>
+    /// Without both peers' answers, the reply waits for one peer's sync and then for the local one. The two-round
+    /// protocol is faster then, because its syncs overlap.
+    /// </summary>
+    private bool NeedsSerialSyncs(ClusterMap map, ushort partition)
+    {
+        if (!shard.WaitsForSync)
+            return false;
+        foreach (ushort node in map.ReplicasOf(partition))
+        {
+            if (shard.View.HasSlowDisk(node))
+                return true;
+        }
+        return false;
+    }
 
     private bool IsWantedByTransactions(ulong gateKey) =>
         shard.Locks.HolderOf(gateKey) is not null
