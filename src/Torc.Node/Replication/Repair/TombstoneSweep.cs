@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Rows;
@@ -21,9 +22,13 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 {
     private const int RecordsPerTickMax = 1_024;
 
+    /// <summary>While many keys expire, every sweep leaves young tombstones, so repeating it must end.</summary>
+    private const int RepeatsMax = 16;
+
     private readonly SortedDictionary<ushort, (ulong Floor, long Offset)> _toSweep = [];
     private readonly List<(byte[] Key, Version Version, ulong Digest)> _found = [];
     private readonly Dictionary<ushort, ulong> _begun = [];
+    private readonly Dictionary<ushort, int> _repeats = []; // consecutive sweeps that left young tombstones
     private readonly HashSet<ulong> _young = [];
     private ColdRead? _finished;
     private ulong _watermark, _from;
@@ -31,7 +36,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
     private ushort _partition;
     private byte _keyspace;
     private int _collected;
-    private bool _isSweeping, _isParked;
+    private bool _isSweeping, _isParked, _hasLeftYoung;
 
     /// <summary>Tombstones collected since the start. Read by other threads.</summary>
     public long Collected => Volatile.Read(ref _collectedTotal);
@@ -84,14 +89,20 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
-        bool isCandidate = (record.Flags & RecordFlags.Tombstone) != 0 && (ulong)(record.Version >> 64) <= _watermark
-            && !_young.Contains(record.Hash);
-        if (isCandidate && record.EndOffset > _offset)
+        if ((record.Flags & RecordFlags.Tombstone) == 0 || (ulong)(record.Version >> 64) > _watermark)
+            return;
+        if (_young.Contains(record.Hash))
+        {
+            _hasLeftYoung = true; // a peer that had it earlier collects it now
+            return;
+        }
+        if (record.EndOffset > _offset)
         {
             _begun.Remove(_partition); // compaction has moved it, so only the next sweep can tell that it is old
             return;
         }
-        if (!isCandidate || !RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row) || !LocalRows.IsTombstone(row))
+        if (!RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row)
+            || !LocalRows.IsTombstone(row))
             return;
         shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);
         if (row.MaxVersion.Stamp <= _watermark)
@@ -109,6 +120,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
         _keyspace = 0;
         _from = 0;
         _collected = 0;
+        _hasLeftYoung = false;
         return true;
     }
 
@@ -155,6 +167,10 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
     private void End()
     {
         _isSweeping = false;
+        if (!_hasLeftYoung)
+            _repeats.Remove(_partition);
+        else if (++CollectionsMarshal.GetValueRefOrAddDefault(_repeats, _partition, out _) <= RepeatsMax)
+            _begun.Remove(_partition);
         Volatile.Write(ref _collectedTotal, _collectedTotal + _collected);
         if (_collected > 0)
             shard.Emit(new NodeEvent(NodeEventKind.TombstonesCollected, _partition, Count: _collected));

@@ -1,30 +1,44 @@
 using Version = Torc.Core.Clocks.Version;
+using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Shards;
 
 public sealed class MissedSweepTests
 {
-    /// <summary>
-    /// The watermark is in effect. Either no sweep is pending, as after a restart during a shortage, or the sweep finds
-    /// the tombstone too late in the log, as after a compaction.
-    /// </summary>
+    public enum Miss
+    {
+        /// <summary>No sweep is pending, as after a restart during a shortage.</summary>
+        NoSweep,
+
+        /// <summary>The sweep finds the tombstone too late in the log, as after a compaction.</summary>
+        Moved,
+
+        /// <summary>The key expired after this replica had closed the timestamp.</summary>
+        ExpiredLate,
+    }
+
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Tombstones_below_an_early_watermark_do_not_wait_for_the_tombstone_age(bool isMoved)
+    [InlineData(Miss.NoSweep)]
+    [InlineData(Miss.Moved)]
+    [InlineData(Miss.ExpiredLate)]
+    public void Tombstones_below_an_early_watermark_do_not_wait_for_the_tombstone_age(Miss miss)
     {
         var cluster = new LoopCluster(3, partitions: 1, shards: 1);
-        cluster[0].Call("SET", "k", "v").ShouldBe("+OK");
-        cluster[0].Call("DEL", "k").ShouldBe(":1");
-        ulong stamp = (ulong)(cluster.WallMs + 1_000) << Version.CounterBits;
+        cluster[0].Call("SET", "k", "v", "PX", "500").ShouldBe("+OK");
+        if (miss != Miss.ExpiredLate)
+            cluster[0].Call("DEL", "k").ShouldBe(":1");
+        ulong stamp = (ulong)(cluster.WallMs + 1) << Version.CounterBits;
         for (int node = 0; node < 3; node++)
         {
             cluster[node].ShardTurn(0, shard => shard.GcWatermarks
                 .TrySave(shard, 0, shard.GcWatermarks.Of(0).Close(stamp).Hold(stamp).Raise(stamp)).ShouldBeTrue());
-            if (isMoved)
-                cluster[node].ShardTurn(0, shard => shard.Tombstones.Sweep.Begin(0, stamp, offset: -1));
         }
-        cluster[0].Node.Shards[0].Store.Counts(0, 0).Records.ShouldBe(1);
+        cluster.Elapse(5_000);
+        PartitionCounts counts = cluster[0].Node.Shards[0].Store.Counts(0, 0);
+        (counts.Records, counts.Live).ShouldBe((1, 0));
+        long offset = miss == Miss.Moved ? -1 : long.MaxValue;
+        for (int node = 0; node < 3 && miss != Miss.NoSweep; node++)
+            cluster[node].ShardTurn(0, shard => shard.Tombstones.Sweep.Begin(0, stamp, offset));
 
         cluster.Elapse(30_000);
 
