@@ -89,6 +89,8 @@ public sealed record CommandLine
         RunSettings drawn =
             RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
         RunSettings settings = drawn with { Shards = Shards ?? drawn.Shards, LevelMax = Level ?? drawn.LevelMax };
+        if (Ordered == OrderedCommands.All)
+            settings = settings with { Sloppy = false }; // a SET that hints have acknowledged is not visible at once
         if (OnlyUnits)
         {
             WorkloadOptions idle = settings.Workload with { Clients = 0 };

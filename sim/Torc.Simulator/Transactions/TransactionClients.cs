@@ -40,12 +40,14 @@ internal sealed class TransactionClients
     public IEnumerable<Violation> Check(TransactionChecker checker) => checker.Check(_history);
 
     /// <summary>
-    /// Older cluster levels are atomic only within a partition, so their keys get hash tags. A SET that a sloppy quorum
-    /// has acknowledged is not visible at once, so it has no place in a serial order.
+    /// Older cluster levels are atomic only within a partition and run MSET key by key, so their keys get hash tags
+    /// and their MSET goes inside MULTI. A SET that a sloppy quorum has acknowledged is not visible at once, so it has
+    /// no place in a serial order.
     /// </summary>
     private static TransactionWorkload WorkloadOf(RunSettings settings) => settings.Units with
     {
         HasBlindWrites = settings.Units.HasBlindWrites && !settings.Sloppy,
+        MsetForm = settings.LevelMax >= ClusterLevel.AtomicCommits ? TransactionForm.Command : TransactionForm.Multi,
         Groups = settings.LevelMax >= ClusterLevel.AtomicCommits
             ? settings.Units.Groups
             : [.. settings.Units.Groups.Select(static number => number & ~1).Distinct()],

@@ -31,7 +31,7 @@ internal static class TransactionDraws
             (0 or 1, _) => TransactionPlan.Reading(group) with { Form = form },
             (2, _) => Command(TransactionPlan.ReadOf(group, from)),
             (3 or 4, GroupKind.Texts) when !workload.HasBlindWrites || random.Chance(0.5) =>
-                Command(Invariant($"MSET {from} v{id} {to} w{id}")),
+                new(group, Invariant($"MSET {from} v{id} {to} w{id}"), workload.MsetForm),
             (3 or 4, _) => Command(WriteOf(random, group, from, id)),
             (5, GroupKind.Accounts) =>
                 new(group, "", TransactionForm.Multi) { Watched = [from, to], Amount = 1 + random.Below(AmountMax) },

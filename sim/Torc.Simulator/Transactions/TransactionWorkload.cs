@@ -20,6 +20,9 @@ public sealed record TransactionWorkload
     /// <summary>Whether clients also send SET outside transactions.</summary>
     public bool HasBlindWrites { get; init; } = true;
 
+    /// <summary>Whether MSET is sent alone or inside MULTI.</summary>
+    internal TransactionForm MsetForm { get; init; } = TransactionForm.Command;
+
     public int Clients { get; init; } = 4;
 
     /// <summary>Mean pause of a client between two units, in microseconds.</summary>
