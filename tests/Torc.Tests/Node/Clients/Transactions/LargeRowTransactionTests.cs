@@ -56,7 +56,8 @@ public sealed class LargeRowTransactionTests
         int client = Enumerable.Range(0, 4).Single(node => !cluster[0].ReplicasOf("{t}q").Contains((ushort)node));
         long sent = cluster.BytesSent;
         cluster[client].CallPatiently("EVAL", Drain, "1", "{t}q", "300").ShouldBe(":300");
-        (cluster.BytesSent - sent).ShouldBeInRange(200_000, 400_000, "the list travels once, and not all commands for each reply");
+        long listBytes = Enumerable.Range(0, Elements).Sum(static element => $"e{element}".Length + 1);
+        (cluster.BytesSent - sent).ShouldBeInRange(listBytes, 2 * listBytes, "the list travels exactly once");
         cluster[client].CallPatiently("LLEN", "{t}q").ShouldBe($":{Elements - 300}");
     }
 

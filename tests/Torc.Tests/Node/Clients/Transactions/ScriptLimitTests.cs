@@ -12,7 +12,7 @@ public sealed class ScriptLimitTests
     private const string Allocates = "return #string.rep(string.rep('x', 2^10), 2^11)";
 
     /// <summary>With short slices, it pauses 1,000 times between reading and writing its keys.</summary>
-    private const string Slow = "local n = redis.call('GET', KEYS[1]) + 1 for i = 1, 1e6 do end "
+    private const string Slow = "local n = redis.call('GET', KEYS[1]) + 1 for i = 1, 1.5e6 do end "
         + "redis.call('MSET', KEYS[1], n, KEYS[2], n) return n";
 
     private static readonly NodeOptions Tight =
