@@ -260,6 +260,12 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         }
         Request request = Request;
         bool isStillHere = MayCoordinate;
+        if (isStillHere && HoldsKey)
+        {
+            Shard.Pool.TakeReadModifyWrite().Begin(request, isNext: true); // ahead of the writes that wait for the key
+            End();
+            return;
+        }
         End();
         if (isStillHere)
             Shard.RunReadModifyWrite(request);

@@ -24,7 +24,7 @@ internal sealed class RequestDispatcher(Shard shard)
     /// <summary>Runs a request with this node as its coordinator.</summary>
     public void Run(Request request)
     {
-        if (shard.View.Map!.HasFences && KeyspaceFence.TryDelay(shard, request))
+        if (shard.View.Map!.HasFences && (TryJoinWaitingWrites(request) || KeyspaceFence.TryDelay(shard, request)))
             return;
         request.ApplyPolicy(shard.View.Map!);
         if (SiblingRules.Refuses(request))
@@ -32,7 +32,7 @@ internal sealed class RequestDispatcher(Shard shard)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
             return;
         }
-        bool isOfHold = LockCommands.IsForLockedKey(request.Spec) || CommitBatchCommand.Is(request.Spec) || LockOperation.IsLockedFor(shard, request);
+        bool isOfHold = IsOfHold(request);
         if (!shard.Batches.IsEmpty && !request.IsPartitionRequest && !isOfHold && request.Kind != CommandKind.Chunk && shard.Batches.TryDefer(request))
             return;
         if (!shard.Commits.IsIdle && !isOfHold && shard.Commits.TryDefer(request))
@@ -88,6 +88,15 @@ internal sealed class RequestDispatcher(Shard shard)
 
     /// <summary>Runs a write, or a read that found an incomplete write, as an atomic read-modify-write.</summary>
     public void RunReadModifyWrite(Request request) => Begin(shard.Pool.TakeReadModifyWrite(), request);
+
+    /// <summary>Earlier commands on the key may wait for a transaction, and must reach the fence first.</summary>
+    private bool TryJoinWaitingWrites(Request request) =>
+        request.Kind is CommandKind.Read or CommandKind.Write or CommandKind.ReadModifyWrite
+        && shard.Commits.Writes.HasWaiting(request.GateKey) && !IsOfHold(request)
+        && shard.Commits.Writes.TryDefer(request);
+
+    private bool IsOfHold(Request request) => LockCommands.IsForLockedKey(request.Spec)
+        || CommitBatchCommand.Is(request.Spec) || LockOperation.IsLockedFor(shard, request);
 
     private void RunLock(Request request)
     {

@@ -60,6 +60,31 @@ public sealed class PolicyChangeTests
         cluster.Await(Asker).ShouldStartWith("-ERR database 0 holds");
     }
 
+    [Fact]
+    public void A_write_that_meets_the_fence_stays_behind_one_that_waits_for_a_transaction()
+    {
+        var cluster = new IndexedCluster(3);
+        string key = KeyCoordinatedBy(cluster, 0);
+        Begin(cluster, "siblings");
+        cluster.Loop.Cut(0, 1);
+        cluster.Loop.Cut(2, 1);
+        cluster[1].Call(["MSET", key, "0", .. Enumerable.Range(0, 20).SelectMany(static n => (string[])[$"{n}", "0"])]);
+        cluster[0].Call("SET", key, "1").ShouldBeEmpty();
+        cluster.PassOnWishes(Asker);
+        for (int ticks = 0; !cluster[0].Node.View.Map!.HasFences; ticks++)
+        {
+            ticks.ShouldBeLessThan(100);
+            cluster.Loop.Elapse(20);
+        }
+        cluster[0].Call("SET", key, "2").ShouldBeEmpty();
+        cluster.Loop.Heal(0, 1);
+        cluster.Loop.Heal(2, 1);
+
+        cluster.Await(Asker);
+        cluster.Await(0).ShouldBe("+OK +OK");
+        cluster.Ask(0, $"GET {key}").ShouldBe("$1 2");
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -3,6 +3,8 @@ using Torc.Base;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
 using Torc.Protocols.Resp;
+using Torc.Storage;
+using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Node.Clients.Sessions;
 
@@ -74,6 +76,29 @@ public class PipelineOrderTests
         node.CarryOwnFrame().ShouldBeTrue();
 
         node.TakeOutput().ShouldBe("$3 old :5");
+    }
+
+    [Fact]
+    public void A_read_of_an_expired_linearizable_key_on_disk_stays_ahead_of_a_later_write()
+    {
+        var storage = new StorageOptions
+        {
+            SegmentBytes = 1 << 14,
+            ResidentBytesMax = 1 << 15,
+            DirectoryBytesMax = 16 << 20,
+            ReservedSegments = 0,
+        };
+        var cluster = new IndexedCluster(1, shards: 1, storage: storage);
+        cluster.Ask(0, "TORC.CLUSTER POLICY 0 linearizable").ShouldBe("+OK");
+        cluster.Ask(0, "SET k old EX 10").ShouldBe("+OK");
+        for (int key = 0; key < 60; key++)
+        {
+            cluster.Ask(0, $"SET filler{key} {new string('f', 1_500)}").ShouldBe("+OK");
+            cluster.Loop.Elapse(20);
+        }
+        cluster.Loop.WallMs += 10_000;
+
+        cluster.Await(0, cluster[0].CallTogether("GET k", "SET k new")).ShouldBe("$-1 +OK");
     }
 
     [Fact]
