@@ -132,8 +132,8 @@ internal sealed class ScriptRun : IDisposable
             _reply.Clear();
             if (_step == ScriptStep.AsksPermission)
                 AnswerPermission();
-            else if (!TryAdmit())
-                CountError();
+            else if (!TryAdmit(commands.IsTrial))
+                CountError(commands.IsTrial);
             else if (!TryRun(commands))
                 return commands.IsIncomplete ? ScriptWait.None : ScriptWait.Command;
             _step = Lua.Resume(_reply.Written);
@@ -168,9 +168,9 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>A run that only shows which keys there are has shown enough.</summary>
     private static ScriptWait Pause(TransactionExecutor commands) => commands.IsIncomplete ? ScriptWait.None : ScriptWait.Turn;
 
-    private void CountError()
+    private void CountError(bool isTrial)
     {
-        if (!_reply.Written.StartsWith("-"u8))
+        if (isTrial || !_reply.Written.StartsWith("-"u8))
             return;
         _session.Node.Metrics.Errors.Add(_reply.Written);
     }
@@ -186,7 +186,7 @@ internal sealed class ScriptRun : IDisposable
     }
 
     /// <summary>False: the answer is written.</summary>
-    private bool TryAdmit()
+    private bool TryAdmit(bool isTrial)
     {
         Request.Arguments.CopyFrom(Lua.Command);
         Request.Protocol = Lua.CommandProtocol;
@@ -197,6 +197,7 @@ internal sealed class ScriptRun : IDisposable
             : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? "ERR Wrong number of args calling Redis command from script"u8
             : called!.Has(CommandFlags.NoScript) ? "ERR This Redis command is not allowed from script"u8
             : _script.IsReadOnly && called.IsForReplicas ? "ERR Write commands are not allowed from read-only scripts."u8
+            : isTrial && !_session.Login.User.Authorize(called, Request.Arguments).IsNone ? "NOPERM in a trial run"u8
             : default;
         if (!problem.IsEmpty)
         {

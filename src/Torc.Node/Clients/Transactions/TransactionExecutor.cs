@@ -34,6 +34,9 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
     /// <summary>See <see cref="Transaction.IsIncomplete"/>.</summary>
     public bool IsIncomplete => unit.IsIncomplete;
 
+    /// <summary>The run lacks rows and will be repeated, so its errors may be artifacts and are not recorded.</summary>
+    public bool IsTrial => IsIncomplete || unit.Workspace is { IsDryRun: true };
+
     /// <summary>Appends the reply.</summary>
     /// <param name="request">Admitted by <see cref="CommandGate"/>; its keyspace and protocol are those of the connection now.</param>
     /// <param name="reply">To append to.</param>

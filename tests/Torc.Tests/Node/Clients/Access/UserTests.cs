@@ -29,6 +29,21 @@ public sealed class UserTests
     }
 
     [Fact]
+    public void A_script_that_runs_before_its_rows_have_arrived_logs_no_denial()
+    {
+        const string Script = "return redis.call('GET', redis.call('GET', ARGV[1]) or 'forbidden')";
+        Change(0, "ACL SETUSER ada on >one ~app:* +@all").ShouldBe("+OK");
+        _cluster[0].CallTogether("AUTH ada one", "SET app:target v").ShouldBe("+OK +OK");
+        for (int key = 0; key < 20; key++)
+        {
+            _cluster[0].Call("SET", $"app:pointer{key}", "app:target").ShouldBe("+OK");
+            _cluster[0].CallPatiently("EVAL", Script, "1", "app:target", $"app:pointer{key}").ShouldBe("$1 v");
+        }
+
+        _cluster[0].Call("ACL", "LOG").ShouldBe("*0");
+    }
+
+    [Fact]
     public void A_node_that_was_away_learns_of_a_change()
     {
         _cluster.Kill(2);

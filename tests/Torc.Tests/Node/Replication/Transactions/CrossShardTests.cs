@@ -49,6 +49,19 @@ public sealed class CrossShardTests
     }
 
     [Fact]
+    public void A_dry_run_counts_no_errors()
+    {
+        const string Script = "EVAL return(redis.call('DEL',unpack(redis.call('SMEMBERS',ARGV[1])))) 1 id";
+        for (int set = 0; set < 8; set++)
+        {
+            Run(0, $"SADD ids{set} member", "SET member v");
+            Run(0, $"{Script} ids{set}").ShouldBe(":1");
+        }
+
+        _cluster[0].Node.Metrics.Errors.Total.ShouldBe(0);
+    }
+
+    [Fact]
     public void Repeated_moves_between_large_lists_of_two_shards_need_no_holds_and_copy_no_rows()
     {
         (string from, string to) = FillLists();
