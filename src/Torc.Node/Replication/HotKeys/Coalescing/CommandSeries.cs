@@ -31,6 +31,7 @@ internal sealed class CommandSeries : TransactionSeries
         request is { Kind: CommandKind.ReadModifyWrite, WriteLevel: ConsistencyLevel.Quorum, RequestId.IsNone: true }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && !request.Spec.Has(CommandFlags.UpdatesRange)
         && !request.Spec.Has(CommandFlags.NoMulti) // memcached's commands derive CAS values from the final version
+        && !ReferenceEquals(request.Spec.Name, LockCommands.Rewrite) // it must send the whole row, not a patch
         && shard.View.Map is { Level: >= ClusterLevel.AtomicCommits, ReplicasPerPartition: > 1 }
         && shard.IsInSync(request.Partition)
         && request.Session?.Broker.Reads is null; // NOLOOP needs to know the author of each write
