@@ -35,6 +35,12 @@ public sealed class SlowDisks
     /// <summary>Nothing is known of a peer any more.</summary>
     public void Forget(ushort node) => _told.Remove(node);
 
+    /// <summary>
+    /// Restarts the observation after the process was paused. A sync that the pause interrupted looks very slow, and
+    /// the pause itself would otherwise count as the time for which the disk has been slow.
+    /// </summary>
+    public void OnResumed(Instant now) => _steadySinceMicros = now.MonotonicMicros;
+
     /// <summary>Judges this node's disk; call it every now and then. True when the judgement changed.</summary>
     /// <param name="ownMicros">How long syncs take here, on average of late.</param>
     /// <param name="now">The instant.</param>

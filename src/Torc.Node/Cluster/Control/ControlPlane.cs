@@ -235,7 +235,7 @@ public sealed class ControlPlane
         }
         if (_heartbeats.TryBeginRound(now, wasPaused))
         {
-            _heartbeats.AssessDisk(now, outbox);
+            _heartbeats.AssessDisk(now, wasPaused, outbox);
             foreach (ushort node in _linked)
             {
                 if (wasPaused || _heartbeats.IsTurnOf(node, _health.Stretch))

@@ -52,8 +52,10 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     /// <summary>In a large cluster, a peer gets a heartbeat only once in <paramref name="stretch"/> rounds.</summary>
     public bool IsTurnOf(ushort peer, int stretch) => (peer + _round) % stretch == 0;
 
-    public void AssessDisk(Instant now, Outbox outbox)
+    public void AssessDisk(Instant now, bool wasPaused, Outbox outbox)
     {
+        if (wasPaused)
+            _slowDisks.OnResumed(now);
         if (_slowDisks.Judge(node.SyncMicros, now))
             outbox.Events.Add(new NodeEvent(_slowDisks.IsOwnSlow ? NodeEventKind.DiskSlow : NodeEventKind.DiskFast, Count: (int)(node.SyncMicros / Instant.MicrosPerMs)));
     }

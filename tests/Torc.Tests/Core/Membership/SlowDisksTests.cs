@@ -21,6 +21,17 @@ public sealed class SlowDisksTests
     }
 
     [Fact]
+    public void A_pause_of_the_process_does_not_count_as_time_with_a_slow_disk()
+    {
+        Others(1_000, 2_000);
+        Judge(1_000, 1_000_000).ShouldBeFalse();
+        _micros += 4_000_000;
+        _disks.OnResumed(new Instant(_micros, 0));
+        Judge(1_000_000, 1_000_000).ShouldBeFalse("the sync that the pause interrupted is a single slow sample");
+        Judge(1_000_000, SlowDisks.SlowAfterMicros).ShouldBeTrue();
+    }
+
+    [Fact]
     public void Nobody_is_slow_where_all_are_alike()
     {
         Others(150_000, 200_000);
