@@ -3,9 +3,11 @@
     command      the command line, and the order of everything
     scenarios    who meets whom under which loads: the list to extend
     contests     runs one meeting: start, warm up, measure A B A B, stop
-    contenders   how a redis-server, Torc, etcd or memcached is started and made ready
+    contenders   how a redis-server, Torc, Garnet, etcd or memcached is started and made ready
     loads        the programs that load a server, and what they report
     applications the loads that applications send, on three nodes against Redis with replicas
+    strings      GET and SET on one node in memory, against Redis and Garnet in the same run
+    startups     new nodes: the time to their first reply, and their speed before they are warm
     sizes        memory for each key, and the time to come back with millions of keys
     processes    a started process: its end, its processor time, its memory
     machine      what this machine is, and when it is quiet

@@ -5,13 +5,16 @@ import signal
 import sys
 import tempfile
 import time
+from collections.abc import Callable
+from typing import Any
 
 from comparison import (
-    backups, builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes, statements)
+    backups, builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes,
+    startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.processes import Trouble
 
-ABOUT = """Torc beside redis-server, etcd and memcached on this machine, under the same load over loopback.
+ABOUT = """Torc beside redis-server, Garnet, etcd and memcached on this machine, under the same load over loopback.
 
 Contenders are measured in turn, A B A B, once the machine is quiet: rates and latencies from the client, processor time of
 all processes of a contender for each operation, and ratios within each round. Servers run from temporary directories and on
@@ -33,6 +36,8 @@ scenarios:
   registers   the same with a linearizable keyspace: compare-and-set, SET and GET
   memcached   one node in memory, through each one's own protocol
   applications  counters, locks, hot keys, scripts and BullMQ on three nodes, against Redis 8.8 with two replicas
+  strings     one node in memory against Redis 8.8 and Garnet 2.2: SET and GET, -P 16, 64
+  startup     three new nodes: the time to their first reply, and their first seconds beside their warm rate
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
@@ -48,10 +53,15 @@ EXAMPLES = """examples:
   bench/compare memory everysec --rounds 5 --json figures.json
   bench/compare memory --rounds 1 --seconds 0.5           a quick look
   bench/compare applications --load incr lpush --setting shards=4
+  bench/compare strings --redis-server ~/.cache/torc-redis/bin/redis-server
   bench/compare size --keys 5000000 --overwrites 5
   bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
 """
+SCENARIOS_OF_OPTION = {
+    **dict.fromkeys(("load", "entry_nodes"), [scenarios.APPLICATIONS]),
+    **dict.fromkeys(("setting", "redis_server", "warm_up"), [scenarios.APPLICATIONS, scenarios.STRINGS]),
+    "garnet_server": [scenarios.STRINGS]}
 
 
 def parse(arguments):
@@ -72,6 +82,7 @@ def parse(arguments):
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
     parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
     applications.add_options(parser)
+    strings.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
@@ -85,9 +96,9 @@ def parse(arguments):
     unfit = [name for name in options.scenarios if options.against and name not in builds.SETUPS]
     if unfit:
         parser.error(f"--against does not go with {', '.join(unfit)}; it goes with: {', '.join(builds.SETUPS)}")
-    for name in ("load", "setting", "redis_server", "entry_nodes", "warm_up"):
-        if getattr(options, name) != parser.get_default(name) and options.scenarios != [scenarios.APPLICATIONS]:
-            parser.error(f"--{name.replace('_', '-')} applies only to {scenarios.APPLICATIONS}; run that scenario alone")
+    for name, fitting in SCENARIOS_OF_OPTION.items():
+        if getattr(options, name) != parser.get_default(name) and not set(options.scenarios or scenarios.NAMES) <= set(fitting):
+            parser.error(f"--{name.replace('_', '-')} applies only to {' and '.join(fitting)}; name no other scenario")
     if options.rounds < 1 or options.seconds <= 0 or options.overwrites < 0:
         parser.error("--rounds has to be at least 1, --seconds above 0, --overwrites not below 0")
     if not os.path.isdir(options.directory):
@@ -119,7 +130,11 @@ def run(options):
             if not quiet:
                 report.print_sizes(facts["size"], options.keys, options.overwrites)
         elif name == scenarios.APPLICATIONS:
-            hold_applications(options, settings, facts, quiet)
+            hold_loads(name, applications.measure, options, settings, facts, quiet)
+        elif name == scenarios.STRINGS:
+            hold_loads(name, strings.measure, options, settings, facts, quiet)
+        elif name == scenarios.STARTUP:
+            hold_startup(settings, facts, quiet)
         elif name == scenarios.ELEMENTS:
             facts["elements"] = report.elements_json(found := elements.measure_all(settings))
             if not quiet:
@@ -158,15 +173,26 @@ def run(options):
     return facts
 
 
-def hold_applications(options, settings, facts, quiet):
+def hold_loads(scenario: str, measure: Callable[[argparse.Namespace, contests.Settings, bool], dict[str, Any]],
+               options: argparse.Namespace, settings: contests.Settings, facts: dict[str, Any], quiet: bool) -> None:
     try:
-        facts["applications"] = applications.measure(options, settings, quiet)
+        facts[scenario] = measure(options, settings, quiet)
     except Trouble as trouble:
-        skip(scenarios.APPLICATIONS, str(trouble), facts)
+        skip(scenario, str(trouble), facts)
         return
-    for name, figures in facts["applications"]["loads"].items():
+    for name, figures in facts[scenario]["loads"].items():
         if figures["failure"]:
             skip(name, figures["failure"], facts)
+
+
+def hold_startup(settings: contests.Settings, facts: dict[str, Any], quiet: bool) -> None:
+    try:
+        facts[scenarios.STARTUP] = startups.measure(settings)
+    except (Trouble, OSError) as trouble:
+        skip(scenarios.STARTUP, str(trouble), facts)
+        return
+    if not quiet:
+        startups.print_figures(facts[scenarios.STARTUP])
 
 
 def hold_builds(options, settings, facts, quiet):

@@ -116,6 +116,24 @@ class Torc(Contender):
             self.processes.append(Process(arguments, port))
 
 
+class Garnet(Contender):
+    """One Garnet server without persistence, which is its default.
+
+    A million keys with 100-byte values take about 150 MB of the log, so all stay in the part that is updated in place.
+    The index has two million buckets, so it does not have to grow.
+    """
+
+    def __init__(self, name: str, base_port: int, executable: str) -> None:
+        super().__init__(name, base_port)
+        self.processes.append(Process(
+            [executable, "--port", str(base_port), "--bind", "127.0.0.1", "--memory", "1g", "--index", "128m",
+             "--checkpointdir", self.path("garnet")], base_port))
+
+    def wait_until_ready(self) -> None:
+        process = self.processes[0]
+        process.wait_until(lambda: ask(process.port, "*1\r\n$4\r\nPING").startswith(b"+PONG"), "answering PING")
+
+
 class Etcd(Contender):
     """An etcd cluster: each write is synced on a majority, which etcd knows no other way of doing."""
 

@@ -30,6 +30,7 @@ def one_node_goals(rates):
     return goals
 
 
+STRING_LOADS = ("SET -P 16", "GET -P 16", "SET -P 64", "GET -P 64")
 GOALS = {
     "memory": one_node_goals({
         "SET -P 1": (0.95, 1.05), "GET -P 1": (0.95, 1.05), "SET -P 16": (2.2, 3), "GET -P 16": (2.2, 3),
@@ -43,11 +44,12 @@ GOALS = {
     "tls": {load: [Goal("rate", 1, 1.5)] for load in ("SET -P 16", "GET -P 16")},
     "quorum: SET": {"SET -P 1": [Goal("rate", 0.6, 0.9)], "SET -P 16": [Goal("rate", 1.5, 2.5)]},
     "quorum: SET, WAIT each": {"SET -P 16": [Goal("rate", 1.5, 2.5)]},
-    "quorum: GET": {"GET -P 16": [Goal("rate", 150 / 370, 250 / 370)]},
+    "quorum: GET": {"GET -P 16": [Goal("rate", 0.6, 1)]},
     "quorum: cost": {"SET -P 16": [Goal("cpu_us", 3.5, 2.8)]},
     "large": {
-        f"{command} -P 16": [Goal("rate", 1, 1.5)]
-        for command in "HSET HGET SADD SISMEMBER ZADD ZINCRBY ZRANK ZRANGE LPUSH LPOP LINDEX LRANGE SETRANGE GETRANGE".split()},
+        f"{command} -P 16": [Goal("rate", 0.7, 1.2)]
+        for command in ("HSET HGET SADD SISMEMBER ZADD ZINCRBY ZRANK ZRANGE LPUSH LPOP LINDEX LRANGE SETRANGE GETRANGE "
+                        "XADD SETBIT BRPOPLPUSH").split()},
     "units": {load: [Goal("rate", 0.8, 1)] for load in ("EVAL -P 16", "MULTI -P 16", "XADD -P 16", "PUBLISH -P 16")},
     "series": {load: [Goal("rate", 1, 1.5)] for load in ("ADD -P 100", "MADD -P 256")},
     "applications": {
@@ -58,6 +60,9 @@ GOALS = {
         "job-untagged": [Goal("rate", 0.3, 0.7)],
         "bullmq": [Goal("rate", 0.5, 0.8)],
         "bullmq-one-node": [Goal("rate", 0.7, 1)]},
+    "strings: redis": {load: [Goal("rate", 1.3, 2.5)] for load in STRING_LOADS},
+    "strings: garnet": {load: [Goal("rate", 1, 1.5)] for load in STRING_LOADS},
+    "startup": {"set": [Goal("rate", 0.6, 0.9)]},
     "registers": {"CAS -P 1": [Goal("rate", 5, 8)]},
     "etcd": {"SET -P 1": [Goal("rate", 8, 12)], "GET -P 1": [Goal("rate", 8, 12)]},
 }

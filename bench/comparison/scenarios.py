@@ -178,7 +178,7 @@ SCENARIOS = {
     "memcached": memcached,
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
-            "registers": ["etcd", "redis-benchmark"], "applications": [],
+            "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 SIZE = "size"
 JOIN = "join"
@@ -190,7 +190,9 @@ CACHE = "cache"
 SEARCH = "search"
 SQL = "sql"
 APPLICATIONS = "applications"
-NAMES = (*SCENARIOS, APPLICATIONS, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE, SEARCH, SQL)
+STRINGS = "strings"
+STARTUP = "startup"
+NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, STARTUP, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE, SEARCH, SQL)
 
 
 def programs(name):

@@ -25,6 +25,7 @@ class Commands:
     after: tuple[str, ...] = ()
     fills: bool = False  # whether key:<n> is written for every number first
     on_redis: tuple[str, ...] = ()  # replaces `commands` if Redis lacks them
+    reply: str = ""  # if set, any other reply is an error; only for one command with one <n>
     clients: int = CONNECTIONS
     pipeline: int = 16
 

@@ -1,8 +1,10 @@
 """The load generators. A run lasts for a given time, and then waits for the replies that are still due.
 
 redis-benchmark is not used because it can neither spread plain connections over several nodes nor stop after a given
-time. Python keeps up because it formats and checks a whole pipeline at once.
+time. Python keeps up because it formats and checks a whole pipeline at once. Even that is too slow for GET and SET on a
+node in memory, so a load with a fixed reply formats its pipelines in advance and checks each with one comparison.
 """
+import functools
 import hashlib
 import itertools
 import json
@@ -65,11 +67,15 @@ def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator
         loads.fill(ports[0], b"key:%012d", range(load.numbers))
     execute(ports[0], *map(str.split, load.before))
     template = pipeline_template(load, is_redis)
+    if load.reply:
+        requests: Iterator[bytes] = itertools.cycle(prepared_pipelines(template, load.numbers))
+    else:
+        requests = random_pipelines(template, load.numbers)
     with ExitStack() as stack:
         links = [stack.enter_context(connect(ports[number % len(ports)])) for number in range(load.clients)]
         for link in links:
             link.settimeout(None)  # A timeout costs a poll before each call, and epoll already bounds the wait.
-        yield lambda seconds: exchange(load, template, links, seconds)
+        yield lambda seconds: exchange(load, requests, links, seconds)
     execute(ports[0], *map(str.split, load.after))
 
 
@@ -91,13 +97,28 @@ def pipeline_template(load: Commands, is_redis: bool) -> bytes:
     return b"".join(itertools.islice(itertools.cycle(encoded), load.pipeline)).replace(PLACEHOLDER.encode(), b"%012d")
 
 
-def exchange(load: Commands, template: bytes, links: list[socket.socket], seconds: float) -> Run:
-    """Each connection sends its next pipeline as soon as it has all replies to the previous pipeline."""
-    numbers = range(load.numbers)
+def random_pipelines(template: bytes, numbers: int) -> Iterator[bytes]:
+    population = range(numbers)
     draws = template.count(b"%")
+    while True:
+        yield template % tuple(random.choices(population, k=draws))
+
+
+@functools.lru_cache(maxsize=1)  # All servers of a load share the pipelines, which take 150 MB for a million SETs.
+def prepared_pipelines(template: bytes, numbers: int) -> list[bytes]:
+    """The pipelines use every number, in random order, so that repeating them does not favor the CPU's caches."""
+    draws = template.count(b"%")
+    order = random.sample(range(numbers), numbers)
+    order += order[:draws]
+    return [template % tuple(order[first:first + draws]) for first in range(0, numbers, draws)]
+
+
+def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socket], seconds: float) -> Run:
+    """Each connection sends its next pipeline as soon as it has all replies to the previous pipeline."""
+    expected = load.reply.encode() * load.pipeline
 
     def send(connection: Connection) -> None:
-        request = template % tuple(random.choices(numbers, k=draws))
+        request = next(requests)
         connection.received = b""
         connection.sent_at = time.perf_counter()
         connection.link.sendall(request)
@@ -118,11 +139,13 @@ def exchange(load: Commands, template: bytes, links: list[socket.socket], second
             for descriptor, _ in ready:
                 connection = active[descriptor]
                 connection.received += receive(connection.link)
-                if not is_complete(connection.received, load.pipeline):
+                is_expected = connection.received == expected
+                if not is_expected and not is_complete(connection.received, load.pipeline):
                     continue
                 now = time.perf_counter()
                 latencies.append(now - connection.sent_at)
-                count_errors(connection.received, run)
+                if not is_expected:
+                    count_errors(load, connection.received, run)
                 if now - began < seconds:
                     send(connection)
                 else:
@@ -150,8 +173,12 @@ def is_complete(received: bytes, replies: int) -> bool:
     return received.endswith(b"\n") and received.count(b"\n") - lines.count(b"\n$") + lines.count(b"\n$-") == replies
 
 
-def count_errors(received: bytes, run: Run) -> None:
-    if received.startswith(b"-") or b"\n-" in received:
+def count_errors(load: Commands, received: bytes, run: Run) -> None:
+    if load.reply:
+        reply = load.reply.encode()
+        run.errors += load.pipeline - received.count(reply)
+        run.first_error = run.first_error or f"the unexpected reply {received.replace(reply, b'').splitlines()[0]!r}"
+    elif received.startswith(b"-") or b"\n-" in received:
         errors = [line for line in received.splitlines() if line.startswith(b"-")]
         run.errors += len(errors)
         run.first_error = run.first_error or errors[0][1:].decode(errors="replace")

@@ -10,7 +10,7 @@ import shutil
 import statistics
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass, field
 from typing import Any
@@ -26,7 +26,6 @@ from comparison.scenarios import APPLICATIONS
 REDIS_VERSION = "8.8"
 INSTALL = (f"run `micromamba create -p DIR -c conda-forge redis-server={REDIS_VERSION}`, "
            "and pass --redis-server DIR/bin/redis-server")
-SIDES = ("torc", "redis")
 WARM_UP_STEP_S = 2
 COMPILER_SHARE_MAX = 0.02  # of the CPU time of a warm server
 REDIS_WARM_UP_S = 0.5
@@ -38,28 +37,37 @@ PORTS_EACH = 20
 
 @dataclass
 class Result:
+    """A round has a sample of every server. Ratios compare Torc with `other`, and `contest` selects their goals."""
+
     load: str
+    other: str = "redis"
+    contest: str = APPLICATIONS
     rounds: list[dict[str, Sample]] = field(default_factory=list)
     failure: str = ""
     is_warm: bool = False
+
+    @property
+    def sides(self) -> tuple[str, str]:
+        return "torc", self.other
 
     def median(self, side: str, figure: str) -> float:
         return float(statistics.median([getattr(pair[side], figure) for pair in self.rounds] or [math.nan]))
 
     def ratios(self, figure: str) -> list[float]:
-        pairs = ([getattr(pair[side], figure) for side in SIDES] for pair in self.rounds)
-        return [torc / redis for torc, redis in pairs if redis > 0] or [math.nan]
+        pairs = ([getattr(pair[side], figure) for side in self.sides] for pair in self.rounds)
+        return [torc / other for torc, other in pairs if other > 0] or [math.nan]
 
     def ratio(self, figure: str) -> float:
         return statistics.median(self.ratios(figure))
 
     def verdicts(self) -> list[dict[str, Any]]:
         return [{**asdict(goal), "verdict": "FAILED" if self.failure else goal.verdict(self.ratio(goal.figure))}
-                for goal in goals.goals_of(APPLICATIONS, self.load)]
+                for goal in goals.goals_of(self.contest, self.load)]
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    group = parser.add_argument_group("options of the applications scenario")
+    group = parser.add_argument_group(
+        "options of the applications scenario", "--setting, --redis-server and --warm-up also apply to strings")
     group.add_argument("--load", action="extend", nargs="+", choices=LOADS, metavar="NAME",
                        help=f"run only these loads: {', '.join(LOADS)}")
     group.add_argument("--setting", action="append", default=[], metavar="NAME=VALUE",
@@ -109,6 +117,12 @@ def measure_setup(setup: Setup, loads: list[Load], options: argparse.Namespace, 
         Torc("torc", settings.base_port, settings.torc, torc_options, setup.nodes),
         Redis("redis", settings.base_port + PORTS_EACH, setup.durability, setup.nodes - 1,
               executable=options.redis_server)]
+    return measure_loads(loads, servers, options, settings)
+
+
+def measure_loads(loads: Sequence[Load], servers: list[Contender], options: argparse.Namespace,
+                  settings: Settings) -> Iterator[Result]:
+    """Starts the servers, and ends them after the last load."""
     try:
         for server in servers:
             server.start()
@@ -130,6 +144,7 @@ def measure_load(load: Load, servers: list[Contender], options: argparse.Namespa
         raise Trouble("the time is up (--minutes)")
     with ExitStack() as stack:
         sides = []
+        are_warm = []
         for server in servers:
             is_redis = isinstance(server, Redis)
             client = stack.enter_context(clients.open_client(load, server.ports[:options.entry_nodes], is_redis))
@@ -138,30 +153,36 @@ def measure_load(load: Load, servers: list[Contender], options: argparse.Namespa
             if is_redis:
                 note_errors(server, client(REDIS_WARM_UP_S), result)
             else:
-                warm_up(server, client, options.warm_up, result)
+                are_warm.append(warm_up(server, client, options.warm_up, result))
             sides.append((server, client))
+        result.is_warm = all(are_warm)
         for number in range(settings.rounds):
             pair = {server.name: take_sample(server, client, settings, result) for server, client in sides}
             result.rounds.append(pair)
             tell(f"{load.name} round {number + 1}: " + ", ".join(
-                f"{side} {sample.rate:,.0f}/s [{sample.cpu_us:.1f} µs]" for side, sample in pair.items()))
+                f"{side} {sample.rate:,.0f}/s [{sample.cpu_us:.2f} µs]" for side, sample in pair.items()))
             if time.monotonic() > settings.deadline:
                 break
 
 
-def warm_up(server: Contender, client: clients.Client, seconds_max: float, result: Result) -> None:
-    """No fixed time fits: the JIT compiler needs half a minute on new, busy nodes, and seconds for a similar load."""
+def warm_up(server: Contender, client: clients.Client, seconds_max: float, result: Result) -> bool:
+    """Applies the load until the JIT compiler is idle, and returns whether that happened within `seconds_max`.
+
+    No fixed time fits: the JIT compiler needs half a minute on new, busy nodes, and seconds for a similar load.
+    """
     def compiler_seconds() -> dict[str, float]:
         return {thread: used for process in server.processes for thread, used in process.compiler_seconds().items()}
 
     began = time.monotonic()
-    while not result.is_warm and time.monotonic() - began < seconds_max:
+    is_warm = False
+    while not is_warm and time.monotonic() - began < seconds_max:
         compiler_before = compiler_seconds()
         before = server.processor_seconds()
         note_errors(server, client(WARM_UP_STEP_S), result)
         compiling = sum(used - compiler_before.get(thread, 0) for thread, used in compiler_seconds().items())
-        result.is_warm = compiling <= COMPILER_SHARE_MAX * (server.processor_seconds() - before)
-    tell(f"{result.load}: the warm-up took {time.monotonic() - began:.0f} s")
+        is_warm = compiling <= COMPILER_SHARE_MAX * (server.processor_seconds() - before)
+    tell(f"{result.load}: the warm-up of {server.name} took {time.monotonic() - began:.0f} s")
+    return is_warm
 
 
 def take_sample(server: Contender, client: clients.Client, settings: Settings, result: Result) -> Sample:
@@ -188,7 +209,7 @@ def note_errors(server: Contender, run: clients.Run, result: Result) -> None:
 def result_json(result: Result) -> dict[str, Any]:
     return {
         **asdict(result),
-        "medians": {side: {figure: result.median(side, figure) for figure in FIGURES} for side in SIDES},
+        "medians": {side: {figure: result.median(side, figure) for figure in FIGURES} for side in result.sides},
         "pairedRatios": {figure: result.ratio(figure) for figure in FIGURES},
         "goals": result.verdicts(),
     }
@@ -197,19 +218,25 @@ def result_json(result: Result) -> dict[str, Any]:
 def print_results(results: list[Result]) -> None:
     report.print_table(
         ["load", "ops/s", "rate ratio (range)", "CPU µs/op", "CPU ratio", "p50 ms", "p99 ms", "client µs/op",
-         "busy before", "required, target"],
+         "client busy", "busy before", "required, target"],
         [result_row(result) for result in results])
 
 
 def result_row(result: Result) -> list[str]:
     def both(figure: str, places: int) -> str:
-        return " / ".join(report.taken(result.median(side, figure), places) for side in SIDES)
+        return " / ".join(report.taken(result.median(side, figure), places) for side in result.sides)
+
+    def client_busy(side: str) -> str:
+        """The client has one thread, so near 100% the client limits the rate."""
+        share = result.median(side, "client_cpu_us") * result.median(side, "rate") / 1e6
+        return f"{share:.0%}" if share > 0 else "–"
 
     ratios = result.ratios("rate")
     busy = max((sample.busy_before for pair in result.rounds for sample in pair.values()), default=0)
     return [
         result.load + (" (FAILED)" if result.failure else "" if result.is_warm else " (not warm)"), both("rate", 0),
         f"**{result.ratio('rate'):.3f}** ({min(ratios):.3f}–{max(ratios):.3f})",
-        both("cpu_us", 1), report.taken(result.ratio("cpu_us"), 2), both("p50_ms", 2), both("p99_ms", 2),
-        both("client_cpu_us", 1), f"{busy:.0%}" + (" (not quiet)" if busy > machine.BUSY_MAX else ""),
+        both("cpu_us", 2), report.taken(result.ratio("cpu_us"), 2), both("p50_ms", 2), both("p99_ms", 2),
+        both("client_cpu_us", 2), " / ".join(map(client_busy, result.sides)),
+        f"{busy:.0%}" + (" (not quiet)" if busy > machine.BUSY_MAX else ""),
         ", ".join("{bound:g}, {aim:g}: {verdict}".format(**goal) for goal in result.verdicts())]
