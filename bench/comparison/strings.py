@@ -6,17 +6,13 @@ every command and reply, while this generator does work only for every pipeline.
 """
 import argparse
 import os
-import re
-import shutil
-import subprocess
 from dataclasses import replace
 from typing import Any
 
 from comparison.applications import scenario
 from comparison.applications.catalog import VALUE, Commands
 from comparison.contenders import Garnet, Redis, Torc
-from comparison.contests import Settings, tell
-from comparison.processes import Trouble
+from comparison.contests import Settings
 from comparison.scenarios import STRINGS
 
 GARNET_VERSION = "2.2"
@@ -62,11 +58,4 @@ def against(other: str, result: scenario.Result) -> scenario.Result:
 
 
 def garnet_version(program: str) -> str:
-    if not shutil.which(program):
-        raise Trouble(f"{program} is missing: {INSTALL}")
-    output = subprocess.run([program, "--version"], capture_output=True, text=True)
-    found = re.search(r"GarnetServer ([\d.]+)", output.stdout + output.stderr)
-    version = found[1] if found else "unknown"
-    if not version.startswith(f"{GARNET_VERSION}."):
-        tell(f"!!! the goals refer to Garnet {GARNET_VERSION}, but {program} has version {version}: {INSTALL}")
-    return version
+    return scenario.server_version(program, r"GarnetServer ([\d.]+)", "Garnet", GARNET_VERSION, INSTALL)

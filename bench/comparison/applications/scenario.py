@@ -102,12 +102,18 @@ def measure(options: argparse.Namespace, settings: Settings, quiet: bool) -> dic
 
 
 def redis_version(program: str) -> str:
+    return server_version(program, r"v=(\S+)", "Redis", REDIS_VERSION, INSTALL)
+
+
+def server_version(program: str, pattern: str, name: str, expected: str, install: str) -> str:
+    """Finds the version in the output of --version, and warns if the goals refer to another version."""
     if not shutil.which(program):
-        raise Trouble(f"{program} is missing: {INSTALL}")
-    found = re.search(r"v=(\S+)", subprocess.run([program, "--version"], capture_output=True, text=True).stdout)
+        raise Trouble(f"{program} is missing: {install}")
+    output = subprocess.run([program, "--version"], capture_output=True, text=True)
+    found = re.search(pattern, output.stdout + output.stderr)
     version = found[1] if found else "unknown"
-    if not version.startswith(f"{REDIS_VERSION}."):
-        tell(f"!!! the goals refer to Redis {REDIS_VERSION}, but {program} has version {version}: {INSTALL}")
+    if not version.startswith(f"{expected}."):
+        tell(f"!!! the goals refer to {name} {expected}, but {program} has version {version}: {install}")
     return version
 
 
