@@ -66,6 +66,19 @@ public sealed class SlowDiskTests
         _cluster[0].LastReplyBarrier.ShouldBeGreaterThan(0);
     }
 
+    [Fact]
+    public void A_node_that_was_paused_during_a_sync_keeps_coordinating_its_own_writes()
+    {
+        const int PauseMs = 2_000;
+        _cluster.Elapse(1_000);
+        _cluster.Paused = 1;
+        _cluster.Elapse(PauseMs);
+        _cluster.Paused = -1;
+        _cluster[1].ShardTurn(0, static turn => turn.Syncs.Add(PauseMs * 1_000L));
+        _cluster.Elapse(500);
+        Coordinator(1, CommandKind.Write).ShouldBe(1);
+    }
+
     private int Coordinator(int node, CommandKind kind) => Router.Coordinator(
         _cluster[node].Node.View, kind, _cluster[node].PartitionOf(_key), selfComplete: true, isLocal: false);
 
