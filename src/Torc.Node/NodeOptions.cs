@@ -83,6 +83,12 @@ public sealed record NodeOptions
     /// <summary>What the whole process may take, as INFO tells it; 0: no limit. The host gives each shard its part (<see cref="Torc.Node.Replication.Eviction.ShardEviction.BytesMax"/>).</summary>
     public long ProcessBytesMax { get; init; }
 
+    /// <summary>The same for a limit that counts only the shards' data. At most one of the two is set.</summary>
+    public long DataBytesMax { get; init; }
+
+    /// <summary>The value of <c>maxmemory</c>, whatever it counts.</summary>
+    public long MaxMemoryBytes => Math.Max(ProcessBytesMax, DataBytesMax);
+
     public HotKeyOptions HotKeys { get; init; } = new();
 
     /// <summary>The options of the command families; null for their defaults.</summary>

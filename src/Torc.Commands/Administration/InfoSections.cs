@@ -76,15 +76,17 @@ internal static class InfoSections
         ProcessDescription process = session.Host.Process;
         StorageDescription storage = session.Host.Storage;
         NodeOptions options = session.Node.Options;
-        // All memory counts towards maxmemory. Without that, what was set aside for records and never touched is not there yet.
-        long used = options.ProcessBytesMax > 0 ? process.ResidentBytes : Math.Min(process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes, process.ResidentBytes);
+        // used_memory is the figure that maxmemory limits. Without a limit, it omits reserved but untouched memory.
+        long used = options.ProcessBytesMax > 0 ? process.ResidentBytes
+            : options.DataBytesMax > 0 ? session.Node.Shards.Sum(static shard => shard.Eviction.UsedBytes)
+            : Math.Min(process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes, process.ResidentBytes);
         long peak = Math.Max(process.UsedBytesMax, used);
         long dataset = Math.Min(storage.RecordBytes, storage.ResidentBytes); // the rest of the records is on disk only
         Size(text, "used_memory", used);
         Size(text, "used_memory_rss", process.ResidentBytes);
         Size(text, "used_memory_peak", peak);
         Line(text, "used_memory_peak_perc", Percent(used, peak));
-        Line(text, "used_memory_overhead", used - dataset);
+        Line(text, "used_memory_overhead", Math.Max(0, used - dataset));
         Line(text, "used_memory_startup", process.UsedBytesAtStart);
         Line(text, "used_memory_dataset", dataset);
         Line(text, "used_memory_dataset_perc", Percent(dataset, Math.Max(used - process.UsedBytesAtStart, dataset)));
@@ -94,7 +96,7 @@ internal static class InfoSections
         Line(text, "number_of_cached_scripts", session.Node.Scripts.Count);
         Line(text, "number_of_functions", session.Node.Scripts.Functions.FunctionCount);
         Line(text, "number_of_libraries", session.Node.Scripts.Functions.Libraries.Count);
-        Size(text, "maxmemory", options.ProcessBytesMax > 0 ? options.ProcessBytesMax : storage.MemoryBytesMax);
+        Size(text, "maxmemory", options.MaxMemoryBytes > 0 ? options.MaxMemoryBytes : storage.MemoryBytesMax);
         Line(text, "maxmemory_policy", options.Eviction.Name);
         Line(text, "mem_fragmentation_ratio", Decimal(used == 0 ? 0 : (double)process.ResidentBytes / used, "F2"));
         Line(text, "mem_fragmentation_bytes", process.ResidentBytes - used);

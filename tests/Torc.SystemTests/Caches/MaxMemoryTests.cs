@@ -45,6 +45,31 @@ public sealed class MaxMemoryTests
         Figure(client, "evicted_keys").ShouldBe(0);
     }
 
+    [SystemFact]
+    public void A_small_limit_is_all_for_keys_once_it_counts_only_data()
+    {
+        const long Small = 40 << 20;
+        using TorcCluster cluster = TorcCluster.Start(
+            1, "--storage=memory", "--shards=2", $"--maxmemory={Small}", "--maxmemory-policy=allkeys-lru");
+        using RespClient client = cluster[0].Connect();
+        Wait.Until("the warning", () => cluster[0].Process.Errors.Contains("set maxmemory-scope to data"));
+
+        client.Text("CONFIG", "SET", "maxmemory-scope", "data").ShouldBe("OK");
+        Write(client, "key", 3 * Small).ShouldBe(["OK"]);
+
+        Wait.Until("used memory to be at its limit", () => Figure(client, "used_memory") <= Small);
+        Figure(client, "maxmemory").ShouldBe(Small);
+        (client.Call("DBSIZE").Integer * Value.Length).ShouldBeInRange(Small * 3 / 4, Small);
+    }
+
+    [SystemFact]
+    public void A_node_warns_if_its_overhead_takes_a_third_of_the_limit()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory", "--maxmemory=160mb");
+
+        Wait.Until("the warning", () => cluster[0].Process.Errors.Contains("To give the whole limit to keys and values"));
+    }
+
     /// <summary>The replies that came.</summary>
     private static HashSet<string> Write(RespClient client, string prefix, long bytes)
     {

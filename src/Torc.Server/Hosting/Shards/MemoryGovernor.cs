@@ -8,7 +8,8 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// Keeps the process at <c>maxmemory</c>: looks at its resident memory with each tick, and gives the shards what is left (<see cref="MemoryShares"/>).
+/// Enforces <c>maxmemory</c>. If the limit covers the whole process, the governor measures its resident memory on every
+/// tick, and gives the shards what is left (<see cref="MemoryShares"/>). Otherwise they get the entire limit.
 /// Evicted collections are garbage of the runtime's heap, which the runtime would collect only when that has doubled: so the governor has it collected sooner.
 /// </summary>
 internal sealed class MemoryGovernor(IReadOnlyList<Shard> shards, LiveSettings settings, ILogger log) : IDisposable
@@ -23,11 +24,15 @@ internal sealed class MemoryGovernor(IReadOnlyList<Shard> shards, LiveSettings s
 
     private const long WarnedApartMicros = 600_000_000;
 
+    /// <summary>The log suggests <c>maxmemory-scope</c> if the overhead exceeds this fraction of the limit.</summary>
+    private const int OverheadOneIn = 3;
+
     private readonly MemoryShares _shares = new();
     private readonly long[] _usedBytes = new long[shards.Count];
     private readonly SafeFileHandle? _pages = File.Exists(PagesFile) ? File.OpenHandle(PagesFile) : null; // now, while there are descriptors
     private long _leastHeapBytes = long.MaxValue;
     private long _collectsFromMicros, _warnsFromMicros;
+    private long _warnedLimitBytes;
 
     /// <summary>Before each tick of the shards, from one thread.</summary>
     internal void Look()
@@ -44,17 +49,35 @@ internal sealed class MemoryGovernor(IReadOnlyList<Shard> shards, LiveSettings s
     {
         long resident = ResidentBytes(), now = HostClock.MonotonicMicros, largeBytes = 0;
         for (int index = 0; index < shards.Count; index++)
-            (_usedBytes[index], largeBytes) = (shards[index].Eviction.UsedBytes, largeBytes + shards[index].Eviction.LargeBytes);
-        long storesBytesMax = settings.Now.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given : long.MaxValue;
-        long share = _shares.Look(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
-        if (resident > limitBytes - (limitBytes / MemoryShares.KeptOneIn))
+        {
+            _usedBytes[index] = shards[index].Eviction.UsedBytes;
+            largeBytes += shards[index].Eviction.LargeBytes;
+        }
+        bool countsDataOnly = settings.Now.Get(CacheSettings.Scope) == MemoryScope.Data;
+        if ((countsDataOnly ? _usedBytes.Sum() : resident) > limitBytes - (limitBytes / MemoryShares.KeptOneIn))
             CollectGarbage(limitBytes, largeBytes, now);
+        long storesBytesMax =
+            settings.Now.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given : long.MaxValue;
+        if (countsDataOnly)
+            return Math.Max(1, MemoryShares.Level(Math.Min(limitBytes, storesBytesMax), _usedBytes));
+        long share = _shares.Look(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
+        WarnOfOverhead(limitBytes, now);
+        return share;
+    }
+
+    private void WarnOfOverhead(long limitBytes, long now)
+    {
         if (_shares.IsTooLow && now >= _warnsFromMicros)
         {
             _warnsFromMicros = now + WarnedApartMicros;
+            _warnedLimitBytes = limitBytes;
             log.LimitTooLow(limitBytes >> 20, _shares.OtherBytes >> 20, (limitBytes / MemoryShares.KeptOneIn) >> 20);
         }
-        return share;
+        else if (_shares.OtherBytes > limitBytes / OverheadOneIn && _warnedLimitBytes != limitBytes)
+        {
+            _warnedLimitBytes = limitBytes;
+            log.LargeOverhead(limitBytes >> 20, _shares.OtherBytes >> 20);
+        }
     }
 
     private void CollectGarbage(long limitBytes, long largeBytes, long now)

@@ -56,7 +56,8 @@ internal sealed class MemoryShares
         return Math.Max(1, Level(Math.Min(Math.Max(left, limitBytes / KeptOneIn), storesBytesMax), usedBytes));
     }
 
-    private static long Level(long bytes, Span<long> usedBytes)
+    /// <summary>Divides a total among the stores as <see cref="Look"/> does, and sorts the span.</summary>
+    internal static long Level(long bytes, Span<long> usedBytes)
     {
         usedBytes.Sort();
         long room = bytes / usedBytes.Length / RoomOneIn;

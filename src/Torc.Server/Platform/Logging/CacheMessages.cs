@@ -5,7 +5,12 @@ internal static partial class CacheMessages
 {
     [LoggerMessage(300, LogLevel.Warning,
         "maxmemory is {Megabytes} MB, but the process uses {OtherMegabytes} MB without any keys, so it stays above the "
-        + "limit and allows {KeyMegabytes} MB for keys. Raise maxmemory, or look for clients with large buffers "
-        + "(CLIENT LIST)")]
+        + "limit and allows {KeyMegabytes} MB for keys. Raise maxmemory, set maxmemory-scope to data, or look for "
+        + "clients with large buffers (CLIENT LIST)")]
     internal static partial void LimitTooLow(this ILogger log, long megabytes, long otherMegabytes, long keyMegabytes);
+
+    [LoggerMessage(310, LogLevel.Warning,
+        "maxmemory is {Megabytes} MB, and the process uses {OtherMegabytes} MB of that without any keys. To give the "
+        + "whole limit to keys and values, set maxmemory-scope to data")]
+    internal static partial void LargeOverhead(this ILogger log, long megabytes, long otherMegabytes);
 }

@@ -4,16 +4,30 @@ using static Torc.Server.Platform.Settings.SettingTypes;
 
 namespace Torc.Server.Platform.Settings;
 
+/// <summary>What counts toward <c>maxmemory</c>.</summary>
+public enum MemoryScope
+{
+    Process,
+    Data,
+}
+
 /// <summary>The settings of a node as a cache.</summary>
 public static class CacheSettings
 {
     private const string Group = "Cache";
 
     public static readonly Setting<long> MaxMemory = Size(Group, "maxmemory", "0", "0", "64tb",
-        "Memory limit for the whole process, including records, keys, client buffers and about 100 MB for the runtime. "
+        "Memory limit for the whole process or for its data, depending on maxmemory-scope. "
         + "At the limit, keys are evicted according to maxmemory-policy. Keys that cannot be evicted stay on disk; "
         + "with storage = memory, writes that do not fit are refused with OOM. With 0, only resident-bytes-max "
         + "applies.")
+        with
+    { IsLive = true };
+
+    public static readonly Setting<MemoryScope> Scope = Choice(Group, "maxmemory-scope", MemoryScope.Process,
+        "What counts toward maxmemory. process: all resident memory, including client buffers and about 100 MB for the "
+        + "runtime. data: only keys and values, so the process needs that much memory in addition.",
+        ("process", MemoryScope.Process), ("data", MemoryScope.Data))
         with
     { IsLive = true };
 
@@ -24,6 +38,10 @@ public static class CacheSettings
             + "expire (ttl). With storage = log, eviction requires maxmemory. Use the same value on all nodes.",
         string.Join(" | ", EvictionPolicy.All.Select(static policy => policy.Name)), Group, TryParse, static policy => policy.Name)
     { IsLive = true };
+
+    /// <summary>Returns <c>maxmemory</c> if it has this scope, and otherwise 0.</summary>
+    internal static long LimitOf(SettingValues settings, MemoryScope scope) =>
+        settings.Get(Scope) == scope ? settings.Get(MaxMemory) : 0;
 
     private static bool TryParse(string text, [NotNullWhen(true)] out EvictionPolicy? policy)
     {

@@ -324,7 +324,7 @@ public static class SettingTable
         ReadConsistency, WriteConsistency, ReadTimeoutMs, WriteTimeoutMs, SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
         EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand,
-        CacheSettings.MaxMemory, CacheSettings.Policy,
+        CacheSettings.MaxMemory, CacheSettings.Scope, CacheSettings.Policy,
         .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,

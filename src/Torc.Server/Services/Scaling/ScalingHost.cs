@@ -48,7 +48,9 @@ internal sealed partial class ScalingHost
     /// <summary>A cache is meant to be full, and with a disk only the directories of keys have to be in memory. A log holds garbage up to what compaction leaves.</summary>
     internal static NodeLoad SizesOf(SettingValues settings, StorageTotals totals, long residentBytes, long? diskFreeBytes)
     {
-        long memoryMax = settings.Get(CacheSettings.MaxMemory) is > 0 and long given ? given : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        long memoryMax = CacheSettings.LimitOf(settings, MemoryScope.Process) is > 0 and long given
+            ? given
+            : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
         long live = totals.Sum(static shard => shard.LiveBytes), directories = totals.Sum(static shard => shard.DirectoryBytes);
         bool hasDisk = settings.Get(SettingTable.Storage) == StorageChoice.Log;
         long disk = hasDisk ? totals.Sum(static shard => shard.DiskBytes) : 0, diskMax = disk + diskFreeBytes ?? 0;
