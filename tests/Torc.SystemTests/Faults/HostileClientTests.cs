@@ -100,7 +100,7 @@ public sealed class HostileClientTests(ITestOutputHelper output)
             client.Flush();
             for (int read = 0; read < commands; read++)
                 client.ReadReply().Bytes.Length.ShouldBe(value.Length);
-        });
+        }, GrowthBytesMax / 2);
     }
 
     [SystemFact]

@@ -6,8 +6,11 @@ namespace Torc.Node.Clients.Sessions;
 /// </summary>
 internal struct ReadWindow()
 {
-    /// <summary>What the replies to come may amount to, going by the last ones.</summary>
-    public const int RepliesBytesMax = 8 << 20;
+    /// <summary>
+    /// The expected size of the replies in flight. Replies that overtake an earlier one are buffered in pooled arrays,
+    /// and the pool keeps only a few dozen of each size. With a larger window, the rest would become garbage.
+    /// </summary>
+    public const int RepliesBytesMax = 2 << 20;
 
     private const int First = 64;
 
