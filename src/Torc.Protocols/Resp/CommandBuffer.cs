@@ -3,6 +3,9 @@ using Torc.Base;
 
 namespace Torc.Protocols.Resp;
 
+/// <summary>The position of an argument in a connection's input.</summary>
+internal readonly record struct ArgumentRange(int Start, int Length);
+
 /// <summary>
 /// One command: its name and arguments as bytes, end to end, and the places where they end. A short command lies inside
 /// this object, which saves two cache misses, and a longer one in pooled arrays.
@@ -117,6 +120,28 @@ public sealed class CommandBuffer : IDisposable
         PooledArray<int>.Return(ref _ends);
     }
 
+    /// <summary>Replaces this command with ranges of the input, whose lengths add up to the total.</summary>
+    internal void Fill(ReadOnlySpan<byte> input, ReadOnlySpan<ArgumentRange> arguments, int totalBytes)
+    {
+        Clear();
+        if (totalBytes > InlineBytesMax)
+            GrowBytes(totalBytes, totalBytes);
+        if (arguments.Length > InlineArgumentsMax)
+            GrowEnds(arguments.Length, 0);
+        Span<byte> bytes = Bytes;
+        Span<int> ends = Ends;
+        int length = 0;
+        for (int index = 0; index < arguments.Length; index++)
+        {
+            ArgumentRange argument = arguments[index];
+            input.Slice(argument.Start, argument.Length).CopyTo(bytes[length..]);
+            length += argument.Length;
+            ends[index] = length;
+        }
+        _length = length;
+        Count = arguments.Length;
+    }
+
     /// <summary>Appends a piece of the argument that is under way; <paramref name="toCome"/> more bytes of it are announced.</summary>
     internal void AppendPart(ReadOnlySpan<byte> part, long toCome)
     {
@@ -158,7 +183,7 @@ public sealed class CommandBuffer : IDisposable
     {
         if (needed > _bytes.Length)
             PooledArray<byte>.Grow(ref _bytes, _usesBytes ? _length : 0, needed, wanted);
-        if (!_usesBytes)
+        if (!_usesBytes && _length > 0)
             _inlineBytes[.._length].CopyTo(_bytes);
         _usesBytes = true;
         _isLarge |= _bytes.Length > RetainedBytesMax;

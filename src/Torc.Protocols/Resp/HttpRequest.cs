@@ -15,10 +15,10 @@ internal static class HttpRequest
     ];
 
     /// <summary>Redis' test, for any command: <c>POST</c> and <c>Host:</c> are no commands and never will be.</summary>
-    internal static bool IsAttack(CommandBuffer command) => command[0].Length switch
+    internal static bool IsAttack(ReadOnlySpan<byte> name) => name.Length switch
     {
-        4 => Ascii.EqualsIgnoreCase(command[0], "POST"u8),
-        5 => Ascii.EqualsIgnoreCase(command[0], "HOST:"u8),
+        4 => Ascii.EqualsIgnoreCase(name, "POST"u8),
+        5 => Ascii.EqualsIgnoreCase(name, "HOST:"u8),
         _ => false,
     };
 

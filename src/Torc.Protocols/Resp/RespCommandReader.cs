@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Torc.Base;
 
 namespace Torc.Protocols.Resp;
@@ -47,6 +48,10 @@ public sealed class RespCommandReader
     /// <summary>At most this many digits are looked at ahead; fewer than <see cref="ShortestBulkBytes"/>, so they are in the input.</summary>
     private const int ShortLengthDigitsMax = 4;
 
+    private const int ShortCountMax = 9;
+
+    private const int LineEndBytes = 2;
+
     private Stage _stage;
     private NumberLine _number;
     private int _argumentsLeft;
@@ -73,6 +78,43 @@ public sealed class RespCommandReader
     /// is used up, or it makes no sense. The first byte of a command clears the buffer. Empty commands are passed over.
     /// </summary>
     public ParseOutcome Read(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits, out RespError? error)
+    {
+        if (!AtStart || !TryReadShortCommand(ref input, into, limits))
+            return ReadInStages(ref input, into, limits, out error);
+        error = null;
+        return ParseOutcome.Command;
+    }
+
+    /// <summary>
+    /// Reads a command of a few short arguments that has arrived completely, as nearly all commands have. Any other
+    /// input, including every error, is left to the stages, which begin at the same byte.
+    /// </summary>
+    private static bool TryReadShortCommand(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits)
+    {
+        ReadOnlySpan<byte> bytes = input;
+        int count = ShortCountOf(bytes, limits);
+        if (count == 0)
+            return false;
+        Span<ArgumentRange> ranges = stackalloc ArgumentRange[ShortCountMax];
+        ranges = ranges[..count];
+        int next = ShortestCountBytes, total = 0;
+        foreach (ref ArgumentRange range in ranges)
+        {
+            if (!TryFindShortBulk(bytes, next, out range))
+                return false;
+            next = range.Start + range.Length + LineEndBytes;
+            total += range.Length;
+        }
+        if (total > limits.BulkBytesMax || total + count * CommandBuffer.ArgumentOverheadBytes > limits.CommandBytesMax
+            || HttpRequest.IsAttack(bytes.Slice(ranges[0].Start, ranges[0].Length)))
+            return false;
+        into.Fill(bytes, ranges, total);
+        input = bytes[next..];
+        return true;
+    }
+
+    private ParseOutcome ReadInStages(
+        ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits, out RespError? error)
     {
         while (_failure is null)
         {
@@ -116,8 +158,6 @@ public sealed class RespCommandReader
     private Progress Start(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits)
     {
         into.Clear();
-        if (TryTakeShortCount(ref input, limits))
-            return GoTo(Stage.BulkMark);
         if (input[0] != '*')
             return GoTo(Stage.Inline);
         input = input[1..];
@@ -125,17 +165,13 @@ public sealed class RespCommandReader
         return GoTo(Stage.ArgumentCount);
     }
 
-    /// <summary>Takes a number of arguments that is one digit, which it nearly always is; anything else is left to the stages.</summary>
-    private bool TryTakeShortCount(ref ReadOnlySpan<byte> input, RespLimits limits)
+    /// <summary>The number of arguments if the input begins with a count of one digit, and otherwise 0.</summary>
+    private static int ShortCountOf(ReadOnlySpan<byte> input, RespLimits limits)
     {
-        if (input.Length < ShortestCountBytes || input[0] != '*')
-            return false;
+        if (input is not [(byte)'*', >= (byte)'1' and <= (byte)'9', (byte)'\r', (byte)'\n', ..])
+            return 0;
         int count = input[1] - '0';
-        if (count is < 1 or > 9 || count > limits.ArgumentsMax || input[2] != '\r' || input[3] != '\n')
-            return false;
-        _argumentsLeft = count;
-        input = input[ShortestCountBytes..];
-        return true;
+        return count <= limits.ArgumentsMax ? count : 0;
     }
 
     private Progress ReadInline(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits)
@@ -188,21 +224,22 @@ public sealed class RespCommandReader
     /// </summary>
     private Progress ReadArguments(ref ReadOnlySpan<byte> input, CommandBuffer into, RespLimits limits)
     {
-        ReadOnlySpan<byte> rest = input;
-        while (_refusal is null && TryTakeShortBulk(ref rest, out ReadOnlySpan<byte> argument)
+        while (_refusal is null && TryFindShortBulk(input, 0, out ArgumentRange argument)
             && argument.Length <= limits.BulkBytesMax && FitsCommand(argument.Length, into, limits))
         {
-            input = rest;
-            into.Add(argument);
+            into.Add(input.Slice(argument.Start, argument.Length));
+            input = input[(argument.Start + argument.Length + LineEndBytes)..];
             if (--_argumentsLeft == 0)
                 return Complete(into);
         }
         return input.IsEmpty ? Progress.NeedMore : ReadBulkMark(ref input);
     }
 
-    private static bool TryTakeShortBulk(ref ReadOnlySpan<byte> input, out ReadOnlySpan<byte> bulk)
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool TryFindShortBulk(ReadOnlySpan<byte> input, int from, out ArgumentRange bulk)
     {
         bulk = default;
+        input = input[from..];
         if (input.Length < ShortestBulkBytes || input[0] != '$')
             return false;
         uint length = (uint)(input[1] - '0');
@@ -215,14 +252,15 @@ public sealed class RespCommandReader
                 return false;
             length = length * 10 + digit;
         }
-        int start = index + 2;
+        int start = index + LineEndBytes;
         int end = start + (int)length;
-        if (input.Length < end + 2 || !input[index..].StartsWith("\r\n"u8) || !input[end..].StartsWith("\r\n"u8))
+        if (input.Length < end + LineEndBytes || !IsLineEnd(input, index) || !IsLineEnd(input, end))
             return false;
-        bulk = input[start..end];
-        input = input[(end + 2)..];
+        bulk = new ArgumentRange(from + start, (int)length);
         return true;
     }
+
+    private static bool IsLineEnd(ReadOnlySpan<byte> input, int at) => input[at] == '\r' && input[at + 1] == '\n';
 
     private Progress ReadBulkMark(ref ReadOnlySpan<byte> input)
     {
@@ -292,7 +330,7 @@ public sealed class RespCommandReader
         if (_refusal is not null)
             return Progress.Refused;
         Check.That(command.Count > 0);
-        return HttpRequest.IsAttack(command) ? Fail(RespErrors.CrossProtocol) : Progress.Command;
+        return HttpRequest.IsAttack(command[0]) ? Fail(RespErrors.CrossProtocol) : Progress.Command;
     }
 
     private Progress GoTo(Stage stage)
