@@ -89,6 +89,10 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     public bool IsFormed => Map is not null;
 
+    /// <summary>Whether this node's clock is trusted, and it has no reason to avoid coordinating requests.</summary>
+    internal bool IsSelfFit { get; } =
+        clockIsTrusted && !peers.Any(peer => peer.Node.Id == self && peer.Reluctance > 0);
+
     /// <summary>What this node is to its cluster. A removed one keeps the last map in which it was a member.</summary>
     public MembershipState Membership { get; } = standing;
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
@@ -24,7 +25,30 @@ public static class Router
     /// <param name="selfComplete">Whether this node's own copy of the partition is complete.</param>
     /// <param name="isLocal">Only nodes of this node's data centre will do.</param>
     /// <param name="excluded">Nodes that refused this request before.</param>
-    public static int Coordinator(ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal, ReadOnlySpan<ushort> excluded = default)
+    public static int Coordinator(ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal, ReadOnlySpan<ushort> excluded = default) =>
+        excluded.IsEmpty && selfComplete && IsBestChoice(view, kind, partition)
+            ? view.Self
+            : Compare(view, kind, partition, selfComplete, isLocal, excluded);
+
+    /// <summary>The usual case, in which this node's in-sync replica wins without a look at the others.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static bool IsBestChoice(ClusterView view, CommandKind kind, int partition)
+    {
+        if (!view.IsSelfFit)
+            return false;
+        bool needsFirst = kind is CommandKind.ReadModifyWrite or CommandKind.Lock;
+        foreach (ushort node in view.Map!.ReplicasOf(partition))
+        {
+            if (node == view.Self || needsFirst)
+                return node == view.Self;
+        }
+        return false;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static int Compare(
+        ClusterView view, CommandKind kind, int partition, bool selfComplete, bool isLocal,
+        ReadOnlySpan<ushort> excluded)
     {
         ClusterMap map = view.Map!;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
