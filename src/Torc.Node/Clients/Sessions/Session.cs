@@ -43,6 +43,7 @@ public sealed class Session
     private readonly KeyOrder _keyOrder;
     private readonly List<Request> _ready = [];
     private readonly ByteWriter _scratch = new();
+    private readonly ReplyBuffer _buffered = new();
     private readonly CommandMeter _meter;
     private Request? _next;
     private ReadWindow _window = new();
@@ -174,7 +175,7 @@ public sealed class Session
     public bool IsSkippingOversizedCommand => _reader.Refusal is not null;
 
     /// <summary>The size of the replies that wait for earlier commands to be answered.</summary>
-    public long BufferedReplyBytes { get; private set; }
+    public long BufferedReplyBytes => _buffered.Bytes;
 
     public bool HasDispatched => !_dispatched.IsEmpty;
 
@@ -313,7 +314,16 @@ public sealed class Session
                 _scheduler.OnBrokerAnswered();
             else if (request.IsOrdered)
                 Release(request);
-            bool isDue = request.Call is null && _queue.Peek() == request && !request.IsMuted && !ChunkManifest.IsStub(shown) && !(IsClusterClient && ReplyReader.IsError(shown));
+            bool isFinal = request.Call is null && !request.IsMuted && !ChunkManifest.IsStub(shown)
+                && !(IsClusterClient && ReplyReader.IsError(shown));
+            bool isDue = isFinal && _queue.Peek() == request;
+            if (isFinal && !isDue)
+            {
+                Measure(request, shown);
+                _scheduler.WasRun(request);
+                _buffered.Add(request, shown);
+                continue;
+            }
             if (!isDue || reply.Start != end)
             {
                 Output.Write(bytes[start..end]);
@@ -389,6 +399,7 @@ public sealed class Session
         EndTransaction();
         Broker.Leave();
         Output.Dispose();
+        _buffered.Dispose();
         _scratch.Dispose();
     }
 
@@ -490,8 +501,8 @@ public sealed class Session
     }
 
     /// <summary>
-    /// Completes a command. The oldest command's reply goes directly to the output, and any other reply is stored with
-    /// its command.
+    /// Completes a command. The oldest command's reply goes directly to the output, and any other reply waits in
+    /// the <see cref="ReplyBuffer"/>.
     /// </summary>
     internal void Finish(Request request, ReadOnlySpan<byte> reply)
     {
@@ -505,8 +516,7 @@ public sealed class Session
         ReadOnlySpan<byte> shown = request.IsMuted ? default : IsClusterClient && request.Kind != CommandKind.Session ? Redirects.Translate(reply) : reply;
         if (_queue.Peek() != request)
         {
-            request.BufferReply(shown);
-            BufferedReplyBytes += shown.Length;
+            _buffered.Add(request, shown);
             return;
         }
         Output.Write(shown);
@@ -524,9 +534,7 @@ public sealed class Session
         {
             while (HeadIsAnswered)
             {
-                ReadOnlySpan<byte> kept = _queue.Peek().BufferedReply;
-                BufferedReplyBytes -= kept.Length;
-                Output.Write(kept);
+                _buffered.MoveTo(_queue.Peek(), Output);
                 LeaveQueue();
             }
         }
@@ -554,8 +562,7 @@ public sealed class Session
         _queue.Enqueue(failed);
         _scratch.Clear();
         _scratch.Error(error.Message);
-        failed.BufferReply(_scratch.Written);
-        BufferedReplyBytes += _scratch.Length;
+        _buffered.Add(failed, _scratch.Written);
         _node.Metrics.Errors.Add(_scratch.Written);
         CloseAfterOutput = true;
     }

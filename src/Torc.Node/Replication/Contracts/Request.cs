@@ -23,8 +23,6 @@ public sealed class Request
     /// <summary>About the size of a request and its <see cref="Arguments"/>, which are adjacent in memory.</summary>
     internal const int PrefetchBytes = 384;
 
-    private const int RetainedReplyBytesMax = 4096;
-    private ByteWriter? _reply;
     private AttemptState? _attempt;
     private bool _hasAttempt;
 
@@ -103,9 +101,12 @@ public sealed class Request
     internal bool WasRun { get; set; }
 
     /// <summary>The reply has arrived, and waits for the replies to earlier commands.</summary>
-    internal bool IsAnswered { get; private set; }
+    internal bool IsAnswered { get; set; }
 
-    internal ReadOnlySpan<byte> BufferedReply => _reply is null ? default : _reply.Written;
+    /// <summary>The waiting reply's position in its session's shared buffer, unless it has one of its own.</summary>
+    internal (int Start, int Length) SharedReply { get; set; }
+
+    internal ByteWriter? OwnReply { get; set; }
 
     /// <summary>
     /// The request has been sent to a coordinator and is not answered yet; see <see cref="KeyOrder"/>.
@@ -249,19 +250,11 @@ public sealed class Request
         Partition = partition;
     }
 
-    internal void BufferReply(ReadOnlySpan<byte> reply)
-    {
-        Check.That(!IsAnswered);
-        _reply ??= new ByteWriter(Math.Max(reply.Length, 64));
-        _reply.Write(reply);
-        IsAnswered = true;
-    }
-
     /// <summary>Frees the reply buffers.</summary>
     internal void DropReply()
     {
-        _reply?.Dispose();
-        _reply = null;
+        OwnReply?.Dispose();
+        OwnReply = null;
         if (Plan is { IsShared: false })
             Plan.Reply.Dispose();
         Plan = null;
@@ -287,11 +280,8 @@ public sealed class Request
         _hasAttempt = false;
         IsMuted = false;
         WasRun = false;
-        if (Plan is not null)
+        if (Plan is not null || OwnReply is not null)
             DropReply();
-        if (IsAnswered)
-            // Checked first, because touching an unused buffer would cost a cache miss.
-            _reply?.ClearAndKeep(RetainedReplyBytesMax);
         IsAnswered = false;
     }
 }

@@ -146,6 +146,39 @@ public class SessionTests
         TakeDispatched(session).Count.ShouldBe(dispatched);
     }
 
+    /// <summary>The client never pauses, so some replies are always waiting, and the shared buffer overflows.</summary>
+    [Theory]
+    [InlineData(1, 20)]
+    [InlineData(2, 3_000)]
+    [InlineData(3, 50_000)]
+    public void Replies_leave_in_command_order_whatever_order_they_arrive_in(ulong seed, int valueBytesMax)
+    {
+        const int commands = 2_000;
+        const int inFlightMax = 30;
+        var random = new SeededRandom(seed);
+        Session session = new LoopCluster(nodes: 1)[0].Node.OpenSession(7, "client", "here");
+        var replies = new Queue<string>();
+        var inFlight = new List<(Request Request, string Reply)>();
+        var output = new StringBuilder();
+        for (int sent = 0; sent < commands || inFlight.Count > 0;)
+        {
+            for (; sent < commands && inFlight.Count < inFlightMax && session.TakesCommands; sent++)
+            {
+                Receive(session, $"GET key{sent}\r\n");
+                string reply = $"+{sent}{new string('v', random.Below(valueBytesMax))}\r\n";
+                replies.Enqueue(reply);
+                inFlight.Add((TakeDispatched(session).Single(), reply));
+            }
+            int chosen = random.Below(inFlight.Count);
+            Deliver(session, inFlight[chosen].Request, inFlight[chosen].Reply);
+            inFlight.RemoveAt(chosen);
+            output.Append(Encoding.ASCII.GetString(session.Output.Written));
+            session.Output.Clear();
+        }
+        output.Equals(string.Concat(replies)).ShouldBeTrue($"seed {seed}");
+        session.BufferedReplyBytes.ShouldBe(0);
+    }
+
     private static void Receive(Session session, string text)
     {
         var input = new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(text));
