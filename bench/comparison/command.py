@@ -36,7 +36,7 @@ scenarios:
   registers   the same with a linearizable keyspace: compare-and-set, SET and GET
   memcached   one node in memory, through each one's own protocol
   applications  counters, locks, hot keys, scripts and BullMQ on three nodes, against Redis 8.8 with two replicas
-  strings     one node in memory against Redis 8.8 and Garnet 2.2: SET and GET, -P 16, 64
+  strings     one node in memory against Redis 8.8 and Garnet 2.2: SET and GET, -P 16, 64; three nodes at QUORUM
   startup     three new nodes: the time to their first reply, and their first seconds beside their warm rate
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements

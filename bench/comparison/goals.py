@@ -61,6 +61,7 @@ GOALS = {
         "bullmq": [Goal("rate", 0.5, 0.8)],
         "bullmq-one-node": [Goal("rate", 0.7, 1)]},
     "strings: redis": {load: [Goal("rate", 1.3, 2.5)] for load in STRING_LOADS},
+    "strings: quorum": {"GET -P 16": [Goal("rate", 0.6, 1)]},
     "strings: garnet": {load: [Goal("rate", 1, 1.5)] for load in STRING_LOADS},
     "startup": {"set": [Goal("rate", 0.6, 0.9)]},
     "registers": {"CAS -P 1": [Goal("rate", 5, 8)]},

@@ -1,4 +1,5 @@
 """The `strings` scenario: SET and GET on one Torc node in memory, against Redis and Garnet in the same run.
+It then compares three nodes with one Redis.
 
 Every round measures all three servers, so both ratios refer to the same samples of Torc. The load generator, the
 warm-up and the tables are those of the `applications` scenario. redis-benchmark is not used because it does work for
@@ -24,6 +25,8 @@ FIRST_LOAD, *OTHER_LOADS = (
     Commands(f"{name} -P {pipeline}", (request,), KEYS, reply=reply, pipeline=pipeline)
     for pipeline in (16, 64) for name, (request, reply) in COMMANDS.items())
 LOADS = (replace(FIRST_LOAD, fills=True), *OTHER_LOADS)  # The loads share their keys.
+CLUSTER_NODES = 3
+CLUSTER_LOADS = LOADS[:2]  # SET is needed to create the keys for GET.
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -46,11 +49,26 @@ def measure(options: argparse.Namespace, settings: Settings, quiet: bool) -> dic
             print(f"\n### {STRINGS}: one node in memory / {other.title()} {version}\n")
             print(", ".join([f"{KEYS:,} keys", *options.setting]) + f"; pairs are Torc / {other.title()}\n")
             scenario.print_results([against(other, result) for result in results])
+    cluster_figures = measure_cluster(options, settings, quiet)
     figures = {}
     for result in results:
         comparisons: dict[str, Any] = {other: scenario.result_json(against(other, result)) for other in versions}
         figures[result.load] = {"failure": result.failure, **comparisons}
-    return {"versions": versions, "loads": figures}
+    return {"versions": versions, "loads": figures, "cluster": cluster_figures}
+
+
+def measure_cluster(options: argparse.Namespace, settings: Settings, quiet: bool) -> dict[str, Any]:
+    """Compares three nodes at QUORUM with one Redis, which replicates nothing."""
+    torc_options = ["--storage=memory", *(f"--{setting}" for setting in options.setting)]
+    servers = [
+        Torc("torc", settings.base_port, settings.torc, torc_options, CLUSTER_NODES),
+        Redis("redis", settings.base_port + scenario.PORTS_EACH, executable=options.redis_server)]
+    results = [replace(result, contest=f"{STRINGS}: quorum")
+               for result in scenario.measure_loads(CLUSTER_LOADS, servers, options, settings)]
+    if not quiet:
+        print(f"\n### {STRINGS}: {CLUSTER_NODES} nodes in memory at QUORUM / one Redis\n")
+        scenario.print_results(results)
+    return {result.load: scenario.result_json(result) for result in results}
 
 
 def against(other: str, result: scenario.Result) -> scenario.Result:
