@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 from comparison import (
-    backups, builds, caches, colds, contenders, contests, elements, giants, joins, machine, report, scenarios, searches, sizes,
-    startups, statements, strings)
+    backups, builds, caches, colds, contenders, contests, elements, giants, joins, larges, machine, report, scenarios,
+    searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.processes import Trouble
 
@@ -54,6 +54,7 @@ EXAMPLES = """examples:
   bench/compare memory --rounds 1 --seconds 0.5           a quick look
   bench/compare applications --load incr lpush --setting shards=4
   bench/compare strings --redis-server ~/.cache/torc-redis/bin/redis-server
+  bench/compare large --large hset lpop
   bench/compare size --keys 5000000 --overwrites 5
   bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
@@ -83,6 +84,7 @@ def parse(arguments):
     parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
     applications.add_options(parser)
     strings.add_options(parser)
+    larges.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
     parser.add_argument("--directory", default=tempfile.gettempdir(), metavar="PATH",
@@ -168,8 +170,10 @@ def run(options):
             facts["sql"] = statements.measure(options.documents, settings)
             if not quiet:
                 statements.print_figures(facts["sql"])
+        elif name == scenarios.LARGE:
+            hold_contests(scenarios.large(options.large), settings, facts, quiet)
         else:
-            hold_contests(name, settings, facts, quiet)
+            hold_contests(scenarios.SCENARIOS[name](), settings, facts, quiet)
     return facts
 
 
@@ -205,8 +209,8 @@ def hold_builds(options, settings, facts, quiet):
             sys.stdout.flush()
 
 
-def hold_contests(name, settings, facts, quiet):
-    for contest in scenarios.SCENARIOS[name]():
+def hold_contests(chosen, settings, facts, quiet):
+    for contest in chosen:
         if time.monotonic() > settings.deadline:
             skip(contest.name, "the time is up (--minutes)", facts)
             continue

@@ -10,6 +10,7 @@ from comparison.processes import Process, Trouble, ask
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 TORC = os.path.join(ROOT, "src/Torc.Server/bin/Release/net10.0/torc.dll")
 BENCHMARKS = os.path.join(ROOT, "bench/Torc.Benchmarks/bin/Release/net10.0/Torc.Benchmarks.dll")
+COMPILER_SHARE_MAX = 0.02  # of the CPU time of a warm server
 INSTALL = "apt-get install -y --no-install-recommends"
 PACKAGES = {"redis-server": "redis-server", "redis-benchmark": "redis-tools", "etcd": "etcd-server", "memcached": "memcached"}
 PACKAGES.update(dict.fromkeys(("postgres", "initdb", "psql"), "postgresql, and put /usr/lib/postgresql/*/bin on the PATH"))
@@ -59,6 +60,14 @@ class Contender:
 
     def processor_seconds(self):
         return sum(process.processor_seconds() for process in self.processes)
+
+    def compiler_seconds(self):
+        return {thread: used for process in self.processes for thread, used in process.compiler_seconds().items()}
+
+    def is_warm_since(self, compiler_seconds, processor_seconds):
+        """Whether the JIT compiler has been nearly idle since these two readings were taken."""
+        compiling = sum(used - compiler_seconds.get(thread, 0) for thread, used in self.compiler_seconds().items())
+        return compiling <= COMPILER_SHARE_MAX * (self.processor_seconds() - processor_seconds)
 
     def resident_bytes(self):
         return sum(process.resident_bytes() for process in self.processes)

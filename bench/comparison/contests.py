@@ -12,7 +12,8 @@ from comparison import loads, machine
 from comparison.processes import Trouble
 
 WARM_UP_SHARE = 0.4  # of a measured run's time, for the last of the warm-up runs of each load
-WARM_UP_PASSES = 2
+WARM_UP_PASSES_MIN = 2
+WARM_UP_PASSES_MAX = 20  # the warm-up ends earlier once the JIT compiler is idle
 
 
 @dataclass(frozen=True)
@@ -103,12 +104,25 @@ def prepare(contender, contest, settings):
     tell(f"{contest.name}: filling and warming up {contender.name}")
     for load in {load.tool: load for load in contest.loads}.values():
         loads.FILLS[load.tool](load, contender, settings.torc)
-    rates = {load: loads.run(load, contender, load.first_guess, settings.torc).rate for load in contest.loads}
-    for _ in range(WARM_UP_PASSES):
+    rates = {load: rate_of(load, contender, load.first_guess, settings) for load in contest.loads}
+    began = time.monotonic()
+    for number in range(WARM_UP_PASSES_MAX):
+        compiler = contender.compiler_seconds()
+        before = contender.processor_seconds()
         for load in contest.loads:
             requests = whole_pipelines(rates[load] * settings.seconds * WARM_UP_SHARE, load)
-            rates[load] = loads.run(load, contender, requests, settings.torc).rate
+            rates[load] = rate_of(load, contender, requests, settings)
+        is_warm = contender.is_warm_since(compiler, before)
+        if is_warm and number + 1 >= WARM_UP_PASSES_MIN:
+            break
+    tell(f"{contest.name}: the warm-up of {contender.name} took {time.monotonic() - began:.0f} s"
+         + ("" if is_warm else ", and its JIT compiler is still busy"))
     return {load: whole_pipelines(rates[load] * settings.seconds, load) for load in contest.loads}
+
+
+def rate_of(load, contender, requests, settings):
+    loads.set_up(load, contender, requests)
+    return loads.run(load, contender, requests, settings.torc).rate
 
 
 def whole_pipelines(requests, load):
@@ -134,6 +148,7 @@ def hold_round(number, contenders, requests, outcome, settings):
 
 
 def measure(load, contender, requests, settings):
+    loads.set_up(load, contender, requests)
     busy = machine.wait_until_quiet(settings.wait_s)
     before = contender.processor_seconds()
     run = loads.run(load, contender, requests, settings.torc)

@@ -49,7 +49,7 @@ GOALS = {
     "large": {
         f"{command} -P 16": [Goal("rate", 0.7, 1.2)]
         for command in ("HSET HGET SADD SISMEMBER ZADD ZINCRBY ZRANK ZRANGE LPUSH LPOP LINDEX LRANGE SETRANGE GETRANGE "
-                        "XADD SETBIT BRPOPLPUSH").split()},
+                        "XADD SETBIT BRPOPLPUSH BLMOVE BLPOP").split()},
     "units": {load: [Goal("rate", 0.8, 1)] for load in ("EVAL -P 16", "MULTI -P 16", "XADD -P 16", "PUBLISH -P 16")},
     "series": {load: [Goal("rate", 1, 1.5)] for load in ("ADD -P 100", "MADD -P 256")},
     "applications": {

@@ -1,10 +1,30 @@
 """A hash, a set, a sorted set, a list and a stream of a million elements each, and a string of 12 MB, for redis-benchmark."""
+import argparse
+
+from comparison.processes import ask
 from comparison.units import command, connect, read_all
 
 ELEMENTS = 1_000_000
 BATCH = 1_000
 TEXT_BYTES = 12_500_000
 SCATTER = 7  # scores are not in the order of the members
+MEMBER = "member:__rand_int__"
+FIELD = "field:__rand_int__"
+COMMANDS = {
+    "hset": ("hash", FIELD, "other"), "hget": ("hash", FIELD), "sadd": ("set", MEMBER), "sismember": ("set", MEMBER),
+    "zadd": ("zset", "__rand_int__", MEMBER), "zincrby": ("zset", "3", MEMBER),
+    "zrank": ("zset", MEMBER), "zrange": ("zset", "500000", "500010"),
+    "lpush": ("list", "element"), "lpop": ("list",),
+    "lindex": ("list", "500000"), "lrange": ("list", "400000", "400099"),
+    "setrange": ("text", "5000000", "__rand_int__"), "getrange": ("text", "5000000", "5000100"),
+    "xadd": ("stream", "*", "field", "value"), "setbit": ("text", "50000000", "1"),
+    "brpoplpush": ("list", "list", "0"), "blmove": ("list", "taken", "RIGHT", "LEFT", "0"), "blpop": ("list", "0")}
+POPPING = ("lpop", "blmove", "blpop")
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--large", nargs="+", choices=COMMANDS, default=list(COMMANDS), metavar="COMMAND",
+                        help=f"large: {', '.join(COMMANDS)} (default all)")
 
 
 def fill(port: int) -> None:
@@ -24,3 +44,23 @@ def fill(port: int) -> None:
         connection.sendall(b"".join(command(b"XADD", b"stream", each, b"field", b"value") for each in ids))
         read_all(connection, sum(len(b"$%d\r\n%s\r\n" % (len(each), each)) for each in ids))
     connection.close()
+
+
+def resize_lists(port: int, name: str, requests: int) -> None:
+    """Sizes the lists so that they keep a million elements throughout a run, however fast the server pops."""
+    if COMMANDS[name][0] == "list":
+        resize(port, "list", ELEMENTS + (requests if name in POPPING else 0))
+    if "taken" in COMMANDS[name]:
+        resize(port, "taken", ELEMENTS)
+
+
+def resize(port: int, key: str, wanted: int) -> None:
+    length = int(ask(port, f"LLEN {key}")[1:])
+    if length > wanted:
+        ask(port, f"LTRIM {key} 0 {wanted - 1}")
+    with connect(port) as connection:
+        while length < wanted:
+            count = min(BATCH, wanted - length)
+            length += count
+            connection.sendall(command(b"RPUSH", key.encode(), *[b"element"] * count))
+            read_all(connection, len(b":%d\r\n" % length))

@@ -58,6 +58,12 @@ class Run:
     errors: int = 0
 
 
+def set_up(load, contender, requests):
+    """Work before each run that must not be measured."""
+    if load.tool == "large":
+        larges.resize_lists(contender.ports[0], load.command, requests)
+
+
 def run(load, contender, requests, torc):
     before = client_seconds()
     result = TOOLS[load.tool](load, contender, requests, torc)

@@ -1,5 +1,5 @@
 """Who meets whom, under which loads. A scenario is a name and its contests; the first contender is always Torc."""
-from comparison import secured
+from comparison import larges, secured
 from comparison.contenders import Answering, Etcd, Memcached, Redis, Torc
 from comparison.contests import Contest
 from comparison.loads import Load
@@ -79,19 +79,11 @@ def types():
     ]
 
 
-def large():
-    member, field = "member:__rand_int__", "field:__rand_int__"
-    commands = (
-        ("hset", "hash", field, "other"), ("hget", "hash", field), ("sadd", "set", member), ("sismember", "set", member),
-        ("zadd", "zset", "__rand_int__", member), ("zincrby", "zset", "3", member),
-        ("zrank", "zset", member), ("zrange", "zset", "500000", "500010"),
-        ("lpush", "list", "element"), ("lpop", "list"), ("lindex", "list", "500000"), ("lrange", "list", "400000", "400099"),
-        ("setrange", "text", "5000000", "__rand_int__"), ("getrange", "text", "5000000", "5000100"),
-        ("xadd", "stream", "*", "field", "value"), ("setbit", "text", "50000000", "1"), ("brpoplpush", "list", "list", "0"))
+def large(commands=tuple(larges.COMMANDS)):
     return [Contest(
         "large", "collections of a million elements and a string of 12 MB, on disk within a second",
         torc("torc everysec", "--durability=everysec"), redis("redis everysec", "everysec"),
-        tuple(Load(command, 16, "large", arguments=tuple(arguments)) for command, *arguments in commands))]
+        tuple(Load(command, 16, "large", arguments=larges.COMMANDS[command]) for command in commands))]
 
 
 def hot():
@@ -180,6 +172,7 @@ SCENARIOS = {
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
+LARGE = "large"
 SIZE = "size"
 JOIN = "join"
 BACKUP = "backup"

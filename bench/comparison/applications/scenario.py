@@ -27,7 +27,6 @@ REDIS_VERSION = "8.8"
 INSTALL = (f"run `micromamba create -p DIR -c conda-forge redis-server={REDIS_VERSION}`, "
            "and pass --redis-server DIR/bin/redis-server")
 WARM_UP_STEP_S = 2
-COMPILER_SHARE_MAX = 0.02  # of the CPU time of a warm server
 REDIS_WARM_UP_S = 0.5
 BULLMQ_WARM_UP_S = 4
 CATCH_UP_MAX_MS = 10_000
@@ -176,17 +175,13 @@ def warm_up(server: Contender, client: clients.Client, seconds_max: float, resul
 
     No fixed time fits: the JIT compiler needs half a minute on new, busy nodes, and seconds for a similar load.
     """
-    def compiler_seconds() -> dict[str, float]:
-        return {thread: used for process in server.processes for thread, used in process.compiler_seconds().items()}
-
     began = time.monotonic()
     is_warm = False
     while not is_warm and time.monotonic() - began < seconds_max:
-        compiler_before = compiler_seconds()
+        compiler_before = server.compiler_seconds()
         before = server.processor_seconds()
         note_errors(server, client(WARM_UP_STEP_S), result)
-        compiling = sum(used - compiler_before.get(thread, 0) for thread, used in compiler_seconds().items())
-        is_warm = compiling <= COMPILER_SHARE_MAX * (server.processor_seconds() - before)
+        is_warm = server.is_warm_since(compiler_before, before)
     tell(f"{result.load}: the warm-up of {server.name} took {time.monotonic() - began:.0f} s")
     return is_warm
 
