@@ -290,6 +290,13 @@ public sealed unsafe class ShardStore : IDisposable
     /// <summary>The large row at a place that a Find of this turn gave.</summary>
     public ILargeRow? LargeAt(in RecordKey key, in RecordPlace found) => IsCurrent(key, found) ? found.Segment?.Large?.Row : null;
 
+    /// <summary>Finds a large row for prefetching. Unlike Find, this has no side effects, and may miss it.</summary>
+    public ILargeRow? PeekLarge(in RecordKey key) =>
+        _edited.Large.All.Count > 0 && _partitions.Get(key.Keyspace, key.Partition) is { } partition
+        && _lookup.TryGuess(partition, key, out _, out Segment segment, out _, out _, out _)
+            ? segment.Large?.Row
+            : null;
+
     /// <summary>Changes the large row at a place by how it differs from what it is.</summary>
     public PutOutcome Edit(in RecordPlace found, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> difference, bool isElsewhere)
     {

@@ -17,29 +17,37 @@ internal static class HashCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         Family.Change("hset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
-            "Writes fields to a hash and returns how many of them are new.", check: CheckPairs),
+            "Writes fields to a hash and returns how many of them are new.", check: CheckPairs)
+            with { ElementName = 2 },
         Family.Change("hmset", -4, "2.0.0", "key field value [field value ...]", OnSet, "RW update",
             "Writes fields to a hash, like HSET, but replies with OK.", check: CheckPairs)
-            with { Event = "hset" },
+            with { Event = "hset", ElementName = 2 },
         Family.Change("hsetnx", 4, "2.0.0", "key field value", OnSetNew, "RW insert",
             "Writes a hash field unless it already exists.")
-            with { Event = "hset" },
+            with { Event = "hset", ElementName = 2 },
         Family.Change("hincrby", 4, "2.0.0", "key field increment", OnAdd, "RW access update",
             "Adds an integer to a hash field and returns the result. A missing field counts as 0.",
-            check: static (request, reply) => ArgumentText.AreIntegers(request, 3, 3, reply)),
+            check: static (request, reply) => ArgumentText.AreIntegers(request, 3, 3, reply))
+            with { ElementName = 2 },
         Family.Change("hincrbyfloat", 4, "2.6.0", "key field increment", OnAddFloat, "RW access update",
             "Adds a floating-point number to a hash field and returns the result. A missing field counts as 0.",
-            check: CheckFloat),
+            check: CheckFloat)
+            with { ElementName = 2 },
         Family.Change("hdel", -3, "2.0.0", "key field [field ...]", static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Hash), "RW delete",
-            "Removes fields from a hash. Removing the last field deletes the key.", grows: false),
-        Family.Read("hget", 3, "2.0.0", "key field", OnGet, "Reads one field of a hash.", isFast: true),
+            "Removes fields from a hash. Removing the last field deletes the key.", grows: false)
+            with { ElementName = 2 },
+        Family.Read("hget", 3, "2.0.0", "key field", OnGet, "Reads one field of a hash.", isFast: true)
+            with { ElementName = 2 },
         Family.Read("hmget", -3, "2.0.0", "key field [field ...]", OnGetMany,
-            "Reads several fields of a hash, with nil for each missing field.", isFast: true),
+            "Reads several fields of a hash, with nil for each missing field.", isFast: true)
+            with { ElementName = 2 },
         Family.Read("hexists", 3, "2.0.0", "key field", OnExists,
-            "Returns 1 if the hash has the field, and 0 otherwise.", isFast: true, uses: "RO"),
+            "Returns 1 if the hash has the field, and 0 otherwise.", isFast: true, uses: "RO")
+            with { ElementName = 2 },
         Family.Read("hlen", 2, "2.0.0", "key", OnLength, "Counts a hash's fields.", isFast: true, uses: "RO"),
         Family.Read("hstrlen", 3, "3.2.0", "key field", OnValueLength,
-            "Reports how many bytes a hash field holds.", isFast: true, uses: "RO"),
+            "Reports how many bytes a hash field holds.", isFast: true, uses: "RO")
+            with { ElementName = 2 },
         Family.Read("hgetall", 2, "2.0.0", "key", OnGetAll,
             "Reads a whole hash as field-value pairs.", tips: CommandTips.AnyOrder),
         Family.Read("hkeys", 2, "2.0.0", "key", OnNames, "Lists a hash's field names.", tips: CommandTips.AnyOrder),

@@ -14,17 +14,21 @@ internal static class MemberCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         Family.Change("sadd", -3, "1.0.0", "key member [member ...]", OnAdd, "RW insert",
-            "Adds members to a set and returns how many of them are new."),
+            "Adds members to a set and returns how many of them are new.")
+            with { ElementName = 2 },
         Family.Change("srem", -3, "1.0.0", "key member [member ...]", static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.Set), "RW delete",
-            "Removes members from a set. Removing the last member deletes the key.", grows: false),
+            "Removes members from a set. Removing the last member deletes the key.", grows: false)
+            with { ElementName = 2 },
         Family.Change("spop", -2, "1.0.0", "key [count]", OnPop, "RW access delete",
             "Pops one random member, or up to count members, from a set.",
             grows: false, tips: CommandTips.Changing, check: PoppedCount.Check),
         Family.Read("scard", 2, "1.0.0", "key", OnCount, "Counts a set's members.", isFast: true, uses: "RO"),
         Family.Read("sismember", 3, "1.0.0", "key member", OnIsMember,
-            "Returns 1 if the set contains the member, and 0 otherwise.", isFast: true, uses: "RO"),
+            "Returns 1 if the set contains the member, and 0 otherwise.", isFast: true, uses: "RO")
+            with { ElementName = 2 },
         Family.Read("smismember", -3, "6.2.0", "key member [member ...]", OnAreMembers,
-            "Like SISMEMBER, but checks several members at once.", isFast: true),
+            "Like SISMEMBER, but checks several members at once.", isFast: true)
+            with { ElementName = 2 },
         Family.Read("smembers", 2, "1.0.0", "key", OnMembers,
             "Lists every member of a set.", tips: CommandTips.AnyOrder),
         Family.Read("srandmember", -2, "1.0.0", "key [count]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.Set),

@@ -16,19 +16,23 @@ internal static class ScoreCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         Family.Change("zadd", -4, "1.2.0", "key [NX | XX] [GT | LT] [CH] [INCR] score member [score member ...]", OnAdd, "RW update",
-            "Writes members with their scores to a sorted set, and returns how many of them are new.", check: CheckAdd),
+            "Writes members with their scores to a sorted set, and returns how many of them are new.", check: CheckAdd)
+            with { ElementName = ^1 },
         Family.Change("zincrby", 4, "1.2.0", "key increment member", OnIncrement, "RW access update",
             "Adds a number to a member's score and returns the result. A missing member starts at 0.",
             check: CheckIncrement)
-            with { Event = "zincr" },
+            with { Event = "zincr", ElementName = ^1 },
         Family.Change("zrem", -3, "1.2.0", "key member [member ...]", static (ref WriteContext context) => ElementRemoval.Answer(ref context, RowKind.SortedSet), "RW delete",
-            "Removes members from a sorted set. Removing the last member deletes the key.", grows: false),
+            "Removes members from a sorted set. Removing the last member deletes the key.", grows: false)
+            with { ElementName = 2 },
         Pop("zpopmin", fromEnd: false, "Pops the member with the lowest score, or up to count such members."),
         Pop("zpopmax", fromEnd: true, "Pops the member with the highest score, or up to count such members."),
         Family.Read("zcard", 2, "1.2.0", "key", OnCount, "Counts a sorted set's members.", isFast: true, uses: "RO"),
-        Family.Read("zscore", 3, "1.2.0", "key member", OnScore, "Looks up a member's score.", isFast: true),
+        Family.Read("zscore", 3, "1.2.0", "key member", OnScore, "Looks up a member's score.", isFast: true)
+            with { ElementName = 2 },
         Family.Read("zmscore", -3, "6.2.0", "key member [member ...]", OnScores,
-            "Looks up the scores of several members, with nil for each missing member.", isFast: true),
+            "Looks up the scores of several members, with nil for each missing member.", isFast: true)
+            with { ElementName = 2 },
         Rank("zrank", isReversed: false, "Reports a member's position, counting from 0 at the lowest score."),
         Rank("zrevrank", isReversed: true, "Reports a member's position, counting from 0 at the highest score."),
         Family.Read("zrandmember", -2, "6.2.0", "key [count [WITHSCORES]]", static (in ReadContext context) => RandomElements.Answer(context, RowKind.SortedSet),
@@ -44,7 +48,8 @@ internal static class ScoreCommands
         name, -2, "5.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, fromEnd), "RW access delete", summary, grows: false, check: PoppedCount.Check);
 
     private static CommandSpec Rank(string name, bool isReversed, string summary) => Family.Read(
-        name, -3, "2.0.0", "key member [WITHSCORE]", (in ReadContext context) => OnRank(context, isReversed), summary, isFast: true, check: CheckRank);
+        name, -3, "2.0.0", "key member [WITHSCORE]", (in ReadContext context) => OnRank(context, isReversed), summary, isFast: true, check: CheckRank)
+        with { ElementName = 2 };
 
     private static bool CheckAdd(Request request, ByteWriter reply)
     {

@@ -42,6 +42,15 @@ internal sealed class Branch : TreePart
         return index;
     }
 
+    /// <summary>Begins to load what is needed to find the position of a part, and to descend to it.</summary>
+    public void PrefetchUpTo(int part)
+    {
+        int bytes = ObjectBytes + (part * sizeof(int));
+        CpuCache.Prefetch(Parts, ObjectBytes + (part * nint.Size));
+        CpuCache.Prefetch(Counts, bytes);
+        CpuCache.Prefetch(Lengths, bytes);
+    }
+
     public void Insert(int at, TreePart part)
     {
         int moved = Size - at;

@@ -14,7 +14,7 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
     public int Rank => PageTree.PlaceOf(Page).Rank + Index;
 
     /// <summary>Bytes in front of it in the whole collection.</summary>
-    public int Offset => PageTree.PlaceOf(Page).Offset + Element.Start;
+    public int Offset => PageTree.OffsetOf(Page) + Element.Start;
 }
 
 /// <summary>
@@ -41,6 +41,12 @@ internal sealed class LargeElements : LargeContent
     private long _roomBytes;
     private ulong _sum;
 
+    /// <summary>
+    /// The latest result of <see cref="At"/>, until a page changes. A pop first reads an element and then asks for its
+    /// offset, and finding the last element means walking its entire page.
+    /// </summary>
+    private (int Rank, int Page, int Start)? _lastFound;
+
     /// <summary>Without elements, and with room for so many.</summary>
     public LargeElements(RowKind kind, int count)
     {
@@ -63,6 +69,12 @@ internal sealed class LargeElements : LargeContent
     public override ulong Sum => _sum;
 
     public Page? First => _tree.First;
+
+    /// <summary>Null for a list.</summary>
+    public NameIndex? Names => _names;
+
+    /// <summary>The page that an entry of the name index refers to.</summary>
+    public Page PageOf(int id) => _pages[id]!;
 
     /// <summary>Cuts packed elements into pages. False: the bytes are something else.</summary>
     /// <param name="kind">Of the collection.</param>
@@ -110,7 +122,7 @@ internal sealed class LargeElements : LargeContent
             PackedElement element = default;
             for (int index = 0; element.MoveNext(Kind, packed); index++)
             {
-                if (element.NameLength != name.Length || !element.Name(packed).SequenceEqual(name))
+                if (!element.HasName(packed, name))
                     continue;
                 place = new LargePlace(page, index, element);
                 return true;
@@ -124,19 +136,23 @@ internal sealed class LargeElements : LargeContent
     public LargePlace At(int rank)
     {
         Check.That(rank >= 0 && rank < Count);
-        Page page = _tree.AtRank(ref rank);
-        ReadOnlySpan<byte> packed = page.Packed;
-        PackedElement element = default;
-        for (int index = 0; index <= rank; index++)
-            element.MoveNext(Kind, packed);
-        return new LargePlace(page, rank, element);
+        int index = rank;
+        Page page = _tree.AtRank(ref index);
+        PackedElement element = PackedElement.At(Kind, page.Packed, index);
+        _lastFound = (rank, page.Id, element.Start);
+        return new LargePlace(page, index, element);
     }
 
     /// <summary>Bytes in front of the element of a rank; all, when it is <see cref="Count"/>.</summary>
-    public int OffsetOf(int rank) => rank == Count ? Length : At(rank).Offset;
+    public int OffsetOf(int rank)
+    {
+        if (rank == 0 || rank == Count)
+            return rank == 0 ? 0 : Length;
+        return _lastFound is { } found && found.Rank == rank ? OffsetOf(found.Page, found.Start) : At(rank).Offset;
+    }
 
     /// <summary>The same for a place on a page.</summary>
-    public int OffsetOf(int page, int start) => PageTree.PlaceOf(_pages[page]!).Offset + start;
+    public int OffsetOf(int page, int start) => PageTree.OffsetOf(_pages[page]!) + start;
 
     /// <summary>Of a sorted set: how many members come before a score and a name, and where they end.</summary>
     public (int Rank, int Offset) Before(double score, scoped ReadOnlySpan<byte> name)
@@ -299,7 +315,7 @@ internal sealed class LargeElements : LargeContent
 
     private Page? PageBefore(Page page)
     {
-        int offset = PageTree.PlaceOf(page).Offset - 1;
+        int offset = PageTree.OffsetOf(page) - 1;
         return offset < 0 ? null : _tree.AtOffset(ref offset);
     }
 
@@ -373,6 +389,7 @@ internal sealed class LargeElements : LargeContent
 
     private void Write(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added, int addedCount)
     {
+        _lastFound = null;
         _roomBytes -= page.RoomBytes;
         page.Replace(at, removed, removedCount, added, addedCount);
         _roomBytes += page.RoomBytes;

@@ -14,6 +14,12 @@ internal sealed class LargeStream : LargeContent
     private readonly int _firstBlocksLength;
     private ulong _sum;
 
+    /// <summary>
+    /// A complete page that is not in the sum yet. XADD changes the same page many times in a row, and a key's only
+    /// replica is never asked for the sum.
+    /// </summary>
+    private Page? _unhashed;
+
     /// <param name="content">Blocks and groups.</param>
     /// <param name="blocksLength">Where the groups begin.</param>
     public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, _firstBlocksLength = blocksLength);
@@ -26,7 +32,14 @@ internal sealed class LargeStream : LargeContent
 
     public override long MemoryBytes => Length + ((long)_tree.Count * PageOverheadBytes);
 
-    public override ulong Sum => _sum;
+    public override ulong Sum
+    {
+        get
+        {
+            HashPending();
+            return _sum;
+        }
+    }
 
     public int Blocks => _tree.Count - 1;
 
@@ -45,7 +58,7 @@ internal sealed class LargeStream : LargeContent
     public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);
 
     /// <summary>Where the block of a number begins.</summary>
-    public int StartOf(int block) => PageTree.PlaceOf(_tree.AtRank(ref block)).Offset;
+    public int StartOf(int block) => PageTree.OffsetOf(_tree.AtRank(ref block));
 
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
@@ -82,7 +95,7 @@ internal sealed class LargeStream : LargeContent
     {
         int blocksLength = new StreamHeader(header).BlocksLength;
         _changed.RemoveAll(static page => page.Parent is null);
-        _changed.Sort(static (left, right) => PageTree.PlaceOf(left).Offset - PageTree.PlaceOf(right).Offset);
+        _changed.Sort(static (left, right) => PageTree.OffsetOf(left) - PageTree.OffsetOf(right));
         for (int next = 0; next < _changed.Count; next++)
         {
             if (_changed[next].Parent is not null)
@@ -101,7 +114,7 @@ internal sealed class LargeStream : LargeContent
     /// <summary>Makes whole blocks of a changed page. Those in front of it are whole.</summary>
     private void Cut(Page page, int blocksLength)
     {
-        int offset = PageTree.PlaceOf(page).Offset, blocksLeft = blocksLength - offset, left = Length - offset;
+        int offset = PageTree.OffsetOf(page), blocksLeft = blocksLength - offset, left = Length - offset;
         for (int at = 0; at < page.Length;)
         {
             int end = at + PageLength(page.Packed[at..], blocksLeft - at, left - at);
@@ -140,7 +153,15 @@ internal sealed class LargeStream : LargeContent
     {
         page.Replace(page.Length, 0, 0, added, 1);
         _tree.Update(page, 1, added.Length);
-        _sum += StableHash.Hash64(page.Packed);
+        HashPending();
+        _unhashed = page;
+    }
+
+    private void HashPending()
+    {
+        if (_unhashed is not null)
+            _sum += StableHash.Hash64(_unhashed.Packed);
+        _unhashed = null;
     }
 
     private void Change(Page page, int at, int removed, ReadOnlySpan<byte> added)
@@ -148,7 +169,10 @@ internal sealed class LargeStream : LargeContent
         int counted = page.Count;
         if (counted > 0)
         {
-            _sum -= StableHash.Hash64(page.Packed);
+            if (page == _unhashed)
+                _unhashed = null;
+            else
+                _sum -= StableHash.Hash64(page.Packed);
             _changed.Add(page);
         }
         page.Replace(at, removed, counted, added, 0);

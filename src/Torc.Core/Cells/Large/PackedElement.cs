@@ -1,10 +1,14 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells.Large;
 
 /// <summary>Where one element lies among packed ones that have no header and no deadlines.</summary>
 internal struct PackedElement
 {
+    /// <summary>Lengths below this are encoded in one byte.</summary>
+    private const int OneByteLengths = 0x80;
+
     public int Start;
     public int NameStart;
     public int NameLength;
@@ -12,10 +16,29 @@ internal struct PackedElement
 
     public readonly ReadOnlySpan<byte> Name(ReadOnlySpan<byte> packed) => packed.Slice(NameStart, NameLength);
 
+    /// <summary>Compares the last byte first, because the names in a collection often share a prefix.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public readonly bool HasName(ReadOnlySpan<byte> packed, ReadOnlySpan<byte> name) =>
+        NameLength == name.Length
+        && (name.IsEmpty || (packed[NameStart + NameLength - 1] == name[^1] && Name(packed).SequenceEqual(name)));
+
+    /// <summary>Finds the element that has a given number of others in front of it.</summary>
+    public static PackedElement At(RowKind kind, ReadOnlySpan<byte> packed, int index)
+    {
+        int start = 0;
+        for (; kind == RowKind.List && index > 0 && packed[start] < OneByteLengths; index--)
+            start += 1 + packed[start];
+        var element = new PackedElement { End = start };
+        for (; index >= 0; index--)
+            element.MoveNext(kind, packed);
+        return element;
+    }
+
     /// <summary>Of a member of a sorted set.</summary>
     public readonly double Score(ReadOnlySpan<byte> packed) => BinaryPrimitives.ReadDoubleLittleEndian(packed[Start..]);
 
     /// <summary>Goes on to the element that begins where this one ends. False: none is there, or it is not whole.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool MoveNext(RowKind kind, ReadOnlySpan<byte> packed)
     {
         int at = Start = End;
@@ -23,10 +46,11 @@ internal struct PackedElement
             return false;
         if (kind == RowKind.SortedSet)
             at += sizeof(double);
-        if (!TryReadLength(packed, ref at, out NameLength))
+        if (!TryReadLength(packed, ref at, out int nameLength))
             return false;
         NameStart = at;
-        at += NameLength;
+        NameLength = nameLength;
+        at += nameLength;
         if (kind == RowKind.Hash)
         {
             if (!TryReadLength(packed, ref at, out int valueLength))
@@ -47,22 +71,25 @@ internal struct PackedElement
         return element.End == packed.Length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool TryReadLength(ReadOnlySpan<byte> packed, ref int at, out int length)
     {
         length = 0;
         if (at >= packed.Length)
             return false;
-        if (packed[at] < 0x80)
-        {
+        if (packed[at] < OneByteLengths)
             length = packed[at++];
-            return length <= packed.Length - at;
-        }
+        else
+            (length, at) = ReadLongLength(packed, at);
+        return (uint)length <= (uint)(packed.Length - at);
+    }
+
+    /// <summary>Returns the length, which is negative if it is invalid, and the position after it.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static (int Length, int End) ReadLongLength(ReadOnlySpan<byte> packed, int at)
+    {
         var rest = new ByteReader(packed[at..]);
         ulong number = Varint.Read(ref rest);
-        at = packed.Length - rest.Remaining;
-        if (rest.Failed || number > (ulong)rest.Remaining)
-            return false;
-        length = (int)number;
-        return true;
+        return (rest.Failed || number > int.MaxValue ? -1 : (int)number, packed.Length - rest.Remaining);
     }
 }

@@ -3,6 +3,9 @@ namespace Torc.Core.Cells.Large;
 /// <summary>What a <see cref="Branch"/> holds: a page, or another branch.</summary>
 internal abstract class TreePart
 {
+    /// <summary>How much to prefetch for all fields of a page or a branch, which may span two cache lines.</summary>
+    public const int ObjectBytes = 128;
+
     public Branch? Parent { get; set; }
 
     /// <summary>Its place in the parent.</summary>

@@ -8,8 +8,6 @@ namespace Torc.Core.Cells.Large;
 /// </summary>
 internal sealed class PageTree(RowKind kind)
 {
-    private const int PageObjectBytes = 64;
-
     private Branch _root = new();
 
     /// <summary>Of elements.</summary>
@@ -62,7 +60,7 @@ internal sealed class PageTree(RowKind kind)
             var branch = (Branch)part;
             part = branch.Parts[Branch.IndexOf(branch.Lengths, branch.Size, ref offset)];
         }
-        CpuCache.Prefetch(part, PageObjectBytes);
+        CpuCache.Prefetch(part, TreePart.ObjectBytes);
         return part;
     }
 
@@ -92,6 +90,15 @@ internal sealed class PageTree(RowKind kind)
             offset += Branch.Sum(branch.Lengths, part.At);
         }
         return (rank, offset);
+    }
+
+    /// <summary>The number of bytes in front of a page.</summary>
+    public static int OffsetOf(Page page)
+    {
+        int offset = 0;
+        for (TreePart part = page; part.Parent is { } branch; part = branch)
+            offset += Branch.Sum(branch.Lengths, part.At);
+        return offset;
     }
 
     /// <summary>The page behind another.</summary>
@@ -194,8 +201,8 @@ internal sealed class PageTree(RowKind kind)
     /// <summary>Equal scores are ordered by names, which are on the pages. Either half may be searched next.</summary>
     private static void PrefetchNextProbes(Branch branch, int low, int middle, int high)
     {
-        CpuCache.Prefetch(branch.Parts[(low + middle) >>> 1], PageObjectBytes);
-        CpuCache.Prefetch(branch.Parts[Math.Min((middle + 1 + high) >>> 1, high - 1)], PageObjectBytes);
+        CpuCache.Prefetch(branch.Parts[(low + middle) >>> 1], TreePart.ObjectBytes);
+        CpuCache.Prefetch(branch.Parts[Math.Min((middle + 1 + high) >>> 1, high - 1)], TreePart.ObjectBytes);
     }
 
     private bool IsBehind(Branch branch, int at, double score, scoped ReadOnlySpan<byte> name)

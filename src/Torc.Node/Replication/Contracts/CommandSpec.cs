@@ -114,6 +114,9 @@ public sealed record CommandSpec
     /// <summary>1 for INCR and INCRBY, -1 for DECR and DECRBY, otherwise 0. A hot key sums such commands.</summary>
     internal int IncrementSign { get; init; }
 
+    /// <summary>The argument that names a field or a member of the key, if any. Used only for prefetching.</summary>
+    internal Index? ElementName { get; init; }
+
     /// <summary>Lower case, as Redis prints it; a subcommand is "container|sub".</summary>
     public required string Name { get; init; }
 

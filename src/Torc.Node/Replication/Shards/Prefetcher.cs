@@ -1,3 +1,4 @@
+using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Commits;
@@ -24,6 +25,7 @@ public sealed class Prefetcher
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];
     private readonly ulong[] _answered = new ulong[BatchMax]; // operation IDs, because references cost a write barrier
+    private readonly NamePrefetcher _names = new(BatchMax);
     private int _answeredCount, _addedCount;
 
     internal Prefetcher(Shard shard) => _shard = shard;
@@ -37,14 +39,18 @@ public sealed class Prefetcher
         if (count <= 1)
             return count;
         Span<RecordPrefetch> approaches = _prefetches;
+        bool namesElements = false;
         for (int index = 0; index < count; index++)
         {
             Request request = next[index];
             var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
             Begin(key, request.Spec.IsWrite ? RecordUse.Change : RecordUse.Read, ref approaches[index]);
+            namesElements |= request.Spec.ElementName is not null;
         }
         _shard.Store.FinishPrefetch(approaches[..count]);
         _shard.Rows.Observers.FinishPrefetch();
+        if (namesElements)
+            PrefetchElements(next[..count]);
         return count;
     }
 
@@ -96,6 +102,20 @@ public sealed class Prefetcher
     {
         _shard.Store.FinishPrefetch(_prefetches.AsSpan(0, _addedCount));
         _addedCount = 0;
+    }
+
+    /// <summary>Loads the elements of large collections that the requests refer to by name.</summary>
+    private void PrefetchElements(ReadOnlySpan<Request> requests)
+    {
+        foreach (Request request in requests)
+        {
+            if (request.Spec.ElementName is not { } name)
+                continue;
+            var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
+            if (_shard.Store.PeekLarge(key) is LargeCollection large)
+                _names.Add(large.Row, request.Arguments[name], needsPosition: request.Spec.IsWrite);
+        }
+        _names.Finish();
     }
 
     private void Begin(in PeerMessage message, ref RecordPrefetch approach)
