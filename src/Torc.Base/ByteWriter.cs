@@ -10,9 +10,20 @@ namespace Torc.Base;
 /// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 {
+    /// <summary>The size of the array of <see cref="Small"/>. No array of the pool has it.</summary>
+    private const int UnpooledBytes = 56;
+
     private byte[] _bytes;
 
     public ByteWriter(int capacity = 256) => _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(capacity, 16));
+
+    private ByteWriter(byte[] bytes) => _bytes = bytes;
+
+    /// <summary>
+    /// A buffer that uses the pool only once it grows. The pool keeps one array of each size for a thread and takes a
+    /// lock for any other, so allocating is faster when many short buffers are in use at once.
+    /// </summary>
+    public static ByteWriter Small() => new(new byte[UnpooledBytes]);
 
     /// <summary>Bytes written so far.</summary>
     public int Length { get; private set; }
@@ -120,13 +131,15 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
         byte[] bytes = _bytes;
         _bytes = [];
         Length = 0;
-        if (bytes.Length == 0)
+        if (!IsPooled(bytes))
             return;
 #if DEBUG
         bytes.AsSpan().Fill(0xDD);
 #endif
         ArrayPool<byte>.Shared.Return(bytes);
     }
+
+    private static bool IsPooled(byte[] bytes) => bytes.Length is not (0 or UnpooledBytes);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Reserve(int count)
@@ -142,7 +155,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
         int doubled = (int)Math.Min(Math.Max((long)_bytes.Length * 2, 16), Array.MaxLength);
         byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(wanted, doubled));
         _bytes.AsSpan(0, Length).CopyTo(larger);
-        if (_bytes.Length > 0)
+        if (IsPooled(_bytes))
             ArrayPool<byte>.Shared.Return(_bytes);
         _bytes = larger;
     }

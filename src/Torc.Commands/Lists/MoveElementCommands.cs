@@ -1,8 +1,10 @@
 using Torc.Commands.Collections;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Lists;
@@ -10,6 +12,9 @@ namespace Torc.Commands.Lists;
 /// <summary>LMOVE, RPOPLPUSH and their blocking forms.</summary>
 internal static class MoveElementCommands
 {
+    private static readonly byte PushedAtHead = KeyEvents.Find("lpush"), PushedAtTail = KeyEvents.Find("rpush");
+    private static readonly byte PoppedAtHead = KeyEvents.Find("lpop"), PoppedAtTail = KeyEvents.Find("rpop");
+
     /// <summary>Only the first key is waited for. It is run as it came.</summary>
     private static readonly Blocking Wait = new(
         RowKind.List, KeyPositions.One, static arguments => Blocking.Seconds(arguments[^1]), static (arguments, _, one) => one.CopyFrom(arguments));
@@ -29,7 +34,7 @@ internal static class MoveElementCommands
     private static CommandSpec Make(string name, int arity, string since, string syntax, ArgumentCheck? check, string summary) => ListCommands.Family.Plan(
         name, arity, since, syntax, static () => new Plan(), KeyPositions.Two, ["RW access delete", "RW insert"], summary, isWrite: true, check: check) with
     {
-        KindFor = static arguments => arguments[1].SequenceEqual(arguments[2]) ? CommandKind.ReadModifyWrite : CommandKind.Plan,
+        KindFor = static arguments => IsRotation(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Plan,
         OnWrite = OnRotate,
         IsTransaction = static _ => true,
     };
@@ -48,13 +53,23 @@ internal static class MoveElementCommands
 
     private static bool IsEnd(ReadOnlySpan<byte> word) => word.Is("LEFT"u8) || word.Is("RIGHT"u8);
 
+    private static bool IsRotation(CommandBuffer arguments) => arguments[1].SequenceEqual(arguments[2]);
+
     private static bool TakesFromHead(CommandBuffer arguments) => arguments.Count >= 5 && arguments[3].Is("LEFT"u8);
 
     private static bool PutsAtHead(CommandBuffer arguments) => arguments.Count < 5 || arguments[4].Is("LEFT"u8);
 
     private static void OnRotate(ref WriteContext context)
     {
+        bool fromHead = TakesFromHead(context.Arguments), toHead = PutsAtHead(context.Arguments);
         context.IsLookUp = true;
+        context.Event = toHead ? PushedAtHead : PushedAtTail;
+        context.NextEvent = fromHead ? PoppedAtHead : PoppedAtTail;
+        if (fromHead != toHead && context.TryLarge(RowKind.List, out LargeRow? large))
+        {
+            context.Reply.Bulk(context.Rotate(large, fromHead));
+            return;
+        }
         if (!context.TryPartialElements(RowKind.List, out ElementTable elements))
             return;
         if (elements.Count == 0)
@@ -63,7 +78,6 @@ internal static class MoveElementCommands
             context.Reply.Null(context.Request.Protocol);
             return;
         }
-        bool fromHead = TakesFromHead(context.Arguments), toHead = PutsAtHead(context.Arguments);
         int count = elements.Count, place = elements.At(fromHead ? 0 : count - 1);
         byte[] element = elements.Name(place).ToArray();
         if (fromHead != toHead)
@@ -77,16 +91,27 @@ internal static class MoveElementCommands
 
     private sealed class Plan : CommandPlan
     {
-        private MovedElement _element = null!;
+        private MovedElement? _element; // null for a rotation
 
         public override void Start(PlanContext context)
         {
+            if (IsRotation(context.Arguments))
+            {
+                IssueRotation(context);
+                return;
+            }
             _element = new MovedElement(TakesFromHead(context.Arguments) ? "lpop" : "rpop", PutsAtHead(context.Arguments) ? "lpush" : "rpush");
             _element.Start(context, "llen", default);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
+            if (_element is null)
+            {
+                context.Reply.Write(reply);
+                context.Finish();
+                return;
+            }
             MoveOutcome outcome = _element.OnReply(context, reply);
             if (outcome == MoveOutcome.Nothing)
                 context.Reply.Null(context.Call.Protocol);
@@ -94,6 +119,17 @@ internal static class MoveElementCommands
                 context.Reply.Bulk(_element.Element);
             if (outcome != MoveOutcome.Waiting)
                 context.Finish();
+        }
+
+        /// <summary>A pop followed by a push would delete a list of one element, and lose its expiry time.</summary>
+        private static void IssueRotation(PlanContext context)
+        {
+            CommandBuffer arguments = context.Arguments;
+            bool hasEnds = arguments.Count >= 5;
+            Request request = context.NewRequest(hasEnds ? "lmove" : "rpoplpush");
+            for (int i = 1; i < (hasEnds ? 5 : 3); i++)
+                request.Arguments.Add(arguments[i]);
+            context.Issue(request);
         }
     }
 }

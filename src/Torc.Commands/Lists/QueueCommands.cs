@@ -120,10 +120,8 @@ internal static class QueueCommands
             context.Reply.ArrayHeader(taken);
         if (taken == 0)
             return;
-        var elements = new ElementTable(large);
         for (int i = 0; i < taken; i++)
-            context.Reply.Bulk(elements.Name(elements.At(atHead ? i : large.Count - 1 - i)));
-        elements.Dispose();
+            context.Reply.Bulk(large.ElementAt(atHead ? i : large.Count - 1 - i));
         context.Replace(large, first, taken, default, 0);
     }
 

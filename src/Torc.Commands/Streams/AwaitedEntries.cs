@@ -12,7 +12,13 @@ namespace Torc.Commands.Streams;
 internal static class AwaitedEntries
 {
     /// <param name="wordFrom">Where the word STREAMS may stand at the earliest.</param>
-    public static Blocking Of(int wordFrom) => new(RowKind.Stream, KeyPositions.Behind("STREAMS", wordFrom), TimeoutMs, Narrow) { Fix = wordFrom == 1 ? FixIds : null, EndsWithKey = wordFrom != 1 };
+    public static Blocking Of(int wordFrom) =>
+        new(RowKind.Stream, KeyPositions.Behind("STREAMS", wordFrom), TimeoutMs, Narrow)
+        {
+            IsOptional = true,
+            Fix = wordFrom == 1 ? FixIds : null,
+            EndsWithKey = wordFrom != 1,
+        };
 
     private static double TimeoutMs(CommandBuffer arguments)
     {

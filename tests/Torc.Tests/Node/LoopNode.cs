@@ -29,6 +29,7 @@ internal sealed class LoopNode
     private readonly List<Request> _requests = [];
     private ClusterView _view;
     private Session _session;
+    private Session? _other;
     private ReadOnlySequence<byte> _input = ReadOnlySequence<byte>.Empty;
 
     public LoopNode(LoopCluster cluster, int index, ulong birth, ClusterMap? map, int? joinsWith = null, CrashableDisk[]? disks = null, ushort starts = 1)
@@ -96,6 +97,16 @@ internal sealed class LoopNode
         Dispatch();
     }
 
+    /// <summary>Bytes from a second client, whose session must take them all. Its replies are not read.</summary>
+    public void ReceiveFromOther(ReadOnlySpan<byte> bytes)
+    {
+        _other ??= Node.OpenSession(1_000_000, "127.0.0.1:4", "127.0.0.1:2");
+        var input = new ReadOnlySequence<byte>(bytes.ToArray());
+        _other.Receive(ref input, Now);
+        input.IsEmpty.ShouldBeTrue();
+        Dispatch();
+    }
+
     /// <summary>The client is gone: its session ends, and late replies for it are dropped. Another connects.</summary>
     /// <param name="isOfCluster">To the port for cluster clients.</param>
     /// <param name="localAddress">At this address.</param>
@@ -105,7 +116,7 @@ internal sealed class LoopNode
         _session.Close();
         Dispatch();
         _session.Dispose();
-        DispatchToBroker();
+        DispatchToBroker(_session);
         _session = Node.OpenSession(_session.Id + 1, "127.0.0.1:1", localAddress, isOfCluster);
         _input = ReadOnlySequence<byte>.Empty;
     }
@@ -338,13 +349,20 @@ internal sealed class LoopNode
     private void Dispatch()
     {
         _session.Receive(ref _input, Now);
-        DispatchToBroker();
-        while (_session.HasDispatched)
+        Dispatch(_session);
+        if (_other is not null)
+            Dispatch(_other);
+    }
+
+    private void Dispatch(Session session)
+    {
+        DispatchToBroker(session);
+        while (session.HasDispatched)
         {
             for (int shard = 0; shard < Node.Shards.Count; shard++)
             {
                 _requests.Clear();
-                _session.TakeDispatched(shard, _requests);
+                session.TakeDispatched(shard, _requests);
                 Request[] batch = [.. _requests];
                 if (batch.Length > 0)
                     ShardTurn(shard, turn => Array.ForEach(batch, turn.Execute));
@@ -352,9 +370,9 @@ internal sealed class LoopNode
         }
     }
 
-    private void DispatchToBroker()
+    private void DispatchToBroker(Session session)
     {
-        if (_session.Broker is not { HasDispatched: true } calls)
+        if (session.Broker is not { HasDispatched: true } calls)
             return;
         var requests = new List<Request>();
         Subscriber? left = calls.Take(requests);
@@ -412,8 +430,8 @@ internal sealed class LoopNode
         for (ReadOnlySpan<SessionReply> rest = replies; !rest.IsEmpty;)
         {
             int count = SessionReply.OfOneSession(rest);
-            if (rest[0].Request.Session == _session)
-                count = _session.Deliver(bytes, rest[..count], Now);
+            if (rest[0].Request.Session is { } session && (session == _session || session == _other))
+                count = session.Deliver(bytes, rest[..count], Now);
             rest = rest[count..];
         }
         if (events.Length > 0)

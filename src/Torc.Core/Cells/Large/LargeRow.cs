@@ -176,6 +176,35 @@ public sealed class LargeRow : LargeValue
         return next;
     }
 
+    /// <summary>The element of a list at a rank. The span is valid until the row changes.</summary>
+    public ReadOnlySpan<byte> ElementAt(int rank)
+    {
+        LargePlace place = Elements.At(rank);
+        return place.Element.Name(place.Page.Packed);
+    }
+
+    /// <summary>Moves the first element of a list to its end, or the last one to its start.</summary>
+    public LargeEdit Rotate(Version version, long deadlineMs, bool fromHead, out ReadOnlySpan<byte> element)
+    {
+        LargePlace place = Elements.At(fromHead ? 0 : Count - 1);
+        ReadOnlySpan<byte> packed = place.Packed;
+        element = place.Element.Name(place.Page.Packed);
+        LargeEdit edit = Edit;
+        edit.Begin();
+        if (fromHead)
+        {
+            edit.Replace(0, packed.Length, default);
+            edit.Replace(Content.Length, 0, packed);
+        }
+        else
+        {
+            edit.Replace(0, 0, packed);
+            edit.Replace(Content.Length - packed.Length, packed.Length, default);
+        }
+        edit.End(version, deadlineMs, Count);
+        return edit;
+    }
+
     /// <summary>Elements in a range of ranks give way to others.</summary>
     /// <param name="version">Of the change.</param>
     /// <param name="deadlineMs">Of the key; 0: none.</param>
@@ -189,7 +218,7 @@ public sealed class LargeRow : LargeValue
         edit.Begin();
         int offset = Elements.OffsetOf(rank);
         if (removed > 0 || addedCount > 0)
-            edit.Replace(offset, Elements.OffsetOf(rank + removed) - offset, added);
+            edit.Replace(offset, removed == 0 ? 0 : Elements.OffsetOf(rank + removed) - offset, added);
         edit.End(version, deadlineMs, Count - removed + addedCount);
         return edit;
     }

@@ -95,7 +95,11 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>Where keyspaces are stored: the same for all requests, so that what is held in a place is let go there.</summary>
     internal DatabaseMapping Databases { get; private set; } = CurrentMapping(session);
 
-    public ByteWriter Reply { get; } = new(capacity: 32);
+    public ByteWriter Reply
+    {
+        get => field ??= ByteWriter.Small();
+        internal init;
+    }
 
     public bool Finished { get; private set; }
 

@@ -1,3 +1,4 @@
+using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
@@ -17,8 +18,8 @@ internal readonly record struct PlanEvent(string Name, int KeyAt, byte? Database
 internal static class PlanEvents
 {
     /// <param name="plan">A plan that has finished.</param>
-    /// <param name="deferred">Collects the notifications inside a transaction, which may still fail.</param>
-    public static void Publish(PlanContext plan, ByteWriter? deferred = null)
+    /// <param name="transaction">The plan's transaction, which collects the notifications until it commits.</param>
+    public static void Publish(PlanContext plan, Transaction? transaction = null)
     {
         KeyEventKinds wanted = plan.Session.Node.Broker.WantedEvents;
         if (wanted == KeyEventKinds.None || plan.Call.Spec.EventsOfPlan is not { } eventsOf)
@@ -30,7 +31,7 @@ internal static class PlanEvents
             byte number = KeyEvents.Find(name);
             if ((KeyEvents.KindOf(number) & wanted) == 0)
                 continue;
-            ByteWriter records = deferred ?? plan.Session.Broker.EventWriter();
+            ByteWriter records = transaction?.Events ?? plan.Session.Broker.EventWriter();
             KeyEventRecord.Write(records, number, database ?? plan.Call.Keyspace, plan.Arguments[keyAt]);
         }
     }

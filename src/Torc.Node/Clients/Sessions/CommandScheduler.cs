@@ -1,5 +1,6 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -25,6 +26,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     private bool _isPipelineRunning;
     private PlanContext? _exclusive; // under way
     private Request? _paused;
+    private CommandSpec? _gatheredBlocking; // the blocking command that the pipeline consists of, until it starts
+    private CommandPeek? _peek;
     private int _unfinished; // of the commands under way, those of which something is still to be done
 
     /// <summary>No command is taken now.</summary>
@@ -35,8 +38,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// Consecutive scripts and multi-key commands that have not started. They are gathered until the input ends or
-    /// another command follows, so that the first can take the others along (<see cref="OptimisticRun"/>).
+    /// Consecutive scripts and multi-key commands, or calls of one blocking command, that have not started. They are
+    /// gathered until the input ends or another command follows, so that the first can take the others along
+    /// (<see cref="OptimisticRun"/>).
     /// </summary>
     public Queue<PlanContext> Pipeline { get; } = new();
 
@@ -101,11 +105,27 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     {
         var plan = new PlanContext(session, request, request.Spec.NewPlan(request, session.View.Map!));
         request.Plan = plan;
+        if (Pipeline.Count == 0 && request.Spec.Blocking is { IsOptional: false } && MayGather)
+            _gatheredBlocking = request.Spec;
         if (Pipeline.Count > 0 || (plan.IsExclusive && MayPipeline(request.Spec, request)))
             Pipeline.Enqueue(plan);
         else
             StartOrWait(request, mayStart: !plan.IsExclusive || IsFirst(request));
     }
+
+    /// <summary>
+    /// Whether the pipeline has to start before more input is parsed. A blocking command may wait indefinitely, and
+    /// nothing behind it may have a visible effect meanwhile, not even a protocol error. So parsing continues only
+    /// if the input begins with another complete call of the same command.
+    /// </summary>
+    public bool MustStartBefore(ReadOnlySpan<byte> input) =>
+        _gatheredBlocking is not null && !MayGatherNext(input);
+
+    private bool MayGatherNext(ReadOnlySpan<byte> input) =>
+        !input.IsEmpty && Pipeline.Count < PipelineMax && MayGather
+        && (_peek ??= new CommandPeek()).TryRead(input, session.Node.Limits)
+        && session.FindCommand(_peek.Arguments[0]) is { } next && ReferenceEquals(next, _gatheredBlocking)
+        && next.AcceptsArgumentCount(_peek.Arguments.Count);
 
     /// <summary>Keeps a command that cannot join the pipeline until the pipeline has run.</summary>
     public bool TryHold(Request request)
@@ -123,6 +143,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// </summary>
     public bool TryAdvancePipeline()
     {
+        _gatheredBlocking = null;
         _isPipelineRunning = Pipeline.Count > 0 || _held is not null;
         if (!_isPipelineRunning || _exclusive is not null || _paused is not null)
             return false;
@@ -161,16 +182,37 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
             session.Finish(next.Call, next.Reply.Written);
             return true;
         }
+        if (next.Plan is BlockingPlan)
+            BeginGatheredBlocking(next);
         next.RefreshMapping();
         StartOrWait(next.Call, mayStart: true);
         return true;
     }
 
-    private bool MayPipeline(CommandSpec? spec, Request request) =>
-        spec is { Blocking: null } && spec.AcceptsArgumentCount(request.Arguments.Count)
-        && (spec.KindFor?.Invoke(request.Arguments) ?? spec.Kind) == CommandKind.Plan
-        && (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum))
-        && session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;
+    /// <summary>
+    /// The call may have been gathered behind one that waited. MONITOR may have started meanwhile, and that time is not
+    /// part of the latency of this call, or of those that it takes along.
+    /// </summary>
+    private void BeginGatheredBlocking(PlanContext plan)
+    {
+        if (session.Node.Broker.Monitors.AreThere)
+            MonitorLine.OnStart(session, plan.Call);
+        if (plan.HasRun)
+            return;
+        plan.Call.StartedMicros = session.Now.MonotonicMicros;
+        foreach (PlanContext later in Pipeline)
+            later.Call.StartedMicros = session.Now.MonotonicMicros;
+    }
+
+    private bool MayPipeline(CommandSpec? spec, Request request) => _gatheredBlocking is not null
+        ? ReferenceEquals(spec, _gatheredBlocking)
+        : spec is { Blocking: null } && spec.AcceptsArgumentCount(request.Arguments.Count)
+            && (spec.KindFor?.Invoke(request.Arguments) ?? spec.Kind) == CommandKind.Plan
+            && (spec.IsScript || spec.IsTransaction is not null || spec.Has(CommandTraits.AtomicAtQuorum))
+            && MayGather;
+
+    private bool MayGather =>
+        session.Broker.Reads is null && !session.Node.Pause.MayDelay && !session.Node.Broker.Monitors.AreThere;
 
     public void RunAtBroker(Request request) => StartOrWait(request, mayStart: session.Broker.MayDispatch(commands.Count));
 
@@ -206,6 +248,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         _exclusive?.Plan.OnClosed(_exclusive);
         _exclusive = null;
         _waiting = _held = null;
+        _gatheredBlocking = null;
         Pipeline.Clear();
         EndPause();
     }

@@ -216,6 +216,11 @@ public sealed class Session
     {
         while (TakesCommands)
         {
+            if (_scheduler.MustStartBefore(input))
+            {
+                FlushReady();
+                continue;
+            }
             _next ??= RentRequest();
             RespLimits limits = Login.IsAuthenticated ? _node.Limits : _node.LimitsBeforeAuthentication;
             ParseOutcome outcome = _reader.Read(ref input, _next.Arguments, limits, out RespError? error);

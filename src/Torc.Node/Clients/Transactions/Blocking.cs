@@ -19,6 +19,9 @@ internal delegate void Fixing(CommandBuffer arguments, Transaction unit, byte ke
 /// <param name="Narrow">See there.</param>
 internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, Narrowing Narrow)
 {
+    /// <summary>Whether only calls with a certain option wait, as XREAD does with BLOCK.</summary>
+    public bool IsOptional { get; init; }
+
     /// <summary>Null: it is run as it came.</summary>
     public Fixing? Fix { get; init; }
 

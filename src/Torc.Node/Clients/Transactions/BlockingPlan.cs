@@ -1,6 +1,7 @@
 // Runs a blocking command, such as BLPOP, which waits until one of its keys has data.
 //
-// 1. The command runs as a Transaction on all its keys. If it finds data, it replies.
+// 1. The command runs as a Transaction on all its keys. If it finds data, it replies. Pipelined calls of one command
+//    do this together, up to and including the first call that finds nothing.
 // 2. Otherwise it waits at each key's coordinator. The first coordinator with data locks the key for this client, so no
 //    other client can take the data.
 // 3. The command runs as a transaction on that key. The other waits end only afterward, so that if several keys
@@ -30,8 +31,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         public ulong Hold { get; set; }
     }
 
-    private readonly List<Awaited> _keys = [];
-    private readonly Dictionary<int, Awaited> _waits = []; // by the number of the request
+    private Dictionary<int, Awaited>? _waits; // by the number of the request
     private PlanContext _context = null!;
     private CommandBuffer? _fixed; // what is run later, where that is not what came
     private Request? _narrowed;
@@ -43,26 +43,42 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     /// <summary>Nothing is there for the client, who may be told so early.</summary>
     public bool IsWaiting => _transaction is null;
 
+    bool ITransactionBody.EndsSeries => FoundNothing;
+
+    private bool FoundNothing => ReplyReader.IsNull(_context.Reply.Written);
+
+    /// <summary>The distinct keys to wait for. A call that finds data at once never needs them.</summary>
+    private List<Awaited> Keys => field ??= FindKeys();
+
     public override void Start(PlanContext context)
     {
-        _context = context;
         Session session = context.Session;
         _startedMicros = session.Now.MonotonicMicros;
         _sinceMs = session.View.Clock.Correct(session.Now).WallMs;
-        _timeoutMs = blocking.TimeoutMs(context.Arguments);
-        foreach (int place in blocking.Keys.Of(context.Arguments))
+        Prepare(context).Begin();
+    }
+
+    internal override Transaction Prepare(PlanContext context)
+    {
+        _context = context;
+        return _transaction ??= new Transaction(context, this) { UsesKeysOfCall = true };
+    }
+
+    private List<Awaited> FindKeys()
+    {
+        List<Awaited> keys = [];
+        foreach (int place in blocking.Keys.Of(_context.Arguments))
         {
-            byte[] key = context.Arguments[place].ToArray();
-            if (!_keys.Exists(other => other.Key.AsSpan().SequenceEqual(key)))
-                _keys.Add(new Awaited(place, key));
+            byte[] key = _context.Arguments[place].ToArray();
+            if (!keys.Exists(other => other.Key.AsSpan().SequenceEqual(key)))
+                keys.Add(new Awaited(place, key));
         }
-        _transaction = new Transaction(context, this) { UsesKeysOfCall = true };
-        _transaction.Begin();
+        return keys;
     }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (!_waits.TryGetValue(part, out Awaited? awaited))
+        if (_waits is null || !_waits.TryGetValue(part, out Awaited? awaited))
         {
             _transaction?.OnReply(part, reply);
             return;
@@ -126,9 +142,9 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     {
         _context.Reply.Clear();
         new TransactionExecutor(unit).RunPlan(_narrowed ?? _context.Call, _context.Reply);
-        if (unit.IsIncomplete)
+        if (unit.IsIncomplete || !FoundNothing)
             return TransactionOutcome.Done;
-        foreach (Awaited awaited in _keys)
+        foreach (Awaited awaited in Keys)
         {
             if (unit.IsLocked(_context.Call.Keyspace, awaited.Key, out Version version))
                 awaited.Seen = version;
@@ -141,17 +157,18 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     void ITransactionBody.OnDone(Transaction unit)
     {
         StopWaiting();
-        if (!ReplyReader.IsNull(_context.Reply.Written))
+        if (!FoundNothing)
         {
             Finish();
             return;
         }
         _transaction = null;
         _context.Reply.Clear();
+        _timeoutMs = blocking.TimeoutMs(_context.Arguments);
         if (_isUnblocked)
             EndUnblocked();
         else
-            _keys.ForEach(Wait);
+            Keys.ForEach(Wait);
     }
 
     void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error)
@@ -170,7 +187,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         awaited.Hold = _context.Session.NextLockId();
         Request request = LockCommands.NewRequest(_context, LockCommands.Lock, _context.Call.Keyspace, awaited.Key, awaited.Hold);
         new AwaitedRow(blocking.Kind, awaited.Seen, _sinceMs, forMs, blocking.EndsWithKey).AddTo(request.Arguments);
-        _waits.Add(_context.Issue(request), awaited);
+        (_waits ??= []).Add(_context.Issue(request), awaited);
     }
 
     /// <summary>SWAPDB: the names mean other keys now, which may have had something all the time.</summary>
@@ -178,7 +195,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     {
         StopWaiting();
         _context.RefreshMapping();
-        foreach (Awaited awaited in _keys)
+        foreach (Awaited awaited in Keys)
         {
             awaited.Seen = Version.None;
             Wait(awaited);
@@ -198,6 +215,8 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
 
     private void StopWaiting()
     {
+        if (_waits is null)
+            return;
         foreach (Awaited awaited in _waits.Values)
             _context.Issue(LockCommands.NewRequest(_context, LockCommands.Release, _context.Call.Keyspace, awaited.Key, awaited.Hold));
         _waits.Clear();

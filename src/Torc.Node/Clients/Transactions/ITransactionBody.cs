@@ -13,6 +13,9 @@ internal enum TransactionOutcome
 /// <summary>The commands or script that a <see cref="Transaction"/> runs on its locked rows.</summary>
 internal interface ITransactionBody
 {
+    /// <summary>After the latest run, the command has more to do before the connection's next one may run.</summary>
+    bool EndsSeries => false;
+
     /// <summary>Runs all from the start.</summary>
     TransactionOutcome Run(Transaction unit);
 

@@ -52,7 +52,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         bool isOnlyReplica = hasAllKeys && map.ReplicasPerPartition == 1;
         if (shard < 0 || session.Broker.Reads is not null || !(isOnlyReplica || MayCommitInBatch(first)))
             return null;
-        List<Transaction> transactions = [first];
+        List<Transaction> transactions = new(1 + (takesPipeline ? session.PipelinedPlans.Count : 0)) { first };
         foreach (PlanContext next in session.PipelinedPlans)
         {
             if (!takesPipeline || session.Node.Pause.MayDelay || !session.Login.MayRun(next.Call))
@@ -89,7 +89,7 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
                 transaction.OptimisticOutcome = index < Committed ? BatchOutcome.Committed : BatchOutcome.Unknown;
             else if (index == Committed && _betterShard is { } shard)
                 transaction.MovedTo = transaction.Context.Session.TransactionShard = shard;
-            else if (index == 0 || (index == Committed && !_isOnlyReplica))
+            else if (index == 0 || (index == Committed && index < Count && !_isOnlyReplica))
                 transaction.OptimisticOutcome = BatchOutcome.Rejected;
         }
     }
@@ -115,7 +115,15 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
         return index;
     }
 
-    public override bool TryRun(int index, Workspace workspace) => _transactions[index].TryRunIn(workspace);
+    public override bool TryRun(int index, Workspace workspace)
+    {
+        Transaction transaction = _transactions[index];
+        if (!transaction.TryRunIn(workspace))
+            return false;
+        if (transaction.EndsSeries && workspace is { IsDryRun: false, Obstacle: Obstacle.None })
+            Count = index + 1;
+        return true;
+    }
 
     public override bool TryMoveTo(int shard)
     {

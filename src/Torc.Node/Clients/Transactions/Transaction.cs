@@ -37,14 +37,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>More parts than these travel while others may use the keys, and the unit runs again behind them.</summary>
     private const int LockedChunksMax = 64;
 
+    /// <summary>How often a transaction waits for a held key to become free before it queues for a hold.</summary>
+    private const int HolderWaitsMax = 2;
+
     /// <summary>After so long it gives up waiting for keys that others hold.</summary>
     private const int WaitMsMax = 10_000;
 
-    private readonly TransactionRows _rows = new(context);
-    private readonly List<TransactionRow> _asked = []; // in the order of the requests under way
     private readonly long _startedMicros = context.Session.Now.MonotonicMicros;
     private int _firstPart, _answered, _stillLocked, _attempts;
-    private readonly List<(Request Request, int At)> _messages = [];
+    private TransactionRows? _rows; // null until a key is added, which an optimistic run rarely needs
+    private List<(Request Request, int At)>? _messages;
     private ByteWriter? _events;
     private Asking _asking;
     private bool _hasFlushed;
@@ -55,6 +57,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private OptimisticRun? _optimistic;
     private HeldCommit? _heldCommit;
     private int _slowAttempts, _backoffPart = -1;
+    private int _holderWaits, _holderPart = -1;
     private bool _awaitsLog;
     private bool _isConfirmed; // since the last key was held
     private Transaction? _afterFlush; // writes what was made after a flush
@@ -87,10 +90,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public ReadOnlySpan<byte> PendingEvents => _events is null ? default : _events.Written;
 
-    public bool Publishes => _messages.Count > 0 || _events is { Length: > 0 };
+    public bool Publishes => _messages is { Count: > 0 } || _events is { Length: > 0 };
+
+    /// <summary>See <see cref="ITransactionBody.EndsSeries"/>.</summary>
+    public bool EndsSeries => body.EndsSeries;
 
     /// <summary>The transaction writes the <see cref="RowsAfterFlush"/> of another one.</summary>
     private bool FollowsFlush => body is RowsAfterFlush;
+
+    /// <summary>The rows of the requests under way, in the order of those requests.</summary>
+    private List<TransactionRow> Asked => field ??= [];
 
     private KeyPositions.Places KeysOfCall =>
         _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
@@ -102,14 +111,15 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public ByteWriter Events => _events ??= new ByteWriter(64);
 
     /// <summary>Messages that are published then, each with the place of its reply.</summary>
-    public IReadOnlyList<(Request Request, int At)> Messages => _messages;
+    public IReadOnlyList<(Request Request, int At)> Messages =>
+        (IReadOnlyList<(Request, int)>?)_messages ?? [];
 
     public void Publish(Request request, int at)
     {
         Request message = context.Session.RentRequest();
         message.Arguments.CopyFrom(request.Arguments);
         (message.Spec, message.Kind, message.Keyspace, message.Protocol) = (request.Spec, request.Kind, request.Keyspace, request.Protocol);
-        _messages.Add((message, at));
+        (_messages ??= []).Add((message, at));
     }
 
     /// <summary>A key was used that is not held, or a command that was not tried: the run only shows which there are, and all run again with them.</summary>
@@ -122,13 +132,13 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
         TransactionRow row =
-            Workspace?.Find(context.Databases.PlaceOf(keyspace), key) ?? _rows.FindOrAdd(keyspace, key);
+            Workspace?.Find(context.Databases.PlaceOf(keyspace), key) ?? Rows.FindOrAdd(keyspace, key);
         IsIncomplete |= !row.IsLocked;
         return row;
     }
 
     /// <summary>Names a key before the start.</summary>
-    public void Add(byte keyspace, ReadOnlySpan<byte> key) => _rows.FindOrAdd(keyspace, key);
+    public void Add(byte keyspace, ReadOnlySpan<byte> key) => Rows.FindOrAdd(keyspace, key);
 
     public void Begin()
     {
@@ -155,11 +165,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         TorcNode node = context.Session.Node;
         int shard = -1;
         bool isTogether = hasAllKeys = true;
-        for (int index = 0; index < _rows.Count; index++)
+        for (int index = 0; index < _rows?.Count; index++)
         {
-            if (_rows[index].IsLocked)
+            if (Rows[index].IsLocked)
                 return -1;
-            Consider(_rows[index].Partition);
+            Consider(Rows[index].Partition);
         }
         foreach (int place in KeysOfCall)
         {
@@ -180,8 +190,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public void DeclareKeys(Workspace workspace)
     {
-        for (int index = 0; index < _rows.Count; index++)
-            workspace.Declare(_rows[index].Place, _rows[index].Key);
+        for (int index = 0; index < _rows?.Count; index++)
+            workspace.Declare(Rows[index].Place, Rows[index].Key);
         foreach (int place in KeysOfCall)
             workspace.Declare(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]);
     }
@@ -215,16 +225,40 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         _optimistic = null;
         run.Finish();
+        if (run.HeldKey is { } key && ++_holderWaits <= HolderWaitsMax)
+        {
+            WaitForHolder(key);
+            return;
+        }
         // Like the client, subscribers must not hear of a change before it is in the log.
         _awaitsLog = context.LogPart >= 0 && run.Publishes;
         if (!_awaitsLog)
             Begin();
     }
 
+    /// <summary>
+    /// Queues a read behind the transaction that holds a key, and then runs optimistically again. Taking a hold instead
+    /// would force the next transaction to take one too, and a busy key would never get free of them.
+    /// </summary>
+    private void WaitForHolder(byte[] key)
+    {
+        Request read = context.NewRequest(InternalCommands.Head);
+        read.Arguments.Add(key);
+        _holderPart = context.Issue(read);
+    }
+
+    private void EndHolderWait(ReadOnlySpan<byte> reply)
+    {
+        _holderPart = -1;
+        if (!ReplyReader.IsError(reply))
+            OptimisticOutcome = null;
+        Begin();
+    }
+
     /// <summary>Begins with a key that is held already.</summary>
     public void Adopt(byte keyspace, ReadOnlySpan<byte> key, ulong hold, ReadOnlySpan<byte> reply)
     {
-        TransactionRow row = _rows.FindOrAdd(keyspace, key);
+        TransactionRow row = Rows.FindOrAdd(keyspace, key);
         row.LockId = hold;
         row.AskedMicros = context.Session.Now.MonotonicMicros;
         row.Take(reply);
@@ -233,16 +267,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Whether a key is held, and the version of its row.</summary>
     public bool IsLocked(byte keyspace, ReadOnlySpan<byte> key, out Version version)
     {
-        TransactionRow? row = IsInTurn ? Find(keyspace, key) : _rows.Find(keyspace, key);
+        TransactionRow? row = IsInTurn ? Find(keyspace, key) : Rows.Find(keyspace, key);
         version = row?.Version ?? Version.None;
         return row is { IsLocked: true };
     }
 
-    public TransactionRows Rows => _rows;
+    public TransactionRows Rows => _rows ??= new TransactionRows(context);
 
     /// <summary>See <see cref="TransactionRow.HeaderOf"/>.</summary>
     public ReadOnlySpan<byte> HeaderOf(RowKind kind, byte keyspace, ReadOnlySpan<byte> key) =>
-        (IsInTurn ? Find(keyspace, key) : _rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
+        (IsInTurn ? Find(keyspace, key) : Rows.Find(keyspace, key)) is { } row ? row.HeaderOf(kind) : default;
 
     /// <summary>The client is gone: whatever was asked for and not changed yet is let go.</summary>
     public void Close()
@@ -252,7 +286,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _heldCommit?.Abandon();
         if (_commit is not null || context.IsShared)
             return;
-        foreach (TransactionRow row in _asked)
+        foreach (TransactionRow row in Asked)
         {
             if (!row.IsLocked)
                 Send(row, LockCommands.Release);
@@ -268,10 +302,12 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             _afterFlush.OnReply(part, reply);
             return;
         }
-        if (_optimistic is not null || _heldCommit is not null || _backoffPart >= 0)
+        if (_optimistic is not null || _heldCommit is not null || _backoffPart >= 0 || _holderPart >= 0)
         {
             if (part == _optimistic?.Part)
                 EndOptimistic(_optimistic);
+            else if (part == _holderPart)
+                EndHolderWait(reply);
             else if (part == _heldCommit?.Part)
                 EndCommit(_heldCommit, reply);
             else if (part == _backoffPart)
@@ -304,8 +340,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         else if (reply.SequenceEqual(LockCommands.Nothing))
             _error ??= Encoding.ASCII.GetBytes(ErrorKinds.KeyLocked); // the hold ended before it was there
         else if (!ReplyReader.IsNull(reply))
-            Take(_asked[part - _firstPart], reply);
-        if (_answered < _asked.Count)
+            Take(Asked[part - _firstPart], reply);
+        if (_answered < Asked.Count)
             return;
         if (_asking != Asking.ToHold && !_error.AsSpan().StartsWith("ERR"u8))
             EndLockedRound();
@@ -327,22 +363,22 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Asks for the next keys that one shard coordinates; when all are held, runs.</summary>
     private void LockNext()
     {
-        if (_rows.Count > KeysMax)
+        if (Rows.Count > KeysMax)
         {
             Fail("ERR a transaction or script can use at most 100000 keys; split it into batches"u8);
             return;
         }
         Expect();
-        _rows.TakeNext(_asked, out bool mayWait);
-        if (_asked.Count == 0)
+        Rows.TakeNext(Asked, out bool mayWait);
+        if (Asked.Count == 0)
         {
             if (!EvaluateRemotely())
                 Run();
             return;
         }
         _isConfirmed = false;
-        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Locked.Any() ? HoldClaim.HoldsOthers : 0);
-        foreach (TransactionRow row in _asked.ToArray())
+        ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (Rows.Locked.Any() ? HoldClaim.HoldsOthers : 0);
+        foreach (TransactionRow row in Asked.ToArray())
         {
             row.LockId = context.Session.NextLockId() | flags;
             row.AskedMicros = context.Session.Now.MonotonicMicros;
@@ -355,11 +391,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     private void Run()
     {
-        _rows.Undo();
+        Rows.Undo();
         Forget();
         IsIncomplete = false;
-        HasRemoteRows = _rows.Locked.Any(static row => row.IsRemote);
-        if (!HasRemoteRows || !_rows.Locked.Any(static row => row.Remote is { WereTried: true }))
+        HasRemoteRows = Rows.Locked.Any(static row => row.IsRemote);
+        if (!HasRemoteRows || !Rows.Locked.Any(static row => row.Remote is { WereTried: true }))
             Now = context.Session.View.Clock.Correct(context.Session.Now);
         Continue(body.Run(this));
     }
@@ -370,14 +406,14 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         if (!HasRemoteRows)
             return false;
         Expect(Asking.ToTry);
-        _asked.AddRange(_rows.Locked.Where(row => row.IsRemote && (_hasFlushed || !row.Remote!.AreKnown)));
-        foreach (TransactionRow row in _asked)
+        Asked.AddRange(Rows.Locked.Where(row => row.IsRemote && (_hasFlushed || !row.Remote!.AreKnown)));
+        foreach (TransactionRow row in Asked)
         {
             Request request = NewRequest(row, RemoteRunCommand.Name);
             row.Remote!.Ask(request.Arguments, Now, forWhole: _hasFlushed);
             context.Issue(request);
         }
-        return _asked.Count > 0;
+        return Asked.Count > 0;
     }
 
     /// <summary>Goes on after a run, or a part of one.</summary>
@@ -394,7 +430,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Ends without any change.</summary>
     public void Discard()
     {
-        _rows.Undo();
+        Rows.Undo();
         Forget();
         ReleaseLocks();
         body.OnDone(this);
@@ -404,6 +440,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private void Forget()
     {
         _events?.Clear();
+        if (_messages is null)
+            return;
         foreach ((Request message, _) in _messages)
             Session.Return(message);
         _messages.Clear();
@@ -413,24 +451,24 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public void Flush(byte? keyspace)
     {
         _hasFlushed = true;
-        foreach (TransactionRow row in _rows.Locked.Where(row => keyspace is null || row.Keyspace == keyspace))
+        foreach (TransactionRow row in Rows.Locked.Where(row => keyspace is null || row.Keyspace == keyspace))
             row.Flush();
     }
 
     private void Commit()
     {
-        foreach (TransactionRow row in _rows.Locked)
+        foreach (TransactionRow row in Rows.Locked)
             row.EndRun();
-        if (_rows.Locked.Any(row => row.IsTooLongFor(context.Session.Node.Shards[0])))
+        if (Rows.Locked.Any(row => row.IsTooLongFor(context.Session.Node.Shards[0])))
         {
             Fail(Encoding.ASCII.GetBytes(
                 $"{ErrorKinds.ValueTooLarge}: a transaction or script can add at most a quarter of a segment "
                 + "(segment-bytes) to a large value, and cannot exceed the size limit of its type"));
             return;
         }
-        if (_rows.ToBeWritten.Any(static row => row.IsFlushed))
+        if (Rows.ToBeWritten.Any(static row => row.IsFlushed))
         {
-            var rows = new RowsAfterFlush(_rows.ToBeWritten, Now.WallMs, End, body);
+            var rows = new RowsAfterFlush(Rows.ToBeWritten, Now.WallMs, End, body);
             ReleaseLocks();
             _afterFlush = new Transaction(context, rows) { OptimisticOutcome = BatchOutcome.Rejected };
             rows.Begin(_afterFlush);
@@ -438,7 +476,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
         if (TrySendChunks())
             return;
-        if (_rows.ToBeWritten.Any() && _rows.Locked.All(static row => row.Base is not null))
+        if (Rows.ToBeWritten.Any() && Rows.Locked.All(static row => row.Base is not null))
         {
             _heldCommit = new HeldCommit(this, _attempts, _slowAttempts);
             return;
@@ -447,7 +485,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         ReleaseLocks(exceptChanged: true);
         _commit = new TransactionCommit(context, Now);
-        _commit.Begin(_rows.ToBeWritten);
+        _commit.Begin(Rows.ToBeWritten);
         EndCommit(_commit);
     }
 
@@ -455,7 +493,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private bool TrySendChunks()
     {
         Shard limits = context.Session.Node.Shards[0];
-        foreach (TransactionRow row in _rows.Locked.Where(row => row.NeedsChunks(limits)))
+        foreach (TransactionRow row in Rows.Locked.Where(row => row.NeedsChunks(limits)))
             (_chunks ??= new TransactionChunks(context)).Add(row, limits);
         if (_chunks?.Waiting > LockedChunksMax && ++_attempts < AttemptsMax / 4)
             ReleaseLocks();
@@ -469,7 +507,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         if (parts.Error is { } error)
             Fail(error);
-        else if (_rows.Locked.Any())
+        else if (Rows.Locked.Any())
             Commit();
         else
             LockNext();
@@ -502,16 +540,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// </summary>
     private bool TryExtend()
     {
-        if (!_rows.Locked.Skip(1).Any())
+        if (!Rows.Locked.Skip(1).Any())
             return false;
         long sinceMicros = context.Session.Now.MonotonicMicros - context.Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / 2;
-        bool isLate = _rows.Locked.Any(row => row.AskedMicros < sinceMicros);
+        bool isLate = Rows.Locked.Any(row => row.AskedMicros < sinceMicros);
         bool isAlone = context.Session.View.Map!.Nodes.Count == 1 && context.Session.Node.Shards.Count == 1;
-        TransactionRow[] asked = [.. _rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
+        TransactionRow[] asked = [.. Rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;
         Expect(Asking.ToExtend);
-        _asked.AddRange(asked);
+        Asked.AddRange(asked);
         foreach (TransactionRow row in asked)
         {
             row.AskedMicros = context.Session.Now.MonotonicMicros;
@@ -522,7 +560,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     private void EndLockedRound()
     {
-        if (_stillLocked == _asked.Count)
+        if (_stillLocked == Asked.Count)
         {
             _isConfirmed = _asking == Asking.ToExtend;
             if (_isConfirmed)
@@ -552,7 +590,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         if (_events is { Length: > 0 })
             context.Session.Broker.AddEvents(_events.Written);
         body.OnDone(this);
-        _asked.Clear();
+        if (_rows is null)
+            return;
+        Asked.Clear();
         _rows.Return();
     }
 
@@ -564,7 +604,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _firstPart = context.Issued;
         _answered = _stillLocked = 0;
         _error = null;
-        _asked.Clear();
+        Asked.Clear();
     }
 
     private void EndLocking()
@@ -590,7 +630,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
                 ReportFailure(ReplyReader.ErrorText(reply));
                 break;
             case { Outcome: BatchOutcome.Committed }:
-                _rows.AddExpiredEvents(this);
+                Rows.AddExpiredEvents(this);
                 End();
                 break;
             case { Error: { } error }:
@@ -623,11 +663,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         if (!changes.IsOver)
             return;
-        _rows.Drop();
+        Rows.Drop();
         Expect();
         if (changes.IsCommitted)
         {
-            _rows.AddExpiredEvents(this);
+            Rows.AddExpiredEvents(this);
             End();
         }
         else if (changes.MayRunAgain && ++_attempts < AttemptsMax)
@@ -639,7 +679,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>Lets held keys go. Nobody waits for the answers.</summary>
     private void ReleaseLocks(bool exceptChanged = false)
     {
-        foreach (TransactionRow row in _rows.Locked)
+        foreach (TransactionRow row in Rows.Locked)
         {
             if (exceptChanged && row.IsToBeWritten)
                 continue;

@@ -12,11 +12,9 @@ namespace Torc.Node.Clients.Transactions;
 /// Runs commands on the rows of a <see cref="Transaction"/>, with the same handlers and plans that otherwise run on the
 /// store.
 /// </summary>
-internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
+internal sealed class TransactionExecutor(Transaction unit)
 {
     private int _commands;
-
-    private Queue<Request> Parts => field ??= new();
 
     public Transaction Transaction => unit;
 
@@ -90,8 +88,6 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
             ? reconcile(unit, request, reply)
             : reply;
 
-    public void Take(Request part) => Parts.Enqueue(part);
-
     private void RunOnRow(Request request, ByteWriter reply)
     {
         TransactionRow row = unit.Find(request.Keyspace, request.Key);
@@ -115,23 +111,49 @@ internal sealed class TransactionExecutor(Transaction unit) : IPlanParts
     /// <summary>Runs the steps of a command that has a plan.</summary>
     public void RunPlan(Request request, ByteWriter reply)
     {
-        var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), this) { IsOwnTransaction = request == unit.Context.Call };
-        using var partReply = new ByteWriter();
-        Parts.Clear();
+        Steps steps = FreeList<Steps>.Rent();
+        var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), steps)
+        {
+            IsOwnTransaction = request == unit.Context.Call,
+            Reply = steps.PlanReply,
+        };
         plan.Plan.Start(plan);
-        while (!plan.Finished && Parts.TryDequeue(out Request? part))
+        while (!plan.Finished && steps.Waiting.TryDequeue(out Request? part))
         {
             Check.That(!part.IsPartitionRequest);
-            partReply.Clear();
-            RunOnRow(part, partReply);
+            steps.StepReply.Clear();
+            RunOnRow(part, steps.StepReply);
             plan.Answered();
-            plan.Plan.OnReply(plan, part.Part, partReply.Written);
+            plan.Plan.OnReply(plan, part.Part, steps.StepReply.Written);
             Session.Return(part);
         }
-        while (Parts.TryDequeue(out Request? left))
-            Session.Return(left);
-        PlanEvents.Publish(plan, unit.Events);
+        PlanEvents.Publish(plan, unit);
         reply.Write(plan.Reply.Written);
-        plan.Reply.Dispose();
+        steps.Return();
+    }
+
+    /// <summary>The requests and reply buffers of one run of a plan.</summary>
+    private sealed class Steps : IPlanParts
+    {
+        private const int RetainedBytesMax = 4096, RetainedRequestsMax = 64;
+
+        public Queue<Request> Waiting { get; } = new();
+
+        public ByteWriter StepReply { get; } = new();
+
+        public ByteWriter PlanReply { get; } = new();
+
+        public void Take(Request part) => Waiting.Enqueue(part);
+
+        public void Return()
+        {
+            while (Waiting.TryDequeue(out Request? left))
+                Session.Return(left);
+            if (Waiting.Capacity > RetainedRequestsMax)
+                Waiting.TrimExcess();
+            StepReply.ClearAndKeep(RetainedBytesMax);
+            PlanReply.ClearAndKeep(RetainedBytesMax);
+            FreeList<Steps>.Return(this);
+        }
     }
 }

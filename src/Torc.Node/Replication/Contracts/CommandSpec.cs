@@ -224,7 +224,8 @@ public sealed record CommandSpec
     /// units, except where siblings are kept: they refuse one as a whole.
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
-        Blocking is not null && Blocking.TimeoutMs(call.Arguments) >= 0 ? new BlockingPlan(Blocking)
+        Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
+            ? new BlockingPlan(Blocking)
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel) || map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) == KeyspacePolicy.Siblings) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map) ? new MultiKeyPlan()

@@ -262,6 +262,11 @@ public sealed class Request
     {
         _reply?.Dispose();
         _reply = null;
+        DropPlan();
+    }
+
+    private void DropPlan()
+    {
         if (Plan is { IsShared: false })
             Plan.Reply.Dispose();
         Plan = null;
@@ -288,7 +293,7 @@ public sealed class Request
         IsMuted = false;
         WasRun = false;
         if (Plan is not null)
-            DropReply();
+            DropPlan();
         if (IsAnswered)
             // Checked first, because touching an unused buffer would cost a cache miss.
             _reply?.ClearAndKeep(RetainedReplyBytesMax);

@@ -61,6 +61,9 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     /// </summary>
     internal byte Event { readonly get; set; }
 
+    /// <summary>A second notification that follows <see cref="Event"/>, or 0.</summary>
+    internal byte NextEvent { readonly get; set; }
+
     /// <summary>The command gave an expiry time with the value, so an <c>expire</c> notification follows.</summary>
     internal bool SetsExpiry { readonly get; set; }
 
@@ -301,6 +304,13 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             SetEdit(large.Patch(_stamp, deadlineMs, patch));
         else
             ValuePatch.Apply(kind, Row.Value, patch, SetValue(kind, deadlineMs));
+    }
+
+    /// <summary>Applies <see cref="LargeRow.Rotate"/>, and returns the element that moves.</summary>
+    public ReadOnlySpan<byte> Rotate(LargeRow large, bool fromHead)
+    {
+        SetEdit(large.Rotate(_stamp, Row.DeadlineMs, fromHead, out ReadOnlySpan<byte> element));
+        return element;
     }
 
     /// <summary>Of a large row only a range of ranks is kept.</summary>

@@ -155,7 +155,7 @@ internal static class KeyEvents
             return KindOf(own) == KeyEventKinds.Generic ? events.With(Deleted) : events.With(own).With(Deleted);
         if (own == Expiry && !delta.HasDeadline)
             return events.With(Persisted);
-        events = events.With(own);
+        events = events.With(own).With(context.NextEvent);
         return context.SetsExpiry && delta.HasDeadline ? events.With(Expiry) : events;
     }
 

@@ -75,7 +75,8 @@ internal sealed class TransactionGroups
         _workspace.IsOnlyReplica = true;
         _workspace.Priority = Version.None;
         _group.SizeMax = GroupSizeMax;
-        _group.Add(series);
+        if (_group.Add(series) != Obstacle.None)
+            series.HeldKey = _workspace.HeldKey;
         if (_group.TrySeal() && TryWriteRows())
             series.Committed = _group.Size;
         _group.Clear();

@@ -9,11 +9,14 @@ namespace Torc.Node.Replication.Transactions;
 /// </summary>
 internal abstract class TransactionSeries
 {
-    /// <summary>The number of transactions.</summary>
-    public int Count { get; protected init; }
+    /// <summary>The number of transactions. <see cref="TryRun"/> may lower it to end the series early.</summary>
+    public int Count { get; protected set; }
 
     /// <summary>The number of leading transactions that are committed.</summary>
     public int Committed { get; set; }
+
+    /// <summary>The first transaction could not run on the only replica, because another one holds this key.</summary>
+    public byte[]? HeldKey { get; set; }
 
     /// <summary>Nobody waits for the replies any more, so retrying is pointless.</summary>
     public virtual bool IsAbandoned => false;

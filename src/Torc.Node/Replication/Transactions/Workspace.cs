@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Operations;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -87,6 +88,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>Whether another node or shard is ahead on a key that this shard stores.</summary>
     public bool IsContendedHere { get; private set; }
 
+    /// <summary>On the only replica, the first key of the current transaction that another one holds, or null.</summary>
+    public byte[]? HeldKey { get; private set; }
+
     public List<TransactionRow> Rows => _rows;
 
     public void BeginTransaction()
@@ -95,6 +99,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         HasChangedSharedRow = false;
         IsContendedHere = false;
         BetterShard = null;
+        HeldKey = null;
         MissingRows.Clear();
         UnmirroredRows.Clear();
         WantedKeys.Clear();
@@ -218,6 +223,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
             : policy == KeyspacePolicy.Lww;
         Obstacle contention = isSupported ? ContentionOn(gateKey) : Obstacle.NeedsHolds;
         Meet(contention);
+        if (IsOnlyReplica && isSupported && shard.Gate.HolderOf(gateKey) is LockOperation)
+            HeldKey ??= key.Key.ToArray();
         IsContendedHere |= isHere && contention == Obstacle.Contended;
         if (isHere || !isSupported)
             return null;
