@@ -12,9 +12,6 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
     public ReadOnlySpan<byte> Packed => Page.Packed[Element.Start..Element.End];
 
     public int Rank => PageTree.PlaceOf(Page).Rank + Index;
-
-    /// <summary>Bytes in front of it in the whole collection.</summary>
-    public int Offset => PageTree.OffsetOf(Page) + Element.Start;
 }
 
 /// <summary>
@@ -148,11 +145,14 @@ internal sealed class LargeElements : LargeContent
     {
         if (rank == 0 || rank == Count)
             return rank == 0 ? 0 : Length;
-        return _lastFound is { } found && found.Rank == rank ? OffsetOf(found.Page, found.Start) : At(rank).Offset;
+        if (_lastFound is { } found && found.Rank == rank)
+            return OffsetOf(found.Page, found.Start);
+        LargePlace place = At(rank);
+        return OffsetOf(place.Page.Id, place.Element.Start);
     }
 
     /// <summary>The same for a place on a page.</summary>
-    public int OffsetOf(int page, int start) => PageTree.OffsetOf(_pages[page]!) + start;
+    public int OffsetOf(int page, int start) => _tree.OffsetOf(_pages[page]!) + start;
 
     /// <summary>Of a sorted set: how many members come before a score and a name, and where they end.</summary>
     public (int Rank, int Offset) Before(double score, scoped ReadOnlySpan<byte> name)
@@ -315,7 +315,7 @@ internal sealed class LargeElements : LargeContent
 
     private Page? PageBefore(Page page)
     {
-        int offset = PageTree.OffsetOf(page) - 1;
+        int offset = _tree.OffsetOf(page) - 1;
         return offset < 0 ? null : _tree.AtOffset(ref offset);
     }
 

@@ -58,7 +58,7 @@ internal sealed class LargeStream : LargeContent
     public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);
 
     /// <summary>Where the block of a number begins.</summary>
-    public int StartOf(int block) => PageTree.OffsetOf(_tree.AtRank(ref block));
+    public int StartOf(int block) => _tree.OffsetOf(_tree.AtRank(ref block));
 
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
@@ -95,7 +95,8 @@ internal sealed class LargeStream : LargeContent
     {
         int blocksLength = new StreamHeader(header).BlocksLength;
         _changed.RemoveAll(static page => page.Parent is null);
-        _changed.Sort(static (left, right) => PageTree.OffsetOf(left) - PageTree.OffsetOf(right));
+        if (_changed.Count > 1)
+            _changed.Sort((left, right) => _tree.OffsetOf(left) - _tree.OffsetOf(right));
         for (int next = 0; next < _changed.Count; next++)
         {
             if (_changed[next].Parent is not null)
@@ -114,7 +115,7 @@ internal sealed class LargeStream : LargeContent
     /// <summary>Makes whole blocks of a changed page. Those in front of it are whole.</summary>
     private void Cut(Page page, int blocksLength)
     {
-        int offset = PageTree.OffsetOf(page), blocksLeft = blocksLength - offset, left = Length - offset;
+        int offset = _tree.OffsetOf(page), blocksLeft = blocksLength - offset, left = Length - offset;
         for (int at = 0; at < page.Length;)
         {
             int end = at + PageLength(page.Packed[at..], blocksLeft - at, left - at);

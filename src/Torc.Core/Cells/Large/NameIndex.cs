@@ -21,18 +21,10 @@ internal sealed class NameIndex
             entries *= 2;
         for (int part = 0; part < _parts.Length; part++)
             _parts[part] = new ulong[entries];
+        Bytes = (long)_parts.Length * entries * sizeof(ulong);
     }
 
-    public long Bytes
-    {
-        get
-        {
-            long entries = 0;
-            foreach (ulong[] part in _parts)
-                entries += part.Length;
-            return entries * sizeof(ulong);
-        }
-    }
+    public long Bytes { get; private set; }
 
     /// <summary>Where to look for pages of a hash first.</summary>
     public static uint Start(ulong hash) => (uint)hash;
@@ -155,6 +147,7 @@ internal sealed class NameIndex
             if (entry != 0)
                 Put(larger, entry);
         }
+        Bytes += (long)(larger.Length - _parts[part].Length) * sizeof(ulong);
         _parts[part] = larger;
     }
 }

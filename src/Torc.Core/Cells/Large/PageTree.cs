@@ -10,6 +10,13 @@ internal sealed class PageTree(RowKind kind)
 {
     private Branch _root = new();
 
+    /// <summary>
+    /// The page whose offset was determined last, until another page changes. A command first finds its page and then
+    /// changes it by offset, and consecutive pushes all go to the same page.
+    /// </summary>
+    private Page? _recent;
+    private int _recentOffset;
+
     /// <summary>Of elements.</summary>
     public int Count { get; private set; }
 
@@ -34,10 +41,30 @@ internal sealed class PageTree(RowKind kind)
     }
 
     /// <summary>The page with the element of a rank, which becomes the rank within it.</summary>
-    public Page AtRank(ref int rank) => Descend(ref rank, byCount: true);
+    public Page AtRank(ref int rank)
+    {
+        if (rank != Count - 1 || Last is not { Count: > 0 } last)
+            return Descend(ref rank, byCount: true);
+        rank = last.Count - 1;
+        return last;
+    }
 
     /// <summary>The page with a byte, whose place becomes that within it.</summary>
-    public Page AtOffset(ref int offset) => Descend(ref offset, byCount: false);
+    public Page AtOffset(ref int offset)
+    {
+        if (_recent is not { } page || (uint)(offset - _recentOffset) >= (uint)page.Length)
+        {
+            int within = offset;
+            if (Length - offset <= Page.BytesMax && Last is { } last && offset >= Length - last.Length)
+                (page, within) = (last, offset - (Length - last.Length));
+            else
+                page = Descend(ref within, byCount: false);
+            _recent = page;
+            _recentOffset = offset - within;
+        }
+        offset -= _recentOffset;
+        return page;
+    }
 
     /// <summary>The number of branches above each page.</summary>
     public int Height
@@ -93,11 +120,15 @@ internal sealed class PageTree(RowKind kind)
     }
 
     /// <summary>The number of bytes in front of a page.</summary>
-    public static int OffsetOf(Page page)
+    public int OffsetOf(Page page)
     {
+        if (page == _recent)
+            return _recentOffset;
         int offset = 0;
         for (TreePart part = page; part.Parent is { } branch; part = branch)
             offset += Branch.Sum(branch.Lengths, part.At);
+        _recent = page;
+        _recentOffset = offset;
         return offset;
     }
 
@@ -149,6 +180,7 @@ internal sealed class PageTree(RowKind kind)
     /// <summary>Takes an empty page out.</summary>
     public void Remove(Page page)
     {
+        _recent = null;
         TreePart part = page;
         while (part.Parent is { } branch)
         {
@@ -172,6 +204,8 @@ internal sealed class PageTree(RowKind kind)
     /// <summary>A page has changed.</summary>
     public void Update(Page page, int count, int length)
     {
+        if (page != _recent)
+            _recent = null;
         Count += count;
         Length += length;
         for (TreePart part = page; part.Parent is { } branch; part = branch)

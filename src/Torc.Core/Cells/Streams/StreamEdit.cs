@@ -121,7 +121,7 @@ public ref struct StreamEdit
     public readonly void WritePatch(ByteWriter to)
     {
         var patch = new PatchWriter(to);
-        using var scratch = new ByteWriter();
+        using ByteWriter scratch = ByteWriter.Small();
         int last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
         if (_changesGroup)
         {

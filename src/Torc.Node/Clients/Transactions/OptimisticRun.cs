@@ -109,8 +109,8 @@ internal sealed class OptimisticRun : TransactionSeries, IShardWork
     public override int Prefetch(int index, Prefetcher prefetcher)
     {
         bool hasRoom = true;
-        while (hasRoom && index < Count)
-            hasRoom = _transactions[index++].TryPrefetchKeys(prefetcher);
+        for (; hasRoom && index < Count; index++)
+            hasRoom = _transactions[index].TryPrefetchKeys(prefetcher, _transactions[index - 1].Context.Arguments);
         prefetcher.FinishAdded();
         return index;
     }

@@ -21,6 +21,7 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
+using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
 
@@ -197,11 +198,15 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     }
 
     /// <summary>Returns false if the prefetcher had no room for all keys of the call.</summary>
-    public bool TryPrefetchKeys(Prefetcher prefetcher)
+    /// <param name="prefetcher">Gets the keys.</param>
+    /// <param name="previous">The arguments of the call before this one. Keys that repeat them are skipped.</param>
+    public bool TryPrefetchKeys(Prefetcher prefetcher, CommandBuffer previous)
     {
         foreach (int place in KeysOfCall)
         {
-            if (!prefetcher.TryAdd(context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[place]))
+            ReadOnlySpan<byte> key = context.Arguments[place];
+            bool isRepeated = place < previous.Count && previous[place].SequenceEqual(key);
+            if (!isRepeated && !prefetcher.TryAdd(context.Databases.PlaceOf(context.Call.Keyspace), key))
                 return false;
         }
         return true;

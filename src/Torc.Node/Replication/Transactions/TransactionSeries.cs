@@ -30,7 +30,7 @@ internal abstract class TransactionSeries
     /// <summary>Calls <see cref="Workspace.Declare"/> for the keys that are known before a transaction runs.</summary>
     public abstract void DeclareKeys(int index, Workspace workspace);
 
-    /// <summary>Prefetches the rows of a run of transactions, and returns the index after the run.</summary>
+    /// <summary>Prefetches for transactions after the first one, and returns the index where it stopped.</summary>
     public virtual int Prefetch(int index, Prefetcher prefetcher) => Count;
 
     /// <summary>Runs a transaction. Returns false if it cannot finish within a turn of the shard.</summary>
