@@ -1,3 +1,4 @@
+using Torc.Core.Cells;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 
@@ -47,13 +48,16 @@ internal sealed class MovedElement(string take, string put)
     }
 
     /// <param name="context">Of the command; its first two arguments are the keys.</param>
-    /// <param name="count">A command that fails on a key of another kind.</param>
+    /// <param name="kind">The type that both keys must have: a list or a set.</param>
     /// <param name="element">What is to be taken; none for whatever is at the end.</param>
-    public void Start(PlanContext context, string count, ReadOnlySpan<byte> element)
+    public void Start(PlanContext context, RowKind kind, ReadOnlySpan<byte> element)
     {
-        if (!element.IsEmpty || take == "srem")
+        if (kind == RowKind.Set)
             _element = element.ToArray();
-        Ask(context, Step.LookAtDestination, count, 2);
+        if (context.IsKnownToHold(context.Arguments[2], kind))
+            Ask(context, Step.Take, take, 1, withElement: _element is not null);
+        else
+            Ask(context, Step.LookAtDestination, kind == RowKind.Set ? "scard" : "llen", 2);
     }
 
     public MoveOutcome OnReply(PlanContext context, ReadOnlySpan<byte> reply)

@@ -101,7 +101,7 @@ internal static class MoveElementCommands
                 return;
             }
             _element = new MovedElement(TakesFromHead(context.Arguments) ? "lpop" : "rpop", PutsAtHead(context.Arguments) ? "lpush" : "rpush");
-            _element.Start(context, "llen", default);
+            _element.Start(context, RowKind.List, default);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)

@@ -62,9 +62,14 @@ internal static class QueueCommands
     private static void PushToLarge(ref WriteContext context, LargeRow large, bool atHead)
     {
         int added = context.Arguments.Count - 2;
+        context.Reply.Integer(large.Count + added);
+        if (added == 1)
+        {
+            context.Push(large, atHead, context.Arguments[2]);
+            return;
+        }
         using var pushed = new ByteWriter();
         WritePushed(pushed, context.Arguments, atHead);
-        context.Reply.Integer(large.Count + added);
         context.Replace(large, atHead ? 0 : large.Count, 0, pushed.Written, added);
     }
 

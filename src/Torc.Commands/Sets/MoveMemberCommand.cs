@@ -1,4 +1,5 @@
 using Torc.Commands.Collections;
+using Torc.Core.Cells;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -24,7 +25,7 @@ internal static class MoveMemberCommand
             if (context.Arguments[1].SequenceEqual(context.Arguments[2]))
                 _member.LookOnly(context, "sismember", context.Arguments[3]);
             else
-                _member.Start(context, "scard", context.Arguments[3]);
+                _member.Start(context, RowKind.Set, context.Arguments[3]);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)

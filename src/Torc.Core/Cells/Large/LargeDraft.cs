@@ -17,13 +17,17 @@ public sealed class LargeDraft(LargeRow row)
         public int AddedCount;
     }
 
-    private readonly List<Run> _runs = [];
-    private readonly Stack<(int Offset, int Added, Range Removed)> _made = [];
-    private readonly List<byte> _removed = []; // the bytes that the ranges of _made refer to
-    private readonly List<byte> _next = []; // the difference that was taken last, until it is made
-    private byte[]? _firstSummary;
+    /// <summary>Initial capacities, which spare a short pipeline from growing each list several times.</summary>
+    private const int TypicalChanges = 16, TypicalBytes = 128;
 
-    /// <summary>Of the row with all changes.</summary>
+    private readonly List<Run> _runs = [];
+    private readonly Stack<(int Offset, int Added, Range Removed)> _made = new(TypicalChanges);
+    private readonly List<byte> _removed = new(TypicalBytes); // the bytes that the ranges of _made refer to
+    private readonly List<byte> _next = new(TypicalBytes); // the difference that was taken last, until it is made
+    private byte[]? _firstSummary;
+    private byte[] _spareSummary = []; // the one before Summary, which the row uses until the next change is made
+
+    /// <summary>Of the row with all changes. Later changes reuse the array.</summary>
     public byte[] Summary { get; private set; } = row.Summary.ToArray();
 
     /// <summary>The row with all changes so far.</summary>
@@ -41,8 +45,7 @@ public sealed class LargeDraft(LargeRow row)
         Check.That(_next.Count == 0 && edit.Row == row);
         _next.AddRange(edit.Difference);
         var pieces = new LargePieces(edit.Difference, row.Summary);
-        _firstSummary ??= Summary;
-        Summary = pieces.Summary.ToArray();
+        SetSummary(pieces.Summary);
         for (int gained = 0, next = 0, moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
             Note(pieces.Offset + moved, pieces.Removed, pieces.Added, ref next, ref gained);
     }
@@ -63,6 +66,18 @@ public sealed class LargeDraft(LargeRow row)
             row.Content.Replace(made.Offset, made.Added, CollectionsMarshal.AsSpan(_removed)[made.Removed]);
         if (_firstSummary is not null)
             row.Settle(_firstSummary);
+    }
+
+    /// <summary>Alternates between two arrays, and leaves the row's original summary alone.</summary>
+    private void SetSummary(ReadOnlySpan<byte> summary)
+    {
+        byte[] next = _spareSummary.Length == summary.Length ? _spareSummary : new byte[summary.Length];
+        summary.CopyTo(next);
+        if (_firstSummary is null)
+            _firstSummary = Summary;
+        else
+            _spareSummary = Summary;
+        Summary = next;
     }
 
     private void Make(ReadOnlySpan<byte> difference)

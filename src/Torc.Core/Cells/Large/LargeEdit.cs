@@ -79,10 +79,20 @@ public sealed class LargeEdit : LargeValue
         _length += added.Length - removed;
     }
 
+    /// <summary>Like <see cref="Replace"/>, for an element of a list that is not packed yet.</summary>
+    internal void InsertElement(int offset, ReadOnlySpan<byte> element)
+    {
+        ElementWriter.Bytes(_difference, element); // unused until the edit has ended
+        Replace(offset, 0, _difference.Written);
+        _difference.Clear();
+    }
+
     internal void Begin()
     {
-        foreach (ByteWriter buffer in (ReadOnlySpan<ByteWriter>)[_pieces, _summary, _difference, _all])
-            buffer.ClearAndKeep(KeptBytesMax);
+        _pieces.ClearAndKeep(KeptBytesMax);
+        _summary.ClearAndKeep(KeptBytesMax);
+        _difference.ClearAndKeep(KeptBytesMax);
+        _all.ClearAndKeep(KeptBytesMax);
         (_end, _lastPiece, _length, _count) = (0, -1, _row.Content.Length, 0);
     }
 

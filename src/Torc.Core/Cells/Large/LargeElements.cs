@@ -31,6 +31,9 @@ internal sealed class LargeElements : LargeContent
     /// <summary>A scan looks at so many places of the index at most for each element that it is to find.</summary>
     private const int EmptyStepsMax = 10;
 
+    /// <summary>How many elements the bookmark stays in front of the one that was found.</summary>
+    private const int BookmarkDistance = 8;
+
     private readonly PageTree _tree;
     private readonly NameIndex? _names;
     private readonly List<Page?> _pages = [];
@@ -39,10 +42,10 @@ internal sealed class LargeElements : LargeContent
     private ulong _sum;
 
     /// <summary>
-    /// The latest result of <see cref="At"/>, until a page changes. A pop first reads an element and then asks for its
-    /// offset, and finding the last element means walking its entire page.
+    /// An element shortly before the one that <see cref="At"/> found last. A page can only be walked forward, so
+    /// without it every pop from the tail would walk the entire last page.
     /// </summary>
-    private (int Rank, int Page, int Start)? _lastFound;
+    private (int Page, int Index, int Start) _bookmark;
 
     /// <summary>Without elements, and with room for so many.</summary>
     public LargeElements(RowKind kind, int count)
@@ -93,14 +96,14 @@ internal sealed class LargeElements : LargeContent
         {
             if (found > 0 && element.End - start > FilledBytes)
             {
-                AppendPage(bytes[start..end], found);
+                AppendPage(bytes[start..end]);
                 (start, found) = (end, 0);
             }
             found++;
         }
         if (found == 0 || !isLast)
             return start;
-        AppendPage(bytes[start..element.End], found);
+        AppendPage(bytes[start..element.End]);
         return element.End;
     }
 
@@ -135,8 +138,14 @@ internal sealed class LargeElements : LargeContent
         Check.That(rank >= 0 && rank < Count);
         int index = rank;
         Page page = _tree.AtRank(ref index);
-        PackedElement element = PackedElement.At(Kind, page.Packed, index);
-        _lastFound = (rank, page.Id, element.Start);
+        if (_bookmark.Page != page.Id || _bookmark.Index > index)
+            _bookmark = (page.Id, 0, 0);
+        if (index - _bookmark.Index - BookmarkDistance is > 0 and int skipped)
+        {
+            _bookmark.Start = PackedElement.At(Kind, page.Packed, _bookmark.Start, skipped).Start;
+            _bookmark.Index += skipped;
+        }
+        PackedElement element = PackedElement.At(Kind, page.Packed, _bookmark.Start, index - _bookmark.Index);
         return new LargePlace(page, index, element);
     }
 
@@ -145,10 +154,8 @@ internal sealed class LargeElements : LargeContent
     {
         if (rank == 0 || rank == Count)
             return rank == 0 ? 0 : Length;
-        if (_lastFound is { } found && found.Rank == rank)
-            return OffsetOf(found.Page, found.Start);
         LargePlace place = At(rank);
-        return OffsetOf(place.Page.Id, place.Element.Start);
+        return _tree.OffsetOf(place.Page) + place.Element.Start;
     }
 
     /// <summary>The same for a place on a page.</summary>
@@ -342,11 +349,7 @@ internal sealed class LargeElements : LargeContent
             Replace(NewPage(page), 0, 0, added);
     }
 
-    private void AppendPage(ReadOnlySpan<byte> packed, int count)
-    {
-        Page page = NewPage(_tree.Last);
-        Change(page, 0, 0, 0, packed, count);
-    }
+    private void AppendPage(ReadOnlySpan<byte> packed) => Change(NewPage(_tree.Last), 0, 0, 0, packed);
 
     private void Replace(Page page, int at, int removed, ReadOnlySpan<byte> added)
     {
@@ -359,9 +362,7 @@ internal sealed class LargeElements : LargeContent
             removed = 0; // it is longer than the one before, and the page too long
             added = default;
         }
-        int removedCount = Forget(page, page.Packed.Slice(at, removed));
-        Check.That(PackedElement.TryCount(Kind, added, out int addedCount));
-        Change(page, at, removed, removedCount, added, addedCount);
+        Change(page, at, removed, Forget(page, page.Packed.Slice(at, removed)), added);
         while (page.Length > Page.BytesMax && page.Count > 1)
             page = Divide(page);
         if (removed > added.Length && page.Length < JoinedBytes)
@@ -376,20 +377,23 @@ internal sealed class LargeElements : LargeContent
             && old.Name(removed).SequenceEqual(next.Name(added));
     }
 
-    private void Change(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added, int addedCount)
+    private void Change(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added)
     {
         PackedElement element = default;
-        while (element.MoveNext(Kind, added))
+        int addedCount = 0;
+        for (; element.MoveNext(Kind, added); addedCount++)
         {
             _sum += StableHash.Hash64(added[element.Start..element.End]);
             _names?.Add(StableHash.Hash64(element.Name(added)), page.Id);
         }
+        Check.That(element.End == added.Length);
         Write(page, at, removed, removedCount, added, addedCount);
     }
 
     private void Write(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added, int addedCount)
     {
-        _lastFound = null;
+        if (_bookmark.Page == page.Id && at < _bookmark.Start)
+            _bookmark = default;
         _roomBytes -= page.RoomBytes;
         page.Replace(at, removed, removedCount, added, addedCount);
         _roomBytes += page.RoomBytes;

@@ -183,6 +183,16 @@ public sealed class LargeRow : LargeValue
         return place.Element.Name(place.Page.Packed);
     }
 
+    /// <summary>Adds one element to either end of a list.</summary>
+    public LargeEdit Push(Version version, long deadlineMs, bool atHead, ReadOnlySpan<byte> element)
+    {
+        LargeEdit edit = Edit;
+        edit.Begin();
+        edit.InsertElement(atHead ? 0 : Content.Length, element);
+        edit.End(version, deadlineMs, Count + 1);
+        return edit;
+    }
+
     /// <summary>Moves the first element of a list to its end, or the last one to its start.</summary>
     public LargeEdit Rotate(Version version, long deadlineMs, bool fromHead, out ReadOnlySpan<byte> element)
     {
@@ -334,7 +344,7 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>Makes a change that the journal does not get.</summary>
     /// <param name="difference">The change.</param>
-    /// <param name="summary">The difference's summary, if the caller has a copy that it will never change.</param>
+    /// <param name="summary">The difference's summary, if the caller has a copy that the row may keep.</param>
     internal void ApplyUnrecorded(ReadOnlySpan<byte> difference, byte[]? summary = null)
     {
         var pieces = new LargePieces(difference, _summary);

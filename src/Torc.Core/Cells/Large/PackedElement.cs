@@ -22,10 +22,9 @@ internal struct PackedElement
         NameLength == name.Length
         && (name.IsEmpty || (packed[NameStart + NameLength - 1] == name[^1] && Name(packed).SequenceEqual(name)));
 
-    /// <summary>Finds the element that has a given number of others in front of it.</summary>
-    public static PackedElement At(RowKind kind, ReadOnlySpan<byte> packed, int index)
+    /// <summary>Finds the element with a given index, counting from the one that begins at a position.</summary>
+    public static PackedElement At(RowKind kind, ReadOnlySpan<byte> packed, int start, int index)
     {
-        int start = 0;
         for (; kind == RowKind.List && index > 0 && packed[start] < OneByteLengths; index--)
             start += 1 + packed[start];
         var element = new PackedElement { End = start };

@@ -1,3 +1,4 @@
+using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;
@@ -82,6 +83,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>The transaction that waits for this <see cref="DatabaseWideCommand"/>, if any.</summary>
     internal Transaction? Enclosing { get; init; }
 
+    /// <summary>The transaction on whose rows the plan's requests run, if any.</summary>
+    internal Transaction? Transaction { private get; init; }
+
     public Session Session { get; } = session;
 
     /// <summary>The client's command, unchanged until <see cref="Finish"/>.</summary>
@@ -143,6 +147,13 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
         request.RouteByKey(keyAt, Session.View.Map!);
         return Send(request);
     }
+
+    /// <summary>
+    /// Whether a key certainly has a value of this type. False means that only a request can tell, which is always so
+    /// unless the plan runs in a turn of a shard.
+    /// </summary>
+    internal bool IsKnownToHold(ReadOnlySpan<byte> key, RowKind kind) =>
+        Transaction is { IsInTurn: true } && !Transaction.HeaderOf(kind, Call.Keyspace, key).IsEmpty;
 
     /// <summary>Sends an internal request to a partition; returns its part number.</summary>
     public int IssueToPartition(Request request, int partition)

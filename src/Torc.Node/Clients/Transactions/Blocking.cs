@@ -42,6 +42,8 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     /// <summary>Seconds, with a fraction, as BLPOP takes them.</summary>
     public static bool CheckSeconds(ReadOnlySpan<byte> text, ByteWriter reply)
     {
+        if (text is [>= (byte)'0' and <= (byte)'9'])
+            return true; // the usual timeouts, without the cost of parsing a double
         bool isNumber = ArgumentText.TryDouble(text, out double seconds) && !double.IsInfinity(seconds);
         if (!isNumber || seconds > SecondsMax)
             reply.Error(isNumber ? "ERR timeout is out of range"u8 : "ERR timeout is not a float or out of range"u8);

@@ -550,7 +550,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         long sinceMicros = context.Session.Now.MonotonicMicros - context.Session.Node.Options.OperationTimeoutMs * Instant.MicrosPerMs / 2;
         bool isLate = Rows.Locked.Any(row => row.AskedMicros < sinceMicros);
         bool isAlone = context.Session.View.Map!.Nodes.Count == 1 && context.Session.Node.Shards.Count == 1;
-        TransactionRow[] asked = [.. Rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
+        TransactionRow[] asked =
+            [.. Rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;
         Expect(Asking.ToExtend);

@@ -115,6 +115,7 @@ internal sealed class TransactionExecutor(Transaction unit)
         var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), steps)
         {
             IsOwnTransaction = request == unit.Context.Call,
+            Transaction = unit,
             Reply = steps.PlanReply,
         };
         plan.Plan.Start(plan);

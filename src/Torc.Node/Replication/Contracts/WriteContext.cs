@@ -306,6 +306,10 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             ValuePatch.Apply(kind, Row.Value, patch, SetValue(kind, deadlineMs));
     }
 
+    /// <summary>Applies <see cref="LargeRow.Push"/>.</summary>
+    public void Push(LargeRow large, bool atHead, scoped ReadOnlySpan<byte> element) =>
+        SetEdit(large.Push(_stamp, Row.DeadlineMs, atHead, element));
+
     /// <summary>Applies <see cref="LargeRow.Rotate"/>, and returns the element that moves.</summary>
     public ReadOnlySpan<byte> Rotate(LargeRow large, bool fromHead)
     {

@@ -40,6 +40,9 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>Limits on a group's work, which keep turns and messages short.</summary>
     private const int CommandsMax = 4096, BytesMax = 512 << 10, RowBytesPerByte = 16, StepsPerCommand = 500;
 
+    /// <summary>Comparing a key with so many others is faster than hashing it.</summary>
+    private const int ComparedRowsMax = 4;
+
     private readonly Dictionary<ulong, TransactionRow> _byKey = [];
     private readonly List<TransactionRow> _rows = [];
     private TransactionRow? _placeholder, _last;
@@ -88,7 +91,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>Whether another node or shard is ahead on a key that this shard stores.</summary>
     public bool IsContendedHere { get; private set; }
 
-    /// <summary>On the only replica, the first key of the current transaction that another one holds, or null.</summary>
+    /// <summary>On the only replica, a key of the current transaction that another one holds, or null.</summary>
     public byte[]? HeldKey { get; private set; }
 
     public List<TransactionRow> Rows => _rows;
@@ -124,7 +127,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <param name="key">The key.</param>
     public TransactionRow Find(byte keyspace, ReadOnlySpan<byte> key)
     {
-        TransactionRow? row = _last?.Is(keyspace, key) == true ? _last : FindOrLoad(keyspace, key);
+        TransactionRow? row = _last?.Is(keyspace, key) == true ? _last : FindAmongFew(keyspace, key);
+        row ??= FindOrLoad(keyspace, key);
         if (row is { IsManifest: false })
             return _last = row;
         Meet(Obstacle == Obstacle.None ? Obstacle.NeedsHolds : Obstacle);
@@ -191,6 +195,16 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     private ushort PartitionOf(ReadOnlySpan<byte> key) => (ushort)shard.View.Map!.PartitionOf(Slots.Of(key));
 
     private void Meet(Obstacle obstacle) => Obstacle = obstacle > Obstacle ? obstacle : Obstacle;
+
+    private TransactionRow? FindAmongFew(byte keyspace, ReadOnlySpan<byte> key)
+    {
+        for (int index = 0; _rows.Count <= ComparedRowsMax && index < _rows.Count; index++)
+        {
+            if (_rows[index].Is(keyspace, key))
+                return _rows[index];
+        }
+        return null;
+    }
 
     private TransactionRow? FindOrLoad(byte keyspace, ReadOnlySpan<byte> name)
     {
