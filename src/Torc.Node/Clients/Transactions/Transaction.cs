@@ -321,6 +321,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         }
         if (_awaitsLog)
         {
+            if (context.LogPart >= 0)
+                return; // the reply belongs to an earlier attempt
             _awaitsLog = false;
             End();
             return;
