@@ -62,9 +62,14 @@ internal static class QueueCommands
     private static void PushToLarge(ref WriteContext context, LargeRow large, bool atHead)
     {
         int added = context.Arguments.Count - 2;
+        context.Reply.Integer(large.Count + added);
+        if (added == 1)
+        {
+            context.Push(large, atHead, context.Arguments[2]);
+            return;
+        }
         using var pushed = new ByteWriter();
         WritePushed(pushed, context.Arguments, atHead);
-        context.Reply.Integer(large.Count + added);
         context.Replace(large, atHead ? 0 : large.Count, 0, pushed.Written, added);
     }
 
@@ -120,10 +125,8 @@ internal static class QueueCommands
             context.Reply.ArrayHeader(taken);
         if (taken == 0)
             return;
-        var elements = new ElementTable(large);
         for (int i = 0; i < taken; i++)
-            context.Reply.Bulk(elements.Name(elements.At(atHead ? i : large.Count - 1 - i)));
-        elements.Dispose();
+            context.Reply.Bulk(large.ElementAt(atHead ? i : large.Count - 1 - i));
         context.Replace(large, first, taken, default, 0);
     }
 

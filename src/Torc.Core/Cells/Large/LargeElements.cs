@@ -12,9 +12,6 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
     public ReadOnlySpan<byte> Packed => Page.Packed[Element.Start..Element.End];
 
     public int Rank => PageTree.PlaceOf(Page).Rank + Index;
-
-    /// <summary>Bytes in front of it in the whole collection.</summary>
-    public int Offset => PageTree.PlaceOf(Page).Offset + Element.Start;
 }
 
 /// <summary>
@@ -34,12 +31,21 @@ internal sealed class LargeElements : LargeContent
     /// <summary>A scan looks at so many places of the index at most for each element that it is to find.</summary>
     private const int EmptyStepsMax = 10;
 
+    /// <summary>How many elements the bookmark stays in front of the one that was found.</summary>
+    private const int BookmarkDistance = 8;
+
     private readonly PageTree _tree;
     private readonly NameIndex? _names;
     private readonly List<Page?> _pages = [];
     private readonly Stack<int> _freeIds = [];
     private long _roomBytes;
     private ulong _sum;
+
+    /// <summary>
+    /// An element shortly before the one that <see cref="At"/> found last. A page can only be walked forward, so
+    /// without it every pop from the tail would walk the entire last page.
+    /// </summary>
+    private (int Page, int Index, int Start) _bookmark;
 
     /// <summary>Without elements, and with room for so many.</summary>
     public LargeElements(RowKind kind, int count)
@@ -64,6 +70,12 @@ internal sealed class LargeElements : LargeContent
 
     public Page? First => _tree.First;
 
+    /// <summary>Null for a list.</summary>
+    public NameIndex? Names => _names;
+
+    /// <summary>The page that an entry of the name index refers to.</summary>
+    public Page PageOf(int id) => _pages[id]!;
+
     /// <summary>Cuts packed elements into pages. False: the bytes are something else.</summary>
     /// <param name="kind">Of the collection.</param>
     /// <param name="packed">Without header; none has a deadline.</param>
@@ -84,14 +96,14 @@ internal sealed class LargeElements : LargeContent
         {
             if (found > 0 && element.End - start > FilledBytes)
             {
-                AppendPage(bytes[start..end], found);
+                AppendPage(bytes[start..end]);
                 (start, found) = (end, 0);
             }
             found++;
         }
         if (found == 0 || !isLast)
             return start;
-        AppendPage(bytes[start..element.End], found);
+        AppendPage(bytes[start..element.End]);
         return element.End;
     }
 
@@ -110,7 +122,7 @@ internal sealed class LargeElements : LargeContent
             PackedElement element = default;
             for (int index = 0; element.MoveNext(Kind, packed); index++)
             {
-                if (element.NameLength != name.Length || !element.Name(packed).SequenceEqual(name))
+                if (!element.HasName(packed, name))
                     continue;
                 place = new LargePlace(page, index, element);
                 return true;
@@ -124,19 +136,30 @@ internal sealed class LargeElements : LargeContent
     public LargePlace At(int rank)
     {
         Check.That(rank >= 0 && rank < Count);
-        Page page = _tree.AtRank(ref rank);
-        ReadOnlySpan<byte> packed = page.Packed;
-        PackedElement element = default;
-        for (int index = 0; index <= rank; index++)
-            element.MoveNext(Kind, packed);
-        return new LargePlace(page, rank, element);
+        int index = rank;
+        Page page = _tree.AtRank(ref index);
+        if (_bookmark.Page != page.Id || _bookmark.Index > index)
+            _bookmark = (page.Id, 0, 0);
+        if (index - _bookmark.Index - BookmarkDistance is > 0 and int skipped)
+        {
+            _bookmark.Start = PackedElement.At(Kind, page.Packed, _bookmark.Start, skipped).Start;
+            _bookmark.Index += skipped;
+        }
+        PackedElement element = PackedElement.At(Kind, page.Packed, _bookmark.Start, index - _bookmark.Index);
+        return new LargePlace(page, index, element);
     }
 
     /// <summary>Bytes in front of the element of a rank; all, when it is <see cref="Count"/>.</summary>
-    public int OffsetOf(int rank) => rank == Count ? Length : At(rank).Offset;
+    public int OffsetOf(int rank)
+    {
+        if (rank == 0 || rank == Count)
+            return rank == 0 ? 0 : Length;
+        LargePlace place = At(rank);
+        return _tree.OffsetOf(place.Page) + place.Element.Start;
+    }
 
     /// <summary>The same for a place on a page.</summary>
-    public int OffsetOf(int page, int start) => PageTree.PlaceOf(_pages[page]!).Offset + start;
+    public int OffsetOf(int page, int start) => _tree.OffsetOf(_pages[page]!) + start;
 
     /// <summary>Of a sorted set: how many members come before a score and a name, and where they end.</summary>
     public (int Rank, int Offset) Before(double score, scoped ReadOnlySpan<byte> name)
@@ -299,7 +322,7 @@ internal sealed class LargeElements : LargeContent
 
     private Page? PageBefore(Page page)
     {
-        int offset = PageTree.PlaceOf(page).Offset - 1;
+        int offset = _tree.OffsetOf(page) - 1;
         return offset < 0 ? null : _tree.AtOffset(ref offset);
     }
 
@@ -326,11 +349,7 @@ internal sealed class LargeElements : LargeContent
             Replace(NewPage(page), 0, 0, added);
     }
 
-    private void AppendPage(ReadOnlySpan<byte> packed, int count)
-    {
-        Page page = NewPage(_tree.Last);
-        Change(page, 0, 0, 0, packed, count);
-    }
+    private void AppendPage(ReadOnlySpan<byte> packed) => Change(NewPage(_tree.Last), 0, 0, 0, packed);
 
     private void Replace(Page page, int at, int removed, ReadOnlySpan<byte> added)
     {
@@ -343,9 +362,7 @@ internal sealed class LargeElements : LargeContent
             removed = 0; // it is longer than the one before, and the page too long
             added = default;
         }
-        int removedCount = Forget(page, page.Packed.Slice(at, removed));
-        Check.That(PackedElement.TryCount(Kind, added, out int addedCount));
-        Change(page, at, removed, removedCount, added, addedCount);
+        Change(page, at, removed, Forget(page, page.Packed.Slice(at, removed)), added);
         while (page.Length > Page.BytesMax && page.Count > 1)
             page = Divide(page);
         if (removed > added.Length && page.Length < JoinedBytes)
@@ -360,19 +377,23 @@ internal sealed class LargeElements : LargeContent
             && old.Name(removed).SequenceEqual(next.Name(added));
     }
 
-    private void Change(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added, int addedCount)
+    private void Change(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added)
     {
         PackedElement element = default;
-        while (element.MoveNext(Kind, added))
+        int addedCount = 0;
+        for (; element.MoveNext(Kind, added); addedCount++)
         {
             _sum += StableHash.Hash64(added[element.Start..element.End]);
             _names?.Add(StableHash.Hash64(element.Name(added)), page.Id);
         }
+        Check.That(element.End == added.Length);
         Write(page, at, removed, removedCount, added, addedCount);
     }
 
     private void Write(Page page, int at, int removed, int removedCount, ReadOnlySpan<byte> added, int addedCount)
     {
+        if (_bookmark.Page == page.Id && at < _bookmark.Start)
+            _bookmark = default;
         _roomBytes -= page.RoomBytes;
         page.Replace(at, removed, removedCount, added, addedCount);
         _roomBytes += page.RoomBytes;

@@ -19,6 +19,9 @@ internal delegate void Fixing(CommandBuffer arguments, Transaction unit, byte ke
 /// <param name="Narrow">See there.</param>
 internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuffer, double> TimeoutMs, Narrowing Narrow)
 {
+    /// <summary>Whether only calls with a certain option wait, as XREAD does with BLOCK.</summary>
+    public bool IsOptional { get; init; }
+
     /// <summary>Null: it is run as it came.</summary>
     public Fixing? Fix { get; init; }
 
@@ -39,6 +42,8 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     /// <summary>Seconds, with a fraction, as BLPOP takes them.</summary>
     public static bool CheckSeconds(ReadOnlySpan<byte> text, ByteWriter reply)
     {
+        if (text is [>= (byte)'0' and <= (byte)'9'])
+            return true; // the usual timeouts, without the cost of parsing a double
         bool isNumber = ArgumentText.TryDouble(text, out double seconds) && !double.IsInfinity(seconds);
         if (!isNumber || seconds > SecondsMax)
             reply.Error(isNumber ? "ERR timeout is out of range"u8 : "ERR timeout is not a float or out of range"u8);

@@ -114,6 +114,9 @@ public sealed record CommandSpec
     /// <summary>1 for INCR and INCRBY, -1 for DECR and DECRBY, otherwise 0. A hot key sums such commands.</summary>
     internal int IncrementSign { get; init; }
 
+    /// <summary>The argument that names a field or a member of the key, if any. Used only for prefetching.</summary>
+    internal Index? ElementName { get; init; }
+
     /// <summary>Lower case, as Redis prints it; a subcommand is "container|sub".</summary>
     public required string Name { get; init; }
 
@@ -221,7 +224,8 @@ public sealed record CommandSpec
     /// units, except where siblings are kept: they refuse one as a whole.
     /// </summary>
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
-        Blocking is not null && Blocking.TimeoutMs(call.Arguments) >= 0 ? new BlockingPlan(Blocking)
+        Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
+            ? new BlockingPlan(Blocking)
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel) || map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) == KeyspacePolicy.Siblings) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map) ? new MultiKeyPlan()

@@ -9,11 +9,14 @@ namespace Torc.Node.Replication.Transactions;
 /// </summary>
 internal abstract class TransactionSeries
 {
-    /// <summary>The number of transactions.</summary>
-    public int Count { get; protected init; }
+    /// <summary>The number of transactions. <see cref="TryRun"/> may lower it to end the series early.</summary>
+    public int Count { get; protected set; }
 
     /// <summary>The number of leading transactions that are committed.</summary>
     public int Committed { get; set; }
+
+    /// <summary>The first transaction could not run on the only replica, because another one holds this key.</summary>
+    public byte[]? HeldKey { get; set; }
 
     /// <summary>Nobody waits for the replies any more, so retrying is pointless.</summary>
     public virtual bool IsAbandoned => false;
@@ -27,7 +30,7 @@ internal abstract class TransactionSeries
     /// <summary>Calls <see cref="Workspace.Declare"/> for the keys that are known before a transaction runs.</summary>
     public abstract void DeclareKeys(int index, Workspace workspace);
 
-    /// <summary>Prefetches the rows of a run of transactions, and returns the index after the run.</summary>
+    /// <summary>Prefetches for transactions after the first one, and returns the index where it stopped.</summary>
     public virtual int Prefetch(int index, Prefetcher prefetcher) => Count;
 
     /// <summary>Runs a transaction. Returns false if it cannot finish within a turn of the shard.</summary>
