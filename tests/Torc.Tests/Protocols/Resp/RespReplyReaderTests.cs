@@ -87,8 +87,9 @@ public sealed class RespReplyReaderTests
         var reader = new RespReplyReader(wide);
         long before = GC.GetAllocatedBytesForCurrentThread();
         ReadOnlySpan<byte> input = "*2000000000\r\n$536870912\r\nabc"u8;
-        reader.Read(ref input, out _, out _).ShouldBe(ReplyOutcome.NeedMore);
+        ReplyOutcome outcome = reader.Read(ref input, out _, out _);
         (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(smallBytes);
+        outcome.ShouldBe(ReplyOutcome.NeedMore);
     }
 
     [Fact]
