@@ -47,9 +47,13 @@ internal static class ScoreCommands
     private static CommandSpec Pop(string name, bool fromEnd, string summary) => Family.Change(
         name, -2, "5.0.0", "key [count]", (ref WriteContext context) => OnPop(ref context, fromEnd), "RW access delete", summary, grows: false, check: PoppedCount.Check);
 
-    private static CommandSpec Rank(string name, bool isReversed, string summary) => Family.Read(
-        name, -3, "2.0.0", "key member [WITHSCORE]", (in ReadContext context) => OnRank(context, isReversed),
-        summary, isFast: true, check: CheckRank) with { ElementName = 2 };
+    private static CommandSpec Rank(string name, bool isReversed, string summary)
+    {
+        CommandSpec spec = Family.Read(
+            name, -3, "2.0.0", "key member [WITHSCORE]", (in ReadContext context) => OnRank(context, isReversed),
+            summary, isFast: true, check: CheckRank);
+        return spec with { ElementName = 2 };
+    }
 
     private static bool CheckAdd(Request request, ByteWriter reply)
     {
