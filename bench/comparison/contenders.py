@@ -112,6 +112,11 @@ class Redis(Contender):
 class Torc(Contender):
     """Torc nodes that form a cluster of their own."""
 
+    def wait_until_writable(self) -> None:
+        """A new node can answer DBSIZE while it still refuses writes for lack of a quorum."""
+        for process in self.processes:
+            process.wait_until(lambda: ask(process.port, "SET ready 1") == b"+OK\r\n", "accepting a write")
+
     def __init__(self, name, base_port, torc, options, nodes=1):
         super().__init__(name, base_port)
         ports = [base_port + 3 * node for node in range(nodes)]

@@ -13,7 +13,7 @@ from comparison.applications import clients, scenario
 from comparison.applications.catalog import MANY_KEYS, VALUE, Commands
 from comparison.contenders import Torc
 from comparison.contests import Settings, tell
-from comparison.processes import Trouble, ask
+from comparison.processes import Trouble
 from comparison.scenarios import STARTUP
 
 NODES = 3
@@ -53,7 +53,7 @@ def measure_round(settings: Settings) -> Round:
         began = time.monotonic()
         cluster.start()
         first_reply_s = time.monotonic() - began
-        wait_until_writable(cluster)
+        cluster.wait_until_writable()
         first_write_s = time.monotonic() - began
         idle_mb = cluster.resident_bytes() / NODES / MEGABYTE
         with clients.open_client(LOAD, cluster.ports, is_redis=False) as client:
@@ -67,12 +67,6 @@ def measure_round(settings: Settings) -> Round:
                      first_rate / warm_rate)
     finally:
         cluster.end()
-
-
-def wait_until_writable(cluster: Torc) -> None:
-    """A new node can answer DBSIZE while it still refuses writes for lack of a quorum."""
-    for process in cluster.processes:
-        process.wait_until(lambda: ask(process.port, "SET ready 1") == b"+OK\r\n", "accepting a write")
 
 
 def take_sample(cluster: Torc, client: clients.Client) -> tuple[float, float]:
