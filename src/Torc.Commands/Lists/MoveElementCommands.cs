@@ -80,12 +80,10 @@ internal static class MoveElementCommands
         }
         int count = elements.Count, place = elements.At(fromHead ? 0 : count - 1);
         byte[] element = elements.Name(place).ToArray();
-        if (fromHead != toHead)
-        {
-            elements.Remove(place);
-            elements.Insert(toHead ? 0 : count, element);
-        }
-        context.StoreIf(fromHead != toHead, RowKind.List, ref elements);
+        // As in Redis, a move to the same end is a write too, which WATCH and subscribers notice.
+        elements.Remove(place);
+        elements.Insert(toHead ? 0 : count, element);
+        context.Store(RowKind.List, ref elements);
         context.Reply.Bulk(element);
     }
 

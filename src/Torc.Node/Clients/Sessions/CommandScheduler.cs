@@ -53,7 +53,10 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>The plan under way that may wait for a key to have something; any thread may look whether there is one.</summary>
     public BlockingPlan? Blocking => Volatile.Read(ref _exclusive)?.Plan as BlockingPlan;
 
-    /// <summary>The same for any plan whose wait can be ended.</summary>
+    /// <summary>A blocking command waits for data, and all earlier commands have had their replies.</summary>
+    public bool IsBlockedAtHead => Blocking is { IsWaiting: true } && session.IsNext(_exclusive!.Call);
+
+    /// <summary>Like <see cref="Blocking"/>, for any plan whose wait can be ended.</summary>
     public IUnblockable? Unblockable => Volatile.Read(ref _exclusive)?.Plan as IUnblockable;
 
     /// <summary>See <see cref="CommandPlan.EndsWithClient"/>.</summary>
@@ -115,8 +118,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     /// <summary>
     /// Whether the pipeline has to start before more input is parsed. A blocking command may wait indefinitely, and
-    /// nothing behind it may have a visible effect meanwhile, not even a protocol error. So parsing continues only
-    /// if the input begins with another complete call of the same command.
+    /// no command behind it may run meanwhile, nor may a protocol error end the connection. So parsing continues
+    /// only if the input begins with another complete call of the same command.
     /// </summary>
     public bool MustStartBefore(ReadOnlySpan<byte> input) =>
         _gatheredBlocking is not null && !MayGatherNext(input);

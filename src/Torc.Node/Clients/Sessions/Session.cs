@@ -377,6 +377,12 @@ public sealed class Session
     public bool IsWaiting => _scheduler.Blocking is { IsWaiting: true } || _scheduler.IsPaused || _scheduler.EndsWithClient;
 
     /// <summary>
+    /// Like <see cref="IsWaiting"/>, but false while a blocked command is behind replies that have yet to be sent. The
+    /// host may then close a half-closed connection without losing an element that was already popped.
+    /// </summary>
+    public bool IsOnlyWaiting => _scheduler.IsBlockedAtHead || _scheduler.IsPaused || _scheduler.EndsWithClient;
+
+    /// <summary>
     /// When the current command's <c>ScatterGatherQuery</c> started, or 0 if there is none. Thread-safe.
     /// </summary>
     public long QueryStartedMicros { get; internal set; }

@@ -44,7 +44,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     /// <summary>After so long it gives up waiting for keys that others hold.</summary>
     private const int WaitMsMax = 10_000;
 
-    private readonly long _startedMicros = context.Session.Now.MonotonicMicros;
+    private long? _startedMicros; // not set at construction, because an earlier pipelined call may block first
     private int _firstPart, _answered, _stillLocked, _attempts;
     private TransactionRows? _rows; // null until a key is added, which an optimistic run rarely needs
     private List<(Request Request, int At)>? _messages;
@@ -143,6 +143,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     public void Begin()
     {
+        _startedMicros ??= context.Session.Now.MonotonicMicros;
         if (OptimisticOutcome == BatchOutcome.Committed)
         {
             End();

@@ -158,7 +158,7 @@ internal sealed class TransactionGroups
     {
         if (_group.Size == 0)
             _workspace.Priority = waiter.Priority;
-        bool mayRun = _shard.View is { Refusal: null, ClockIsTrusted: true };
+        bool mayRun = _shard.View is { Refusal: null, ClockIsTrusted: true } && !waiter.Series.IsAbandoned;
         if (!mayRun)
         {
             End(waiter);

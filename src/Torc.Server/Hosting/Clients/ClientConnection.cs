@@ -432,7 +432,7 @@ internal sealed class ClientConnection : IRequestSource
     }
 
     private bool IsRested => _waitsForAll
-        ? (_session.Outstanding == 0 && !_session.IsStalled) || _session.IsWaiting // who closed its side does not wait for a key any more, as in Redis
+        ? (_session.Outstanding == 0 && !_session.IsStalled) || _session.IsOnlyWaiting // who closed its side does not wait for a key any more, as in Redis
         : ((_memcached?.TakesManyCommands ?? _session.TakesManyCommands) || _session.CloseAfterOutput) && !_sender.IsBehind;
 
     /// <summary>Under the lock: who waits for rest, if it is there.</summary>

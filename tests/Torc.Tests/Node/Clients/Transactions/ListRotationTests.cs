@@ -20,6 +20,8 @@ public sealed class ListRotationTests
     [InlineData("RPOPLPUSH k k", "lpush", "rpop")]
     [InlineData("BRPOPLPUSH k k 0", "lpush", "rpop")]
     [InlineData("LMOVE k k LEFT RIGHT", "rpush", "lpop")]
+    [InlineData("BLMOVE k k LEFT LEFT 0", "lpush", "lpop")]
+    [InlineData("LMOVE k k RIGHT RIGHT", "rpush", "rpop")]
     public void Subscribers_hear_of_the_push_and_then_the_pop(string command, string push, string pop)
     {
         KeyEventLetters.TryParse("Kl", out KeyEventKinds kinds).ShouldBeTrue();
