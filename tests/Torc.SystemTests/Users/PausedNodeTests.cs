@@ -22,7 +22,7 @@ public sealed class PausedNodeTests
         deleted.Text("AUTH", "ada", "secret").ShouldBe("OK");
         patient.Text("PING").ShouldBe("PONG");
 
-        paused.Process.Signal(Signals.Pause);
+        Pause(paused);
         admin.Text("ACL", "DELUSER", "ada").ShouldBe("1"); // Answered once the paused node counts as down.
         admin.Text("ACL", "SETUSER", "bob", "off").ShouldBe("OK");
         admin.Text("ACL", "SETUSER", "default", ">secret").ShouldBe("OK");
@@ -59,7 +59,7 @@ public sealed class PausedNodeTests
         using (var create = new NpgsqlCommand("CREATE TABLE t (id int PRIMARY KEY, n int)", sql))
             create.ExecuteNonQuery();
 
-        node.Process.Signal(Signals.Pause);
+        Pause(node);
         Send(patient, "INCR", "by-patient");
         Send(gone, "INCR", "by-gone");
         gone.Socket.Close();
@@ -81,6 +81,26 @@ public sealed class PausedNodeTests
             halfClosing.ReadReply().Text.ShouldBe("OK");
         }
         patient.Call("KEYS", "*").Items.Select(static key => key.Text).Order().ShouldBe(["after", "by-patient"]);
+    }
+
+    /// <summary>SIGSTOP takes effect later, and until then the node may still run a command that it is sent.</summary>
+    private static void Pause(TorcNode node)
+    {
+        node.Process.Signal(Signals.Pause);
+        Wait.UntilHolds(() => Directory.GetDirectories($"/proc/{node.Process.Id}/task").All(IsStopped).ShouldBeTrue());
+
+        static bool IsStopped(string thread)
+        {
+            try
+            {
+                return File.ReadLines($"{thread}/status")
+                    .Any(static line => line.Contains("T (stopped)", StringComparison.Ordinal));
+            }
+            catch (IOException)
+            {
+                return true; // the thread has ended
+            }
+        }
     }
 
     private static TcpClient PostToDashboard(TorcNode node, string body)
