@@ -9,7 +9,7 @@ internal sealed class CommandPeek
     private const int BytesMax = 1024;
 
     private readonly ByteWriter _found = ByteWriter.Small(); // the input that Arguments came from
-    private RespCommandReader _reader = new();
+    private readonly RespCommandReader _reader = new();
 
     /// <summary>The command that <see cref="TryRead"/> has found.</summary>
     public CommandBuffer Arguments { get; } = new();
@@ -25,7 +25,7 @@ internal sealed class CommandPeek
         ReadOnlySpan<byte> rest = input;
         if (_reader.Read(ref rest, Arguments, limits, out _) != ParseOutcome.Command)
         {
-            _reader = new RespCommandReader(); // the old one expects the rest of the command
+            _reader.Reset(); // otherwise it expects the rest of the command
             return false;
         }
         _found.Write(input[..^rest.Length]);

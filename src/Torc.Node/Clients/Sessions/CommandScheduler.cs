@@ -117,9 +117,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// Whether the pipeline has to start before more input is parsed. A blocking command may wait indefinitely, and
-    /// no command behind it may run meanwhile, nor may a protocol error end the connection. So parsing continues
-    /// only if the input begins with another complete call of the same command.
+    /// Whether the pipeline has to start before more input is parsed. While a command is blocked, later commands must
+    /// not run, and a protocol error in them must not close the connection. So parsing continues only if the input
+    /// begins with another complete call of the same command.
     /// </summary>
     public bool MustStartBefore(ReadOnlySpan<byte> input) =>
         _gatheredBlocking is not null && !MayGatherNext(input);
@@ -193,8 +193,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     }
 
     /// <summary>
-    /// The call may have been gathered behind one that waited. MONITOR may have started meanwhile, and that time is not
-    /// part of the latency of this call, or of those that it takes along.
+    /// An earlier call in the pipeline may have blocked for a long time. So this method reports the call to monitors
+    /// that have connected since, and restarts the latency measurement of the calls that have not run yet.
     /// </summary>
     private void BeginGatheredBlocking(PlanContext plan)
     {
