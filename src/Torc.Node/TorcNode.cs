@@ -172,7 +172,9 @@ public sealed class TorcNode
         return shard;
     }
 
-    public int ShardOf(int partition) => _shards.Length == 1 ? 0 : partition % _shards.Length;
+    /// <summary>Avoids the division for a power of two, because this runs several times for each command.</summary>
+    public int ShardOf(int partition) =>
+        int.IsPow2(_shards.Length) ? partition & (_shards.Length - 1) : partition % _shards.Length;
 
     /// <summary>
     /// Whether this node's replica of a partition is in sync. Routing reads this from any thread, and the shard checks

@@ -344,12 +344,13 @@ public sealed class Session
                     continue;
                 Output.Write(bytes[start..end]);
                 start = end;
+                WriteAnswered();
             }
             else
             {
                 _scheduler.Deliver(request, shown);
+                FlushReady();
             }
-            FlushReady();
         }
         while (taken < replies.Length && Output.Length + (end - start) <= OutputBatchBytes);
         Output.Write(bytes[start..end]);
@@ -542,13 +543,7 @@ public sealed class Session
     private void FlushReady()
     {
         do
-        {
-            while (HeadIsAnswered)
-            {
-                _buffered.MoveTo(_queue.Peek(), Output);
-                LeaveQueue();
-            }
-        }
+            WriteAnswered();
         while (_scheduler.TryAdvancePipeline());
         if (_scheduler.IsWaiting)
             _scheduler.StartIfFirst();
@@ -556,6 +551,15 @@ public sealed class Session
             return;
         _meter.Flush();
         _window.OnIdle();
+    }
+
+    private void WriteAnswered()
+    {
+        while (HeadIsAnswered)
+        {
+            _buffered.MoveTo(_queue.Peek(), Output);
+            LeaveQueue();
+        }
     }
 
     private void LeaveQueue() => Return(Broker.OnReplySent(_queue.Dequeue()));

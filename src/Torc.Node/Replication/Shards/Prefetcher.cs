@@ -20,7 +20,7 @@ public sealed class Prefetcher
     /// <summary>
     /// Inputs whose memory is asked for at once: about as many loads as the processor can have under way.
     /// </summary>
-    private const int BatchMax = 32;
+    public const int BatchMax = 32;
 
     private readonly Shard _shard;
     private readonly RecordPrefetch[] _prefetches = new RecordPrefetch[BatchMax];

@@ -372,7 +372,10 @@ internal sealed class ClientConnection : IRequestSource
                     _session.Receive(ref bytes, now);
                 else
                     _memcached.Receive(ref bytes, now);
-                dispatched += _dispatch.Queue();
+                if (EventLoop.Current is { } loop)
+                    _dispatch.Stage(loop);
+                else
+                    dispatched += _dispatch.Queue();
                 SendOutput();
             }
             while (!bytes.IsEmpty && TakesCommands);

@@ -1,12 +1,32 @@
 using Torc.Node.Clients.Sessions;
 using Torc.Server.Hosting.Shards;
 using Torc.Server.Hosting.Turns;
+using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Hosting.Clients;
 
 /// <summary>Brings a connection's requests to the shards and to the broker of the node.</summary>
 internal sealed class RequestDispatch(ClientConnection client, Session session, ShardHost[] shards, BrokerHost broker)
 {
+    private StagedRequests[]? _staged;
+
+    /// <summary>
+    /// Like <see cref="Queue()"/>, for requests that the loop has just read. The loop runs them when their shards are
+    /// free, so the caller does not call <see cref="Pump"/>.
+    /// </summary>
+    internal void Stage(EventLoop loop)
+    {
+        _staged ??= [.. shards.Select(shard => shard.StagedBy(loop))];
+        QueueForBroker();
+        for (int shard = 0; session.HasDispatched && shard < shards.Length; shard++)
+        {
+            if (TakeBatch(shard) is not { } batch)
+                continue;
+            loop.StageInRound(_staged[shard], batch.Requests.Count);
+            _staged[shard].Add(batch);
+        }
+    }
+
     /// <summary>Under the client's lock: puts the session's requests into the queues of their shards; how many there were. The broker gets its own besides.</summary>
     internal int Queue()
     {
@@ -14,15 +34,23 @@ internal sealed class RequestDispatch(ClientConnection client, Session session, 
         QueueForBroker();
         for (int shard = 0; session.HasDispatched && shard < shards.Length; shard++)
         {
-            RequestBatch batch = RequestBatch.Rent(client, isNeeded: session.IsStalled);
-            session.TakeDispatched(shard, batch.Requests);
+            if (TakeBatch(shard) is not { } batch)
+                continue;
             queued += batch.Requests.Count;
-            if (batch.Requests.Count > 0)
-                shards[shard].AddRequests(batch);
-            else
-                batch.Return();
+            _staged?[shard].Release();
+            shards[shard].AddRequests(batch);
         }
         return queued;
+    }
+
+    private RequestBatch? TakeBatch(int shard)
+    {
+        RequestBatch batch = RequestBatch.Rent(client, isNeeded: session.IsStalled);
+        session.TakeDispatched(shard, batch.Requests);
+        if (batch.Requests.Count > 0)
+            return batch;
+        batch.Return();
+        return null;
     }
 
     internal void QueueForBroker()

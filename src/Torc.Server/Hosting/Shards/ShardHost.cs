@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
 using Torc.Base;
 using Torc.Node;
 using Torc.Node.Clients.Monitoring;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Shards;
 using Torc.Server.Hosting.Peers;
@@ -41,7 +42,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     private readonly HostWork _logWrite; // of what the turns of a round appended
     private readonly HostWork _heldRelease; // of what the committer has made safe
     private readonly HostWork _evictionTurn; // one more, in the loop's next round
+    private readonly ConcurrentDictionary<EventLoop, StagedRequests> _staged = new();
     private RequestBatch? _batch;
+    private int _prefetched; // requests that have been prefetched and have not run yet
     private ReceivedFrame? _frame;
     private int _frameMessagesDone;
     private int _tickWaits, _evictionWaits;
@@ -102,6 +105,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     /// <summary>Queues the requests of one connection; the batch is the shard's from now on. Somebody must call <c>Pump</c> afterwards.</summary>
     internal void AddRequests(RequestBatch batch) => Add(ShardWork.Of(batch));
+
+    internal StagedRequests StagedBy(EventLoop loop) =>
+        _staged.GetOrAdd(loop, static (_, shard) => new StagedRequests(shard), this);
 
     /// <summary>
     /// Runs what is queued: when this thread is an event loop, at the end of the round, so that the round makes one turn; otherwise on the
@@ -313,21 +319,29 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     private bool HasRoom(int commands, Outbox outbox) => commands < CommandsPerTurnMax && outbox.Bytes < BytesPerTurnMax && !WasLong;
 
-    /// <summary>True when the batch is finished.</summary>
+    /// <summary>Returns true when this batch is finished and no other follows it.</summary>
     private bool RunBatch(RequestBatch batch, ref int commands, Outbox outbox)
     {
         while (!batch.IsFinished)
         {
             if (!HasRoom(commands, outbox))
                 return false;
-            if (batch.Next == batch.Prefetched)
-                batch.Prefetched += _shard.Prefetcher.Prefetch(CollectionsMarshal.AsSpan(batch.Requests)[batch.Next..]);
+            if (_prefetched == 0)
+                _prefetched = Prefetch(batch);
+            _prefetched--;
             _shard.Execute(batch.Requests[batch.Next++]);
             commands++;
         }
-        _batch = null;
+        _batch = batch.Following;
         batch.Return();
-        return true;
+        return _batch is null;
+    }
+
+    /// <summary>Looks beyond the end of the batch, so that short pipelines also overlap their cache misses.</summary>
+    private int Prefetch(RequestBatch batch)
+    {
+        var upcoming = default(UpcomingRequests);
+        return _shard.Prefetcher.Prefetch(upcoming[..batch.CopyUpcoming(upcoming)]);
     }
 
     /// <summary>True when the frame is finished.</summary>
@@ -364,6 +378,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
         {
             case ShardWorkKind.Requests:
                 _batch = (RequestBatch)work.Subject!;
+                _prefetched = 0;
                 return false;
             case ShardWorkKind.Frame:
                 _frame = (ReceivedFrame)work.Subject!;
@@ -449,6 +464,12 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 Committer.Hold(outbox);
                 break;
         }
+    }
+
+    [InlineArray(Prefetcher.BatchMax)]
+    private struct UpcomingRequests
+    {
+        private Request _first;
     }
 
     /// <summary>Work of a round beside its turns; what it throws ends the node.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Torc.Base;
 using Torc.Node.Replication.Contracts;
 
@@ -12,8 +13,8 @@ internal sealed class RequestBatch
 
     internal int Next { get; set; }
 
-    /// <summary>How many of them the shard has prefetched for.</summary>
-    internal int Prefetched { get; set; }
+    /// <summary>The next batch that was queued together with this one, often from another connection.</summary>
+    internal RequestBatch? Following { get; set; }
 
     /// <summary>They run although the client is gone: a unit of commands changes all of its keys or none, and lets go what it holds.</summary>
     internal bool IsNeeded { get; private set; }
@@ -29,11 +30,27 @@ internal sealed class RequestBatch
         return batch;
     }
 
+    /// <summary>Copies the next requests of this and the following batches, and returns how many it copied.</summary>
+    internal int CopyUpcoming(Span<Request> upcoming)
+    {
+        int count = 0;
+        for (RequestBatch? batch = this; batch is not null && count < upcoming.Length; batch = batch.Following)
+        {
+            if (batch.IsFinished)
+                continue;
+            int taken = Math.Min(batch.Requests.Count - batch.Next, upcoming.Length - count);
+            CollectionsMarshal.AsSpan(batch.Requests).Slice(batch.Next, taken).CopyTo(upcoming[count..]);
+            count += taken;
+        }
+        return count;
+    }
+
     internal void Return()
     {
         Requests.Clear();
         Owner = null;
-        Next = Prefetched = 0;
+        Next = 0;
+        Following = null;
         FreeList<RequestBatch>.Return(this);
     }
 }

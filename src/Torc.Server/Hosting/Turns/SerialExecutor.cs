@@ -18,6 +18,9 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
     private int _added;
     private int _pending;
 
+    /// <summary>Whether some thread owns the executor. The answer may be out of date at once.</summary>
+    internal bool IsRunning => Volatile.Read(ref _pending) > 0;
+
     /// <summary>Puts work at the end of the queue; somebody must call <see cref="Pump"/> afterwards.</summary>
     internal void Add(TWork work)
     {

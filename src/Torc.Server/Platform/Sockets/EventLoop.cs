@@ -10,6 +10,12 @@ internal interface IRoundWork
     void RunInRound();
 }
 
+/// <summary>Work that is cheaper if the loop waits until another thread has finished.</summary>
+internal interface IStagedWork : IRoundWork
+{
+    bool IsBlocked { get; }
+}
+
 /// <summary>
 /// One thread that waits for many sockets (<see cref="ISocketQueue"/>) and runs what they bring itself: bytes go from the socket
 /// through session and shard and back without a change of thread. One round is: read every ready socket, then run the shards
@@ -33,6 +39,9 @@ internal sealed class EventLoop : IDisposable
     /// </summary>
     private const long RoundMicrosMax = 1_000;
 
+    /// <summary>How long a loop with nothing else to do waits for blocked work: about the length of a turn.</summary>
+    private const long BlockedMicrosMax = 50;
+
     [ThreadStatic]
     private static EventLoop? _current;
 
@@ -43,6 +52,7 @@ internal sealed class EventLoop : IDisposable
     private readonly Action<Exception> _fail;
     private readonly ConcurrentQueue<IRoundWork> _posted = new();
     private List<IRoundWork> _turns = [];
+    private readonly List<IStagedWork> _staged = [];
     private List<IRoundWork> _logs = [];
     private List<IRoundWork> _flushes = [];
     private List<IRoundWork> _running = [];
@@ -107,6 +117,15 @@ internal sealed class EventLoop : IDisposable
         _commandsOfTurn += commands;
         if (!_turns.Contains(shard))
             _turns.Add(shard);
+    }
+
+    /// <summary>Like <see cref="RunTurnInRound"/>, but the loop does other work first while this is blocked.</summary>
+    internal void StageInRound(IStagedWork work, int commands)
+    {
+        _commands += commands;
+        _commandsOfTurn += commands;
+        if (!_staged.Contains(work))
+            _staged.Add(work);
     }
 
     /// <summary>On the loop's thread: a log is to be written when all turns of the round have run, before what they answered is sent.</summary>
@@ -190,11 +209,12 @@ internal sealed class EventLoop : IDisposable
     {
         _commands = 0;
         bool hasRun = false;
-        while (_turns.Count > 0 || _logs.Count > 0 || _flushes.Count > 0)
+        while (HasTurns || _logs.Count > 0 || _flushes.Count > 0)
         {
-            if (_turns.Count > 0 && !(hasRun && _clock().MonotonicMicros - Now.MonotonicMicros > RoundMicrosMax))
+            if (HasTurns && !(hasRun && _clock().MonotonicMicros - Now.MonotonicMicros > RoundMicrosMax))
             {
                 RunTurns();
+                FinishStaged();
                 hasRun = true;
             }
             else if (_logs.Count > 0)
@@ -223,7 +243,42 @@ internal sealed class EventLoop : IDisposable
     private void RunTurns()
     {
         _commandsOfTurn = 0;
+        RunUnblocked();
         RunAll(ref _turns);
+    }
+
+    private bool HasTurns => _turns.Count > 0 || _staged.Count > 0;
+
+    /// <summary>Work that is staged meanwhile is left for the next call.</summary>
+    private void RunUnblocked()
+    {
+        for (int left = _staged.Count, index = 0; left > 0; left--)
+        {
+            IStagedWork work = _staged[index];
+            if (work.IsBlocked)
+            {
+                index++;
+                continue;
+            }
+            _staged.RemoveAt(index);
+            work.RunInRound();
+        }
+    }
+
+    /// <summary>Waits briefly for blocked work, and then runs it anyway, which hands it to the other thread.</summary>
+    private void FinishStaged()
+    {
+        if (_staged.Count == 0)
+            return;
+        long deadline = _clock().MonotonicMicros + BlockedMicrosMax;
+        do
+        {
+            Thread.SpinWait(1);
+            RunUnblocked();
+        }
+        while (_staged.Count > 0 && _clock().MonotonicMicros < deadline);
+        _turns.AddRange(_staged);
+        _staged.Clear();
     }
 
     /// <summary>What is added meanwhile is for the next time.</summary>
