@@ -3,8 +3,10 @@ using Torc.Benchmarks;
 using Torc.Benchmarks.Baselines;
 using Torc.Benchmarks.Floor;
 using Torc.Benchmarks.Loops;
+using Torc.Benchmarks.Profiles;
 
-// check, record: the baseline; answer: a server for bench/compare; loops: two event loops beside one. Anything else goes to BenchmarkDotNet, for example --filter '*RowMerge*'.
+// check, record: the baseline; answer: a server for bench/compare; loops: two event loops beside one;
+// profile: converts recordings for bench/train. Anything else goes to BenchmarkDotNet, for example --filter '*RowMerge*'.
 switch (args)
 {
     case ["check", .. var filters]:
@@ -15,6 +17,8 @@ switch (args)
         return await AnsweringServer.Run(port);
     case ["loops"]:
         return LoopComparison.Run();
+    case ["profile", var output, .. var recordings]:
+        return ProfileWriter.Run(output, recordings);
     case ["help" or "--help" or "-h"]:
         Console.WriteLine(BaselineCommands.Help);
         return 0;

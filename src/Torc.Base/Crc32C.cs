@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace Torc.Base;
 
@@ -11,7 +13,7 @@ public static class Crc32C
     {
         uint crc = ~seed;
         for (; data.Length >= 8; data = data[8..])
-            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt64LittleEndian(data));
+            crc = Add(crc, BinaryPrimitives.ReadUInt64LittleEndian(data));
         if (data.Length >= 4)
         {
             crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt32LittleEndian(data));
@@ -23,5 +25,10 @@ public static class Crc32C
     }
 
     /// <summary>The checksum of the eight bytes of a little-endian number.</summary>
-    public static uint Compute(ulong word, uint seed) => ~BitOperations.Crc32C(~seed, word);
+    public static uint Compute(ulong word, uint seed) => ~Add(~seed, word);
+
+    /// <summary>Precompiled code would call <see cref="BitOperations"/> for every word instead of inlining it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static uint Add(uint crc, ulong word) =>
+        Sse42.X64.IsSupported ? (uint)Sse42.X64.Crc32(crc, word) : BitOperations.Crc32C(crc, word);
 }

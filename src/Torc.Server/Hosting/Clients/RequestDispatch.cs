@@ -8,10 +8,11 @@ namespace Torc.Server.Hosting.Clients;
 /// <summary>Brings a connection's requests to the shards and to the broker of the node.</summary>
 internal sealed class RequestDispatch(ClientConnection client, Session session, ShardHost[] shards, BrokerHost broker)
 {
+    // The connection keeps these even if another loop continues its reading, so that its requests stay in order.
     private StagedRequests[]? _staged;
 
     /// <summary>
-    /// Like <see cref="Queue()"/>, for requests that the loop has just read. The loop runs them when their shards are
+    /// Like <see cref="Queue"/>, for requests that the loop has just read. The loop runs them when their shards are
     /// free, so the caller does not call <see cref="Pump"/>.
     /// </summary>
     internal void Stage(EventLoop loop)

@@ -17,9 +17,10 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
     private readonly ConcurrentQueue<TWork> _work = new();
     private int _added;
     private int _pending;
+    private volatile bool _isRunning;
 
-    /// <summary>Whether some thread owns the executor. The answer may be out of date at once.</summary>
-    internal bool IsRunning => Volatile.Read(ref _pending) > 0;
+    /// <summary>Whether some thread is in the middle of a turn. The answer may be out of date at once.</summary>
+    internal bool IsRunning => _isRunning;
 
     /// <summary>Puts work at the end of the queue; somebody must call <see cref="Pump"/> afterwards.</summary>
     internal void Add(TWork work)
@@ -48,7 +49,9 @@ internal abstract class SerialExecutor<TWork> : IThreadPoolWorkItem
     {
         for (int turn = 0; turn < TurnsPerOwnerMax; turn++)
         {
+            _isRunning = true;
             int finished = RunTurn(_work, Volatile.Read(ref _pending));
+            _isRunning = false;
             if (Interlocked.Add(ref _pending, -finished) == 0)
                 return;
             if (WasLong)
