@@ -127,6 +127,12 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     /// <summary>Whether a peer's copy of a partition counts towards a level; for this node ask the shard.</summary>
     public bool IsPeerComplete(ushort node, int partition) => PeerOf(node) is { } peer && peer.IsComplete(partition);
 
+    /// <summary>Whether both views give every key the same coordinator for read-modify-writes and locks.</summary>
+    internal bool HasSameCoordinators(ClusterView other) =>
+        Map == other.Map && ClockIsTrusted == other.ClockIsTrusted && Peers.Length == other.Peers.Length
+        && Peers.Zip(other.Peers).All(static pair => pair.First.IsUp == pair.Second.IsUp
+            && pair.First.Reluctance == pair.Second.Reluctance && pair.First.Incomplete == pair.Second.Incomplete);
+
     /// <summary>Nothing that decisions hang on differs.</summary>
     internal bool IsSameForDecisions(ClusterView other)
     {

@@ -1,5 +1,8 @@
 using Torc.Core.Cells;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Operations;
 
@@ -13,6 +16,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     private readonly Dictionary<ulong, List<LockOperation>> _byKey = [];
     private HashSet<ulong> _cancelled = [], _cancelledBefore = [];
     private long _turnedMicros;
+    private long _redirectsUntilMicros;
 
     public void Add(LockOperation operation)
     {
@@ -40,6 +44,32 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     {
         foreach (LockOperation operation in _byKey.Values.SelectMany(static waiting => waiting))
             operation.DeadlineMicros = Math.Min(operation.DeadlineMicros, deadlineMicros);
+    }
+
+    /// <summary>
+    /// A key's coordinator also changes without a new map, for example when a node's disk recovers. Clients that stayed
+    /// here would be overtaken by later clients at the new coordinator. So their waits end, and their nodes renew them
+    /// there. That goes on for one heartbeat interval, because those nodes may learn of the change later.
+    /// </summary>
+    public void OnViewChanged(Shard shard, ClusterView previous)
+    {
+        if (!shard.View.HasSameCoordinators(previous))
+            _redirectsUntilMicros = shard.Deadline(shard.Options.HeartbeatIntervalMs);
+    }
+
+    /// <summary>Lets the waits for keys with another coordinator expire. See <see cref="OnViewChanged"/>.</summary>
+    public void Redirect(Shard shard)
+    {
+        if (shard.Now.MonotonicMicros >= _redirectsUntilMicros)
+            return;
+        foreach (LockOperation operation in _byKey.Values.SelectMany(static waiting => waiting))
+        {
+            Request request = operation.Request;
+            int coordinator = Router.Coordinator(
+                shard.View, request.RoutedKind, request.Partition, shard.IsInSync(request.Partition), request.IsLocal);
+            if (coordinator != shard.View.Self && coordinator != Router.None)
+                operation.DeadlineMicros = shard.Now.MonotonicMicros;
+        }
     }
 
     /// <summary>A hold was let go that is not there: it may be on its way, or queue for its key.</summary>

@@ -487,6 +487,7 @@ public sealed class Shard
         if (!view.IsFormed)
             return;
         Hints.OnView(view);
+        BlockedClients.OnViewChanged(this, previous);
         OnPeersDown(previous);
         foreach (PeerState peer in view.Peers)
         {
@@ -521,6 +522,7 @@ public sealed class Shard
         OnStorageProgress();
         RepairBudget.BytesPerSecond = RepairBytesPerSecond;
         RepairBudget.Refill(Now);
+        BlockedClients.Redirect(this);
         Operations.Tick(Now, Pool);
         StalledForwards.OnTick();
         WakeWaiting();

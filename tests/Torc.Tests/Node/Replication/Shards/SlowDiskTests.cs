@@ -79,6 +79,28 @@ public sealed class SlowDiskTests
         Coordinator(1, CommandKind.Write).ShouldBe(1);
     }
 
+    /// <summary>The first client begins to wait at the old coordinator, and the second at the new one.</summary>
+    [Fact]
+    public void A_blocked_client_keeps_its_place_when_a_disk_changes_the_coordinator()
+    {
+        int before = Coordinator(0, CommandKind.Lock);
+        for (int rounds = 0; Coordinator(0, CommandKind.Lock) == before; rounds++)
+        {
+            rounds.ShouldBeLessThan(1_000);
+            _cluster[0].Reconnect(); // a new wait each time, so that no periodic renewal moves it
+            _cluster[0].Call("BLPOP", _key, "0").ShouldBeEmpty();
+            for (int shard = 0; shard < _cluster.ShardCount; shard++)
+                _cluster[1].ShardTurn(shard, static turn => turn.Syncs.Add(SlowMicros));
+            _cluster.Elapse(100);
+        }
+        _cluster.Elapse(100);
+        _cluster[1].Call("BLPOP", _key, "0").ShouldBeEmpty();
+        _cluster[2].Call("RPUSH", _key, "a", "b", "c").ShouldBe(":3");
+        _cluster.Elapse(1_000);
+        _cluster[0].TakeOutput().ShouldEndWith(" a");
+        _cluster[1].TakeOutput().ShouldEndWith(" b");
+    }
+
     private int Coordinator(int node, CommandKind kind) => Router.Coordinator(
         _cluster[node].Node.View, kind, _cluster[node].PartitionOf(_key), selfComplete: true, isLocal: false);
 
