@@ -42,6 +42,9 @@ internal sealed class EventLoop : IDisposable
     /// <summary>How long a loop with nothing else to do waits for blocked work: about the length of a turn.</summary>
     private const long BlockedMicrosMax = 50;
 
+    /// <summary>Bounds the search for repeated posts, because a round may have thousands of posts.</summary>
+    private const int RepeatsComparedMax = 16;
+
     [ThreadStatic]
     private static EventLoop? _current;
 
@@ -51,6 +54,7 @@ internal sealed class EventLoop : IDisposable
     private readonly Func<Instant> _clock;
     private readonly Action<Exception> _fail;
     private readonly ConcurrentQueue<IRoundWork> _posted = new();
+    private List<IRoundWork> _taken = [];
     private List<IRoundWork> _turns = [];
     private readonly List<IStagedWork> _staged = [];
     private List<IRoundWork> _logs = [];
@@ -97,7 +101,7 @@ internal sealed class EventLoop : IDisposable
         _started.Wait();
     }
 
-    /// <summary>Runs work on the loop's thread soon. From any thread.</summary>
+    /// <summary>Runs work on the loop's thread soon, perhaps only once for several posts. From any thread.</summary>
     internal void Post(IRoundWork work)
     {
         _posted.Enqueue(work);
@@ -197,11 +201,21 @@ internal sealed class EventLoop : IDisposable
         }
     }
 
+    /// <summary>
+    /// Runs work once although it was posted several times. Each disk read posts its shard, and each turn of the shard
+    /// can start many reads. With a turn for every post, reading a long value would make each round longer.
+    /// </summary>
     private void RunPosted()
     {
         // What is posted meanwhile wakes the loop up again.
         for (int left = _posted.Count; left > 0 && _posted.TryDequeue(out IRoundWork? work); left--)
-            work.RunInRound();
+        {
+            int compared = Math.Min(_taken.Count, RepeatsComparedMax);
+            if (_taken.IndexOf(work, _taken.Count - compared) < 0)
+                _taken.Add(work);
+        }
+        if (_taken.Count > 0)
+            RunAll(ref _taken);
     }
 
     /// <summary>Turns first, and what they bring; then the logs, and what that lets go; then the connections. A write that finishes at once brings no turn.</summary>

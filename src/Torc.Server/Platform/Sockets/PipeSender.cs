@@ -22,6 +22,9 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     /// <summary>What gathered goes to the pipe in parts: as long as one leaves after the other, the other side reads.</summary>
     private const int PartBytes = 256 * 1024;
 
+    /// <summary>A fast reader never fills the socket, so without this limit it would keep the loop to itself.</summary>
+    private const int PartsPerRoundMax = 4;
+
     private readonly Lock _gate = new();
     private readonly ByteBlocks _waiting = new();
     private TaskCompletionSource? _whenEmpty;
@@ -153,8 +156,13 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
 
     private void Flush()
     {
-        while (true)
+        for (int parts = 0; ; parts++)
         {
+            if (parts == PartsPerRoundMax && EventLoop.Current is { } loop)
+            {
+                loop.Post(FlushUnlessEnded);
+                return;
+            }
             ValueTask<FlushResult> flush;
             try
             {
@@ -176,6 +184,12 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
             if (!OnFlushed(flush.Result))
                 return;
         }
+    }
+
+    private void FlushUnlessEnded()
+    {
+        if (!Volatile.Read(ref _ended))
+            Flush();
     }
 
     /// <summary>The connection took what was flushed, or broke.</summary>

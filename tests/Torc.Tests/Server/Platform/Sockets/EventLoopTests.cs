@@ -25,6 +25,35 @@ public sealed class EventLoopTests
         failure.ShouldBeNull();
     }
 
+    /// <summary>Every disk read that finishes posts its shard.</summary>
+    [Fact]
+    public void Work_that_is_posted_repeatedly_runs_once_in_a_round()
+    {
+        using var loop = new EventLoop(0, static () => HostClock.Now, ringBuffers: 0, static error => throw error);
+        loop.Start();
+        CountedWork first = new(), second = new();
+        using var done = new ManualResetEventSlim();
+        loop.Post(() =>
+        {
+            for (int read = 0; read < 100; read++)
+                loop.Post(read % 2 == 0 ? first : second);
+            loop.Post(() =>
+            {
+                loop.Post(second);
+                loop.Post(done.Set);
+            });
+        });
+        done.Wait(Patience).ShouldBeTrue();
+        (first.Runs, second.Runs).ShouldBe((1, 2));
+    }
+
+    private sealed class CountedWork : IRoundWork
+    {
+        public int Runs { get; private set; }
+
+        public void RunInRound() => Runs++;
+    }
+
     private sealed class EndlessWalk(EventLoop loop) : IRoundWork
     {
         private int _turns;

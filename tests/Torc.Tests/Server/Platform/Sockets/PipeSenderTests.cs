@@ -114,6 +114,27 @@ public sealed class PipeSenderTests
     }
 
     [Fact]
+    public async Task A_connection_that_takes_everything_at_once_does_not_keep_the_loop_to_itself()
+    {
+        const int large = 16 << 20;
+        using var loop = new EventLoop(0, static () => new Instant(1, 1), ringBuffers: 0, static error => throw error);
+        loop.Start();
+        var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
+        using var sender = new PipeSender(pipe.Writer, 2 * large, static _ => { });
+        var waiting = new TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously);
+        byte[] bytes = new byte[large];
+        new SeededRandom(1).Fill(bytes);
+        loop.Post(() =>
+        {
+            sender.Send(bytes);
+            loop.Post(() => waiting.SetResult(sender.WaitingBytes));
+        });
+        (await waiting.Task).ShouldBeGreaterThan(large / 2);
+        await sender.WhenEmpty();
+        (await pipe.Reader.ReadAsync()).Buffer.ToArray().AsSpan().SequenceEqual(bytes).ShouldBeTrue();
+    }
+
+    [Fact]
     public void A_connection_that_ended_takes_nothing_more()
     {
         var sender = new PipeSender(_pipe.Writer, 100, _ends.Add);
