@@ -32,6 +32,7 @@ public sealed class CommandBuffer : IDisposable
     private InlineEnds _inlineEnds;
     private bool _usesBytes, _usesEnds; // the command has outgrown the inline storage
     private int _length;
+    private GradualCopy? _move; // of the argument that is under way, into _bytes
     private bool _isLarge; // known without a look at the arrays: a command that waited for its quorum has left the processor's caches
 
     /// <summary>Number of complete arguments, the command's name included.</summary>
@@ -115,6 +116,7 @@ public sealed class CommandBuffer : IDisposable
     public void Dispose()
     {
         _isLarge = false;
+        _move = null;
         Clear();
         PooledArray<byte>.Return(ref _bytes);
         PooledArray<int>.Return(ref _ends);
@@ -150,6 +152,27 @@ public sealed class CommandBuffer : IDisposable
             GrowBytes(needed, needed + toCome);
         part.CopyTo(Bytes[_length..]);
         _length = needed;
+    }
+
+    /// <summary>
+    /// Like <see cref="AppendPart"/>, but when a long argument outgrows its array, the bytes move to the new array in
+    /// steps, as further pieces arrive. Copying megabytes into new memory at once would hold up the event loop. The
+    /// argument must not be read or ended before its last piece.
+    /// </summary>
+    internal void AppendBulkPart(ReadOnlySpan<byte> part, long toCome)
+    {
+        int needed = checked(_length + part.Length);
+        if (needed > _bytes.Length && _usesBytes && !PooledArray<byte>.IsPooled(_bytes.Length))
+        {
+            _move?.Advance(_bytes, part.Length, 0);
+            byte[] larger = PooledArray<byte>.Successor(_bytes, needed, needed + toCome);
+            _bytes.AsSpan(0, UnendedStart).CopyTo(larger);
+            _move = new GradualCopy(_bytes, UnendedStart, _length);
+            _bytes = larger;
+        }
+        AppendPart(part, toCome);
+        if (_move is not null && _move.Advance(_bytes, part.Length, Math.Min(toCome, _bytes.Length - _length)))
+            _move = null;
     }
 
     /// <summary>Makes the pieces appended since the last argument the next argument.</summary>
@@ -206,6 +229,7 @@ public sealed class CommandBuffer : IDisposable
         if (_ends.Length > RetainedBytesMax / sizeof(int))
             PooledArray<int>.Return(ref _ends);
         _isLarge = false;
+        _move = null;
     }
 
     private int UnendedStart => Count == 0 ? 0 : Ends[Count - 1];

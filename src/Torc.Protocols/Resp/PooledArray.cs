@@ -24,16 +24,22 @@ internal static class PooledArray<T>
     /// </summary>
     internal static void Grow(ref T[] array, int used, int needed, long expected)
     {
-        Check.That(needed > array.Length && used <= array.Length);
-        long doubled = array.Length * 2L;
-        long aimed = array.Length >= BelievedLength && expected > doubled ? expected + SpareLength : Math.Min(doubled, Math.Max(expected, array.Length * 3L / 2));
-        long length = Math.Min(Math.Max(Math.Max(aimed, needed), LengthMin), Array.MaxLength);
-        T[] larger = IsPooled(length)
-            ? ArrayPool<T>.Shared.Rent((int)length)
-            : GC.AllocateUninitializedArray<T>((int)length);
+        T[] larger = Successor(array, needed, expected);
         array.AsSpan(0, used).CopyTo(larger);
         Return(ref array);
         array = larger;
+    }
+
+    /// <summary>The uninitialized array that <see cref="Grow"/> would copy the elements to.</summary>
+    internal static T[] Successor(T[] array, int needed, long expected)
+    {
+        Check.That(needed > array.Length);
+        long doubled = array.Length * 2L;
+        long aimed = array.Length >= BelievedLength && expected > doubled ? expected + SpareLength : Math.Min(doubled, Math.Max(expected, array.Length * 3L / 2));
+        long length = Math.Min(Math.Max(Math.Max(aimed, needed), LengthMin), Array.MaxLength);
+        return IsPooled(length)
+            ? ArrayPool<T>.Shared.Rent((int)length)
+            : GC.AllocateUninitializedArray<T>((int)length);
     }
 
     /// <summary>Gives the array up and leaves an empty one. In Debug builds it is overwritten, so that a late reader is seen.</summary>
@@ -51,5 +57,5 @@ internal static class PooledArray<T>
             ArrayPool<T>.Shared.Return(given);
     }
 
-    private static bool IsPooled(long length) => length * Unsafe.SizeOf<T>() <= PooledBytesMax;
+    internal static bool IsPooled(long length) => length * Unsafe.SizeOf<T>() <= PooledBytesMax;
 }

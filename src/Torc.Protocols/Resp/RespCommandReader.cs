@@ -300,7 +300,7 @@ public sealed class RespCommandReader
         int length = Math.Min(input.Length, _bytesLeft);
         _bytesLeft -= length;
         if (_refusal is null)
-            into.AppendPart(input[..length], _bytesLeft);
+            into.AppendBulkPart(input[..length], _bytesLeft);
         input = input[length..];
         return _bytesLeft > 0 ? Progress.NeedMore : GoTo(Stage.BulkCarriageReturn);
     }
