@@ -1,3 +1,4 @@
+using System.Buffers;
 using Torc.Storage.Disk;
 using Torc.Storage.Log;
 using Torc.Storage.Records;
@@ -52,6 +53,23 @@ public sealed class ColdRead
 
     /// <summary>Reads nothing, and does other work that takes too long for a turn. That must touch nothing of the shard.</summary>
     public static ColdRead Aside(Action work) => new(0, null) { _work = work };
+
+    /// <summary>Set this before the read runs to use pooled arrays, which <see cref="Release"/> returns.</summary>
+    public bool UsesPool { get; set; }
+
+    /// <summary>Returns the pooled arrays, and so invalidates views. A later lookup reads the records again.</summary>
+    public void Release()
+    {
+        foreach (ColdRecord record in _records.Values)
+        {
+            if (!record.IsPooled)
+                continue;
+            ArrayPool<byte>.Shared.Return(record.Bytes);
+            record.Bytes = [];
+            record.IsPooled = false;
+            record.State = ColdState.Gone;
+        }
+    }
 
     /// <summary>It was counted: the call that it is passed back to may look twice.</summary>
     internal bool IsCounted { get; set; }
@@ -148,6 +166,7 @@ public sealed class ColdRead
         if (!TryFill(bytes, segment.File!, record.Offset, mayWait))
             return;
         record.Bytes = bytes;
+        record.IsPooled = false;
         if (!RecordCodec.TryReadHeader(bytes, room, out RecordHeader header))
             return;
         record.Header = header;
@@ -155,16 +174,17 @@ public sealed class ColdRead
         {
             if (!mayWait && header.Size > FirstReadBytes)
                 return;
-            bytes = new byte[header.Size];
-            if (!TryFill(bytes, segment.File!, record.Offset, mayWait))
+            bytes = UsesPool ? ArrayPool<byte>.Shared.Rent(header.Size) : new byte[header.Size];
+            if (!TryFill(bytes.AsSpan(0, header.Size), segment.File!, record.Offset, mayWait))
                 return;
+            record.IsPooled = UsesPool;
         }
         record.Bytes = bytes;
         if (RecordCodec.IsIntact(record.Record, RecordCodec.Seed(_logId, segment.Sequence, record.Offset)))
             record.State = ColdState.Intact;
     }
 
-    private static bool TryFill(byte[] bytes, IDiskFile file, long offset, bool mayWait) =>
+    private static bool TryFill(Span<byte> bytes, IDiskFile file, long offset, bool mayWait) =>
         mayWait ? file.Read(offset, bytes) == DiskOutcome.Done : file.TryReadAtOnce(offset, bytes);
 }
 
@@ -178,6 +198,8 @@ internal sealed class ColdRecord(Segment segment, int offset)
     public ColdState State { get; set; }
 
     public byte[] Bytes { get; set; } = [];
+
+    public bool IsPooled { get; set; }
 
     public RecordHeader Header { get; set; }
 

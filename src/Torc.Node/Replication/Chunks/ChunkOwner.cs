@@ -104,8 +104,17 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     /// <param name="wait">For what.</param>
     public bool TryRead(PendingIo errand, ChunkId part, out byte[]? bytes, out PendingIoWait wait)
     {
+        bool isKnown = TryView(errand, part, out ReadOnlySpan<byte> view, out wait);
+        bytes = view.IsEmpty ? null : view.ToArray();
+        return isKnown;
+    }
+
+    /// <summary>Like <see cref="TryRead"/>, without a copy. The view is empty if the chunk is missing.</summary>
+    public bool TryView(PendingIo errand, ChunkId part, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
+    {
         FindOutcome found = shard.Store.Find(KeyOf(part), errand.Finished, out RecordView record, out ColdRead? cold);
-        (bytes, wait) = (found == FindOutcome.Found ? record.Row.ToArray() : null, new PendingIoWait(cold));
+        bytes = found == FindOutcome.Found ? record.Row : default;
+        wait = new PendingIoWait(cold);
         if (found == FindOutcome.Found && !Chunks.ContainsKey(part))
             Retain(part);
         else if (found is FindOutcome.NotFound or FindOutcome.Damaged && Chunks.Remove(part))

@@ -27,8 +27,13 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     {
         if (owner.Chunks.TryGetValue(_part, out long until) && until != ChunkOwner.InUse)
             owner.ReadUntilMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
+        bool isAnswered;
+        while (!TryAnswerLocally(out isAnswered, out PendingIoWait read))
+            yield return read;
+        if (isAnswered)
+            yield break;
         var search = new ChunkSearch(this, owner, [_part]);
-        foreach (PendingIoWait wait in search.Run(keeps: false, asksOthers: ChunkCommand.IsForAll(request)))
+        foreach (PendingIoWait wait in ChunkCommand.IsForAll(request) ? search.AskOthers(keeps: false) : [])
             yield return wait;
         if (search.Found[0] is { } bytes)
             Shard.Replies.Begin(request).Bulk(bytes);
@@ -37,6 +42,24 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
                 "UNAVAILABLE no replica that is up has a chunk of this value, or the value was replaced during the "u8
                 + "read; try again"u8);
         Shard.Replies.End(request);
+    }
+
+    /// <summary>
+    /// Returns false if the chunk has to be read from disk first. It uses pooled memory, because many chunks are long
+    /// enough for the large object heap, where garbage stays until a full collection.
+    /// </summary>
+    private bool TryAnswerLocally(out bool isAnswered, out PendingIoWait wait)
+    {
+        bool isKnown = owner.TryView(this, _part, out ReadOnlySpan<byte> bytes, out wait);
+        wait.Cold?.UsesPool = true;
+        isAnswered = !bytes.IsEmpty;
+        if (isAnswered)
+        {
+            Shard.Replies.Begin(request).Bulk(bytes);
+            Shard.Replies.End(request);
+            Finished?.Release();
+        }
+        return isKnown;
     }
 
     /// <summary>A copy that does not get the part now fetches it when the row comes.</summary>

@@ -12,15 +12,21 @@ internal sealed class ChunkSearch(PendingIo errand, ChunkOwner owner, ChunkId[] 
     public byte[]?[] Found { get; } = new byte[parts.Length][];
 
     /// <param name="keeps">What comes from others is stored here, as long as there is room.</param>
-    /// <param name="asksOthers">False: only this node is looked at.</param>
-    public IEnumerable<PendingIoWait> Run(bool keeps, bool asksOthers = true)
+    public IEnumerable<PendingIoWait> Run(bool keeps) => ReadLocally().Concat(AskOthers(keeps));
+
+    private IEnumerable<PendingIoWait> ReadLocally()
     {
         for (int index = 0; index < parts.Length; index++)
         {
             while (!owner.TryRead(errand, parts[index], out Found[index], out PendingIoWait wait))
                 yield return wait;
         }
-        foreach (ushort node in asksOthers && Found.Contains(null) ? ChunkCall.NodesOf(owner) : [])
+    }
+
+    /// <summary>The second half of <see cref="Run"/>.</summary>
+    public IEnumerable<PendingIoWait> AskOthers(bool keeps)
+    {
+        foreach (ushort node in Found.Contains(null) ? ChunkCall.NodesOf(owner) : [])
         {
             ChunkCall?[] calls = [.. parts.Select((part, index) => Found[index] is null && errand.Shard.View.IsUp(node) && !errand.Shard.Operations.IsFull ? new ChunkCall(errand, node, owner, part) : null)];
             while (Array.Exists(calls, static call => call is { IsOver: false }))
