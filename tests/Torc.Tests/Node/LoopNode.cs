@@ -121,6 +121,9 @@ internal sealed class LoopNode
         _input = ReadOnlySequence<byte>.Empty;
     }
 
+    /// <summary>The most output that one turn's replies have added to a session.</summary>
+    public int DeliveredBytesMax { get; private set; }
+
     /// <summary>How often other nodes asked this one for a row or its digest.</summary>
     public int TimesAsked { get; private set; }
 
@@ -431,7 +434,11 @@ internal sealed class LoopNode
         {
             int count = SessionReply.OfOneSession(rest);
             if (rest[0].Request.Session is { } session && (session == _session || session == _other))
+            {
+                int before = session.Output.Length;
                 count = session.Deliver(bytes, rest[..count], Now);
+                DeliveredBytesMax = Math.Max(DeliveredBytesMax, session.Output.Length - before);
+            }
             rest = rest[count..];
         }
         if (events.Length > 0)

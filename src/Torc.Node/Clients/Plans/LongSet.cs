@@ -17,7 +17,7 @@ namespace Torc.Node.Clients.Plans;
 internal sealed class LongSet : CommandPlan
 {
     private readonly List<ChunkId> _chunks = [];
-    private int _cut;
+    private int _cut, _inFlightMax;
     private bool _isWriting;
 
     /// <summary>Looks at a command that may not fit a record, and makes it this plan if it is one for that. False, with the error written: it has an argument that nothing can store.</summary>
@@ -43,7 +43,11 @@ internal sealed class LongSet : CommandPlan
         return true;
     }
 
-    public override void Start(PlanContext context) => Advance(context);
+    public override void Start(PlanContext context)
+    {
+        _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
+        Advance(context);
+    }
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
@@ -65,7 +69,7 @@ internal sealed class LongSet : CommandPlan
     private void Advance(PlanContext context)
     {
         ReadOnlySpan<byte> value = context.Arguments[ValueAt(context.Call)];
-        for (; _cut < value.Length && context.Outstanding < ChunkCommand.InFlightMax; _cut += _chunks[^1].Length)
+        for (; _cut < value.Length && context.Outstanding < _inFlightMax; _cut += _chunks[^1].Length)
         {
             ReadOnlySpan<byte> part = context.Session.Node.Shards[0].Chunks.Splitter.First(value[_cut..]);
             _chunks.Add(ChunkId.Of(part));

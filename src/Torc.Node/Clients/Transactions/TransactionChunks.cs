@@ -23,6 +23,7 @@ internal sealed class TransactionChunks(PlanContext context)
     private readonly HashSet<(TransactionRow, ChunkId)> _known = [];
     private readonly Queue<Part> _waiting = [];
     private readonly Dictionary<int, Part> _asked = [];
+    private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
 
     public int Waiting => _waiting.Count;
 
@@ -51,7 +52,7 @@ internal sealed class TransactionChunks(PlanContext context)
 
     public void Advance()
     {
-        while (Error is null && _asked.Count < ChunkCommand.InFlightMax && _waiting.TryDequeue(out Part part))
+        while (Error is null && _asked.Count < _inFlightMax && _waiting.TryDequeue(out Part part))
             Ask(part);
     }
 

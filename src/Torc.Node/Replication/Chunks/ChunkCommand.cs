@@ -1,5 +1,6 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -14,8 +15,13 @@ internal static class ChunkCommand
 {
     public const string Name = "torc.part";
 
-    /// <summary>That one command has under way.</summary>
+    /// <summary>The chunks that one command has in flight at most. See also <see cref="InFlightMaxFor"/>.</summary>
     public const int InFlightMax = 16;
+
+    /// <summary>The same limit where all round trips are short.</summary>
+    public const int NearInFlightMax = 4;
+
+    private const long NearMicrosMax = 2_000;
 
     private const int HeadAt = 2, BytesAt = 3;
 
@@ -30,6 +36,18 @@ internal static class ChunkCommand
         Keys = KeyPositions.One,
         Summary = "Stores or answers a part of a long value.",
     };
+
+    /// <summary>
+    /// The chunks in flight are hashed and copied in one turn, and other requests queue behind them on the peer links.
+    /// So a command uses many only if it would otherwise wait, for a distant node or for a log sync. Ask once for each
+    /// command, because its own traffic lengthens the round trips.
+    /// </summary>
+    public static int InFlightMaxFor(Session session, bool stores)
+    {
+        bool waits = (stores && session.Node.Shards[0].WaitsForSync)
+            || session.View.Peers.Any(static peer => peer.IsUp && peer.LatencyMicros > NearMicrosMax);
+        return waits ? InFlightMax : NearInFlightMax;
+    }
 
     public static int Issue(PlanContext context, byte place, ReadOnlySpan<byte> key, ChunkId part, ReadOnlySpan<byte> bytes = default)
     {

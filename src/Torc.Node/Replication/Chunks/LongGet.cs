@@ -11,25 +11,33 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// GET for a string that is longer than a log record. The coordinator returns only the chunk manifest. The client's
-/// node then fetches the chunks, which later writes cannot change, and sends the string in slices. This keeps every
-/// turn and every peer message short.
+/// node then fetches the chunks, which later writes cannot change, and sends the string in slices, one for each
+/// turn. This keeps every turn and every peer message short. It sends nothing before it has all chunks, because it
+/// could not report an error in the middle of the reply.
 /// </summary>
 internal sealed class LongGet : CommandPlan
 {
-    private const int SliceBytes = 8 << 20;
+    private const int SliceBytes = 256 * 1024;
 
-    private readonly LargeRow _row;
-    private readonly RowLoader _loader;
+    /// <summary>Limits how fast slices pile up in the connection's output, which a plan cannot see.</summary>
+    private const int BytesPerMicroMax = 512;
+
+    /// <summary>The bytes that are sent before that limit applies.</summary>
+    private const int HeadStartBytes = 8 << 20;
+
+    private readonly FetchedString _text;
     private readonly Queue<ChunkId> _chunks;
-    private readonly Dictionary<int, byte[]> _received = [];
+    private readonly Dictionary<int, ByteWriter> _received = []; // out of order
     private readonly Queue<int> _asked = [];
-    private int _sent;
+    private int _sent, _inFlightMax;
+    private long _nextSliceMicros;
 
     public LongGet(ReadOnlySpan<byte> stub)
     {
         Check.That(RowView.TryDecode(new Version(1, 0), stub, out RowView row));
-        _row = (LargeRow)row.Large!;
-        (_loader, _chunks) = (new RowLoader(_row), new Queue<ChunkId>(_row.Parts!.All));
+        var large = (LargeRow)row.Large!;
+        _text = new FetchedString(large);
+        _chunks = new Queue<ChunkId>(large.Parts!.All);
     }
 
     /// <summary>For who asks for such a string as one of several steps.</summary>
@@ -60,10 +68,21 @@ internal sealed class LongGet : CommandPlan
             End(context, reply);
             return;
         }
-        if (_asked.Count > 0)
-            _received.Add(part, ReplyReader.BulkOf(reply).ToArray());
-        for (; _asked.TryPeek(out int first) && _received.Remove(first, out byte[]? bytes); _asked.Dequeue())
-            _loader.Take(bytes);
+        if (_asked.TryPeek(out int next) && next == part)
+        {
+            _text.Take(ReplyReader.BulkOf(reply));
+            _asked.Dequeue();
+        }
+        else if (_asked.Count > 0)
+        {
+            _received.Add(part, new ByteWriter(reply.Length));
+            _received[part].Write(ReplyReader.BulkOf(reply));
+        }
+        for (; _asked.TryPeek(out int first) && _received.Remove(first, out ByteWriter? bytes); _asked.Dequeue())
+        {
+            _text.Take(bytes.Written);
+            bytes.Dispose();
+        }
         Advance(context);
     }
 
@@ -82,17 +101,22 @@ internal sealed class LongGet : CommandPlan
             End(context, "+OK\r\n"u8);
         else if (context.Session.IsNext(context.Call))
             FetchOrSend(context);
-        if (!context.Finished && context.Outstanding == 0)
-            context.IssueToPartition(context.NewRequest(InternalCommands.Tick), context.Call.Partition);
+        if (context.Finished || context.Outstanding > 0)
+            return;
+        bool isSliceDue = _sent > 0 && context.Session.Now.MonotonicMicros >= _nextSliceMicros;
+        Request pause = context.NewRequest(isSliceDue ? InternalCommands.Yield : InternalCommands.Tick);
+        context.IssueToPartition(pause, context.Call.Partition);
     }
 
     private void FetchOrSend(PlanContext context)
     {
-        while (_asked.Count < ChunkCommand.InFlightMax && _chunks.TryDequeue(out ChunkId part))
+        if (_inFlightMax == 0)
+            _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: false);
+        while (_asked.Count < _inFlightMax && _chunks.TryDequeue(out ChunkId part))
             _asked.Enqueue(ChunkCommand.Issue(context, context.Call.Keyspace, context.Arguments[1], part));
         if (_asked.Count > 0)
             return;
-        if (!_row.IsLoaded && !_loader.TryEnd())
+        if (_sent == 0 && !_text.TryEnd())
         {
             End(context, "-DAMAGED the chunks of this value are inconsistent; write the key again to replace it\r\n"u8);
             return;
@@ -100,15 +124,19 @@ internal sealed class LongGet : CommandPlan
         ByteWriter output = context.Session.Output;
         if (_sent == 0)
         {
-            output.Write(Encoding.ASCII.GetBytes($"${_row.TextLength}\r\n"));
+            output.Write(Encoding.ASCII.GetBytes($"${_text.Length}\r\n"));
             context.Reply.Write("\r\n"u8);
+            _nextSliceMicros = context.Session.Now.MonotonicMicros - HeadStartBytes / BytesPerMicroMax;
         }
-        int slice = Math.Min(SliceBytes, _row.TextLength - _sent);
-        _row.CopyText(_sent, output.GetSpan(slice)[..slice]);
+        int slice = Math.Min(SliceBytes, _text.Length - _sent);
+        _text.CopyTo(_sent, output.GetSpan(slice)[..slice]);
         output.Advance(slice);
         _sent += slice;
-        context.Session.Broker.AfterReply = _sent < _row.TextLength ? context.Reply : null;
-        if (_sent == _row.TextLength)
-            context.Finish();
+        _nextSliceMicros += slice / BytesPerMicroMax;
+        context.Session.Broker.AfterReply = _sent < _text.Length ? context.Reply : null;
+        if (_sent < _text.Length)
+            return;
+        _text.Release();
+        context.Finish();
     }
 }

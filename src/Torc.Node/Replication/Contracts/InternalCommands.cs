@@ -66,9 +66,17 @@ public static class InternalCommands
     /// </summary>
     public const string Tick = "torc.tick";
 
+    /// <summary>Splits the long work of a plan into steps, between which other clients are served.</summary>
+    public const string Yield = "torc.yield";
+
     public static IEnumerable<CommandSpec> Specs =>
     [
         new() { Name = Tick, Arity = -1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly, Summary = "Is answered with the next tick." },
+        new()
+        {
+            Name = Yield, Arity = 1, Kind = CommandKind.Tick, Flags = CommandFlags.Internal | CommandFlags.ReadOnly,
+            Summary = "Is answered in the shard's next turn.",
+        },
         ChunkCommand.Spec,
         new()
         {

@@ -74,6 +74,9 @@ internal sealed class RequestDispatcher(Shard shard)
             case CommandKind.Chunk:
                 ChunkRequest.Begin(shard, request);
                 break;
+            case CommandKind.Tick when ReferenceEquals(request.Spec.Name, InternalCommands.Yield):
+                shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+                break;
             case CommandKind.Tick:
                 shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));
                 break;

@@ -24,6 +24,79 @@ public sealed class LongStringTests
         }
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("journal")]
+    public void A_GET_sends_one_short_slice_in_each_turn(string appended)
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3);
+        cluster.Ask(0, "SET", "k", Value).ShouldBe("+OK");
+        if (appended.Length > 0)
+            cluster.Ask(0, "APPEND", "k", appended).ShouldBe($":{Length + appended.Length}");
+
+        cluster.Ask(1, "GET", "k").ShouldBe($"${Length + appended.Length} {Value}{appended}");
+        cluster[1].DeliveredBytesMax.ShouldBeLessThan(Length / 2);
+    }
+
+    [Fact]
+    public void A_GET_has_few_chunks_in_flight_when_all_nodes_are_near()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1);
+        string value = Value[..(ChunkedCluster.RecordBytes * 3 / 2)];
+        cluster.Ask(0, "SET", "k", value).ShouldBe("+OK");
+        cluster.Elapse(3_000);
+        Queue<(int Shard, ColdRead Read)> reads = cluster[0].HeldReads = new();
+
+        cluster[0].Call("GET", "k").ShouldBeEmpty();
+        int most = 0;
+        for (; reads.Count > 0; cluster[0].Read(0, reads.Dequeue().Read))
+            most = Math.Max(most, reads.Count);
+
+        most.ShouldBeInRange(2, 4);
+        cluster[0].TakeOutput().ShouldBe($"${value.Length} {value}");
+    }
+
+    [Fact]
+    public void Chunks_that_are_read_from_disk_in_any_order_make_the_value()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1);
+        string value = Value[..(ChunkedCluster.RecordBytes * 3 / 2)];
+        cluster.Ask(0, "SET", "k", value).ShouldBe("+OK");
+        cluster.Elapse(3_000);
+        Queue<(int Shard, ColdRead Read)> reads = cluster[0].HeldReads = new();
+
+        cluster[0].Call("GET", "k").ShouldBeEmpty();
+        while (reads.Count > 0)
+        {
+            ColdRead[] latestFirst = [.. reads.Select(static held => held.Read).Reverse()];
+            reads.Clear();
+            Array.ForEach(latestFirst, read => cluster[0].Read(0, read));
+        }
+
+        cluster[0].TakeOutput().ShouldBe($"${value.Length} {value}");
+    }
+
+    /// <summary>Reads that follow each other reuse their memory, and reads that overlap must not.</summary>
+    [Fact]
+    public void Overlapping_GETs_return_their_own_values()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3);
+        string other = ChunkedCluster.Text(Length / 2, seed: 2);
+        cluster.Ask(0, "SET", "k", Value).ShouldBe("+OK");
+        cluster.Ask(0, "SET", "other", other).ShouldBe("+OK");
+        cluster.Ask(0, "GET", "k").ShouldBe($"${Length} {Value}");
+        cluster.Elapse(3_000);
+        Queue<(int Shard, ColdRead Read)> reads = cluster[1].HeldReads = new();
+        cluster[1].Call("GET", "k").ShouldBeEmpty();
+        cluster[1].Read(0, reads.Dequeue().Read);
+
+        cluster.Ask(2, "GET", "other").ShouldBe($"${other.Length} {other}");
+
+        while (reads.Count > 0)
+            cluster[1].Read(0, reads.Dequeue().Read);
+        cluster[1].TakeOutput().ShouldBe($"${Length} {Value}");
+    }
+
     [Fact]
     public void The_kin_of_SET_keep_their_options()
     {
