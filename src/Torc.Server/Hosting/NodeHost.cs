@@ -51,7 +51,7 @@ internal sealed class NodeHost : IDisposable
     private HostTimer? _timer;
     private MemoryGovernor? _governor;
     private StorageTotals _totals = new() { Shards = [] };
-    private long _totalsMicros;
+    private long _totalsExpireMicros;
     private long _startedMicros;
     private bool _wasDiskFull, _wasMemoryFull;
     private bool _toldFixedSettings;
@@ -282,10 +282,10 @@ internal sealed class NodeHost : IDisposable
     {
         const long freshMicros = 1_000_000;
         long now = HostClock.MonotonicMicros;
-        if (_shards.Length > 0 && now - Interlocked.Read(ref _totalsMicros) > freshMicros)
+        if (_shards.Length > 0 && now >= Interlocked.Read(ref _totalsExpireMicros))
         {
             Volatile.Write(ref _totals, StorageTotals.Gather(_shards, _parts.Node.PartitionCount));
-            Interlocked.Exchange(ref _totalsMicros, now);
+            Interlocked.Exchange(ref _totalsExpireMicros, now + freshMicros);
         }
         return Volatile.Read(ref _totals);
     }
