@@ -137,8 +137,8 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         if (!Sse.IsSupported || !segment.IsResident)
             return;
         int lines = isReplaced ? PrefetchedLinesOfReplaced : PrefetchedLines;
-        for (int line = 0; line < lines; line++)
-            Sse.Prefetch0(segment.Memory + offset + line * LineBytes);
+        for (int line = 0; line < lines; line++) // into the second-level cache, which can wait for more loads at once
+            Sse.Prefetch1(segment.Memory + offset + line * LineBytes);
         if (isReplaced)
             segment.PrefetchMarks(offset);
     }

@@ -18,6 +18,10 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
 {
     private RowView _row;
 
+    /// <summary>An object initializer would build this large struct in a temporary, and copying that is slow.</summary>
+    internal ReadContext(Shard shard, Request request, ByteWriter reply)
+        : this(request, shard.Now, reply) => Shard = shard;
+
     public readonly Request Request { get; } = request;
 
     public readonly Instant Now { get; } = now;
@@ -39,7 +43,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     public int? Uses { readonly get; internal set; }
 
     /// <summary>The shard that read the row. Null in transactions and coalesced reads.</summary>
-    internal Shard? Shard { get; init; }
+    internal Shard? Shard { get; }
 
     public readonly CommandBuffer Arguments => Request.Arguments;
 

@@ -4,6 +4,7 @@ using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Contracts;
@@ -29,6 +30,14 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     private readonly ByteWriter _delta = delta;
     private RowView _row;
     private Version _stamp;
+
+    /// <summary>For a key's only replica. It avoids the copy that an object initializer would make.</summary>
+    internal WriteContext(Shard shard, Request request, ByteWriter reply)
+        : this(request, shard.Now, shard.RecordBytesMax, shard.Delta, reply)
+    {
+        AllowsEdits = true;
+        Chunks = shard.Chunks;
+    }
 
     public readonly Request Request { get; } = request;
 

@@ -56,7 +56,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
         ByteWriter reply = shard.Replies.Begin(request);
         int replyStart = reply.Length;
-        var context = new WriteContext(request, shard.Now, shard.RecordBytesMax, shard.Delta, reply) { AllowsEdits = true, Chunks = shard.Chunks };
+        var context = new WriteContext(shard, request, reply);
         FindOutcome found = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _, request.Spec.Has(CommandFlags.UpdatesRange));
         if (found is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;

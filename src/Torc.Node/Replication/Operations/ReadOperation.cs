@@ -77,7 +77,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (!isEnough || shard.View.Map!.IsPending(request.Partition))
             return false;
         var key = new RecordKey(request.Keyspace, request.Partition, request.KeyHash, request.Key);
-        var context = new ReadContext(request, shard.Now, shard.Replies.Begin(request)) { Shard = shard };
+        var context = new ReadContext(shard, request, shard.Replies.Begin(request));
         FindOutcome outcome = shard.Rows.Read(key, null, shard.Outbox, out context.Found, out RecordView record, out _);
         if (outcome is not (FindOutcome.Found or FindOutcome.NotFound) || context.Row.LacksValue || !context.Row.IsLoaded)
             return false;
@@ -98,7 +98,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     public static void Answer(Shard shard, Request request, in RowView row, ByteWriter reply)
     {
         reply.Clear();
-        var context = new ReadContext(request, shard.Now, reply) { Shard = shard };
+        var context = new ReadContext(shard, request, reply);
         context.Found = row;
         context.EvaluateLiveness();
         LongGet.Read(shard, context);
@@ -175,7 +175,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
     /// <summary>Runs the command's handler, and returns whether the key exists.</summary>
     private bool Answer(in RowView row, ByteWriter reply)
     {
-        var context = new ReadContext(Request, Shard.Now, reply) { Shard = Shard };
+        var context = new ReadContext(Shard, Request, reply);
         context.Found = row;
         context.EvaluateLiveness();
         if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
