@@ -1,6 +1,7 @@
 using System.Globalization;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Simulator.Capacity;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Runs;
 
@@ -29,6 +30,12 @@ public sealed record CommandLine
           --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
+          --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
+          --partitions N      with --capacity: the number of partitions (default 64)
+          --keys N            with --capacity: the number of keys (default 1000)
+          --grown             with --capacity: start with three nodes, and add the others one at a time
+          --node-down         with --capacity: measure while one node is down
+          --any-node          with --capacity: send each request to a random node instead of the key's first replica
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
           --verbose           say what each run exercised
 
@@ -54,6 +61,11 @@ public sealed record CommandLine
 
     /// <summary>Each seed is a <see cref="Days.SimulatedDay"/>.</summary>
     public bool Day { get; init; }
+
+    /// <summary>The cluster sizes to measure with <see cref="Capacity"/>, instead of running faults.</summary>
+    public IReadOnlyList<int> CapacitySizes { get; init; } = [];
+
+    public CapacityPlan Capacity { get; init; } = new();
 
     /// <summary>Every run has an operator.</summary>
     public bool Changes { get; init; }
@@ -140,6 +152,9 @@ public sealed record CommandLine
     {
         "--verbose" => this with { Verbose = true },
         "--day" => this with { Day = true },
+        "--grown" => this with { Capacity = Capacity with { IsGrown = true } },
+        "--node-down" => this with { Capacity = Capacity with { HasNodeDown = true } },
+        "--any-node" => this with { Capacity = Capacity with { GoesToOwner = false } },
         "--changes" => this with { Changes = true },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
@@ -162,14 +177,25 @@ public sealed record CommandLine
                 this with { FirstSeed = first, LastSeed = last },
             "--jobs" when isSeed && seed is > 0 and <= 512 => this with { Jobs = (int)seed },
             "--nodes" when isSeed && seed is > 0 and <= 16 => this with { Nodes = (int)seed },
+            "--capacity" when ParseSizes(value) is { } sizes => this with { CapacitySizes = sizes },
+            "--partitions" when isSeed && seed <= ClusterMap.PartitionsMax && ulong.IsPow2(seed) =>
+                this with { Capacity = Capacity with { Partitions = (int)seed } },
+            "--keys" when isSeed && seed is > 0 and <= int.MaxValue =>
+                this with { Capacity = Capacity with { Keys = (int)seed } },
             "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },
             "--level" when isSeed && seed is >= ClusterLevel.Oldest and <= ClusterLevel.Newest =>
-                this with { Level = (byte)seed },
+                this with { Level = (byte)seed, Capacity = Capacity with { Level = (byte)seed } },
             "--minutes" when isNumber && number > 0 => this with { Minutes = number },
             "--shrink-seconds" when isNumber => this with { ShrinkSeconds = number },
             "--defect" when Enum.TryParse(value, ignoreCase: true, out Defect defect) => this with { Defect = defect, Provoked = defect },
             "--provoke" when Enum.TryParse(value, ignoreCase: true, out Defect defect) => this with { Provoked = defect },
             _ => null,
         };
+    }
+
+    private static int[]? ParseSizes(string list)
+    {
+        int[] sizes = [.. list.Split(',').Select(static word => int.TryParse(word, out int size) ? size : 0)];
+        return sizes.All(static size => size is >= CapacityPlan.NodesMin and <= CapacityPlan.NodesMax) ? sizes : null;
     }
 }

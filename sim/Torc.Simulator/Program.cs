@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Torc.Simulator;
+using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
 using Torc.Simulator.Runs;
 
@@ -26,6 +27,22 @@ if (line.Day)
     {
         Console.Write(day.Report(withNotes: line.Verbose || day.Faults.Any()));
         failures += day.Faults.Any() ? 1 : 0;
+    }
+    return failures == 0 ? 0 : 1;
+}
+
+if (line.CapacitySizes.Count > 0)
+{
+    Console.WriteLine(CapacityResult.Heading);
+    CapacityResult? first = null;
+    IEnumerable<CapacityPlan> plans =
+        seeds.SelectMany(_ => line.CapacitySizes, (seed, nodes) => line.Capacity with { Seed = seed, Nodes = nodes });
+    foreach (CapacityResult result in plans.AsParallel().AsOrdered().WithDegreeOfParallelism(line.Jobs)
+        .WithMergeOptions(ParallelMergeOptions.NotBuffered).Select(CapacityRun.Measure))
+    {
+        first = first?.Plan.Seed == result.Plan.Seed ? first : result;
+        Console.Write(result.Report(first));
+        failures += result.WrongReads.Count;
     }
     return failures == 0 ? 0 : 1;
 }

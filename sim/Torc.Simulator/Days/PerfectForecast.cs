@@ -1,5 +1,5 @@
 using Torc.Base;
-using Torc.Node;
+using Torc.Simulator.Capacity;
 using Torc.Simulator.Loads;
 using Torc.Simulator.Runs;
 
@@ -7,7 +7,8 @@ namespace Torc.Simulator.Days;
 
 /// <summary>
 /// The nodes of somebody who knows the load, and gets and drops nodes at once and for nothing: at each moment the fewest that meet the goal. What so many nodes carry
-/// is measured on clusters of that size, in which nobody dies, nothing moves and no heartbeat takes time. Doubt counts in favour of the forecast.
+/// is measured on clusters of that size, in which nobody dies and nothing moves. Measurement errors count in favor of
+/// the forecast.
 /// </summary>
 internal sealed class PerfectForecast
 {
@@ -38,20 +39,8 @@ internal sealed class PerfectForecast
     {
         RunSettings settings = _plan.SettingsOf(nodes);
         using var cluster = new LoadedCluster(settings with { Node = settings.Node with { PeerSilenceMs = NeverMs } }, _plan.Costs, _plan.Seed);
-        foreach (TorcNode node in cluster.Machines.Members.Select(static machine => machine.Host!.Node))
-            node.Configure(node.Options with { HeartbeatIntervalMs = NeverMs }, node.Limits);
-        var clients = new LoadClients(cluster, DayPlan.Shape);
-        double low = least, high = least == 0 ? _plan.PeakPerSecond : least * 1.5, rate = high;
-        clients.Offer(_ => rate);
-        for (int halving = 0; halving < Halvings; halving++)
-        {
-            rate = (low + high) / 2;
-            long micros = (long)(_plan.TrialRequests / rate * 1e6);
-            cluster.Run(micros / 5);
-            clients.TakeTally();
-            cluster.Run(micros);
-            (low, high) = clients.TakeTally().P99Micros <= _plan.GoalMs * Instant.MicrosPerMs ? (rate, high) : (low, rate);
-        }
-        return high;
+        double high = least == 0 ? _plan.PeakPerSecond : least * 1.5;
+        var trial = new CapacityTrial(cluster, DayPlan.Shape, _plan.TrialRequests, high);
+        return trial.Bisect(least, high, Halvings, _plan.GoalMs).High;
     }
 }

@@ -75,6 +75,10 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     /// <summary>All members run, go by the newest map, hold whole copies, and find each other up.</summary>
     public bool IsWhole => _placements.Newest is { } map && Machines.AreWhole(map);
 
+    /// <summary>The processors of the members that are running.</summary>
+    public IReadOnlyList<SimulatedProcessor> Processors =>
+        [.. Machines.Members.Select(static machine => machine.Host?.Processor).OfType<SimulatedProcessor>()];
+
     /// <summary>Starts one more machine. Beyond the first nodes it asks to be let in.</summary>
     public SimulatedMachine AddMachine()
     {
@@ -105,7 +109,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     public double[] MeasureProcessors(long micros)
     {
         (SimulatedProcessor Processor, long Before)[] members =
-            [.. Machines.Members.Select(static machine => machine.Host!.Processor!).Select(static processor => (processor, processor.BusyMicros))];
+            [.. Processors.Select(static processor => (processor, processor.BusyMicros))];
         Run(micros);
         return [.. members.Select(member => (member.Processor.BusyMicros - member.Before) / (double)micros)];
     }

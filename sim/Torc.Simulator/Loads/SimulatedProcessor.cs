@@ -20,6 +20,12 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
     /// <summary>Since the process started.</summary>
     public long BusyMicros { get; private set; }
 
+    /// <summary>Socket reads and writes since the process started.</summary>
+    public long SocketCalls { get; private set; }
+
+    /// <summary>Messages that shards have received since the process started.</summary>
+    public long Messages { get; private set; }
+
     /// <summary>Now when the processor is idle, else in its next round.</summary>
     public void Run(Action work)
     {
@@ -33,7 +39,11 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
 
     public void ChargeCommands(int count) => _owedMicros += count * costs.CommandMicros;
 
-    public void ChargeMessage() => _owedMicros += costs.MessageMicros;
+    public void ChargeMessage()
+    {
+        Messages++;
+        _owedMicros += costs.MessageMicros;
+    }
 
     public void Write(ConnectionEnd end, ReadOnlySpan<byte> bytes)
     {
@@ -42,7 +52,7 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
         if (!_written.TryGetValue(end, out List<byte>? written))
         {
             _written.Add(end, written = []);
-            _owedMicros += costs.SocketMicros;
+            ChargeSockets(1);
         }
         written.AddRange(bytes);
         if (_isBusy)
@@ -51,12 +61,18 @@ internal sealed class SimulatedProcessor(ProcessorCosts costs, Action<long, Acti
         after(0, RunRounds);
     }
 
+    private void ChargeSockets(int calls)
+    {
+        SocketCalls += calls;
+        _owedMicros += calls * costs.SocketMicros;
+    }
+
     private void RunRounds()
     {
         _isBusy = true;
         do
         {
-            _owedMicros += _readable.Count * costs.SocketMicros;
+            ChargeSockets(_readable.Count);
             _readable.Clear();
             for (int left = _waiting.Count; left > 0; left--)
                 _waiting.Dequeue()();
