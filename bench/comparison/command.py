@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 from comparison import (
-    backups, builds, caches, colds, contenders, contests, elements, giants, joins, larges, machine, report, scenarios,
-    searches, sizes, startups, statements, strings)
+    backups, builds, caches, colds, contenders, contests, elements, giants, joins, larges, machine, nodes, report,
+    scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.processes import Trouble
 
@@ -38,6 +38,7 @@ scenarios:
   applications  counters, locks, hot keys, scripts and BullMQ on three nodes, against Redis 8.8 with two replicas
   strings     one node in memory against Redis 8.8 and Garnet 2.2: SET and GET, -P 16, 64; three nodes at QUORUM
   startup     three new nodes: the time to their first reply, and their first seconds beside their warm rate
+  nodes       ten simulated nodes against three: the request rate within the same p99 latency (sim/Torc.Simulator)
   size        memory for each key, and the time to come back with millions of keys
   elements    memory, log and restart of collections of a million elements
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
@@ -137,6 +138,8 @@ def run(options):
             hold_loads(name, strings.measure, options, settings, facts, quiet)
         elif name == scenarios.STARTUP:
             hold_startup(settings, facts, quiet)
+        elif name == scenarios.NODES:
+            hold_nodes(settings, facts, quiet)
         elif name == scenarios.ELEMENTS:
             facts["elements"] = report.elements_json(found := elements.measure_all(settings))
             if not quiet:
@@ -197,6 +200,16 @@ def hold_startup(settings: contests.Settings, facts: dict[str, Any], quiet: bool
         return
     if not quiet:
         startups.print_figures(facts[scenarios.STARTUP])
+
+
+def hold_nodes(settings: contests.Settings, facts: dict[str, Any], quiet: bool) -> None:
+    try:
+        facts[scenarios.NODES] = nodes.measure(settings)
+    except Trouble as trouble:
+        skip(scenarios.NODES, str(trouble), facts)
+        return
+    if not quiet:
+        nodes.print_figures(facts[scenarios.NODES])
 
 
 def hold_builds(options, settings, facts, quiet):

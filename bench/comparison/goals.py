@@ -64,6 +64,7 @@ GOALS = {
     "strings: quorum": {"GET -P 16": [Goal("rate", 0.6, 1)]},
     "strings: garnet": {load: [Goal("rate", 1, 1.5)] for load in STRING_LOADS},
     "startup": {"set": [Goal("rate", 0.6, 0.9)]},
+    "nodes": {"10 against 3": [Goal("rate", 2.6, 3.1)]},
     "registers": {"CAS -P 1": [Goal("rate", 5, 8)]},
     "etcd": {"SET -P 1": [Goal("rate", 8, 12)], "GET -P 1": [Goal("rate", 8, 12)]},
 }

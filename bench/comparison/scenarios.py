@@ -170,7 +170,7 @@ SCENARIOS = {
     "memcached": memcached,
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
-            "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [],
+            "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -185,7 +185,9 @@ SQL = "sql"
 APPLICATIONS = "applications"
 STRINGS = "strings"
 STARTUP = "startup"
-NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, STARTUP, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE, SEARCH, SQL)
+NODES = "nodes"
+NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE,
+         SEARCH, SQL)
 
 
 def programs(name):

@@ -1,10 +1,12 @@
 using Torc.Core.Maps;
+using Torc.Core.Placement;
 
 namespace Torc.Core.Changes;
 
 /// <summary>
 /// Orders the new sets of a change. Replicas that stay keep their places, and newcomers take those of replicas that go. In partitions that move anyway the first place
-/// then goes to the member that is first too seldom for what it holds.
+/// then goes to a member that is first too seldom for what it holds. If there are several, it goes to the member that
+/// shares the most partitions with the others, so that its requests go to peers that it talks to anyway.
 /// </summary>
 internal static class ChangeOrder
 {
@@ -25,18 +27,36 @@ internal static class ChangeOrder
                 held[node]++;
             firsts[ordered[partition][0]] += isMoving[partition] ? 0 : 1;
         }
-        for (int partition = 0; partition < sets.Length; partition++)
-        {
-            int[] members = ordered[partition];
-            if (!isMoving[partition])
-                continue;
-            int best = Enumerable.Range(0, members.Length)
-                .OrderBy(at => (long)firsts[members[at]] * members.Length - held[members[at]])
-                .First();
-            (members[0], members[best]) = (members[best], members[0]);
-            firsts[members[0]]++;
-        }
+        int[][] moving = [.. ordered.Where((_, partition) => isMoving[partition])];
+        if (moving.Length > 0)
+            ChooseFirsts(moving, held, firsts, new SharedPartitions(ordered, draft.Nodes.Length));
         return [.. ordered.Select(members => members.Select(node => draft.Nodes[node].Id).ToArray())];
+    }
+
+    /// <summary>Gives out the first places greedily, and then evens them out with chains of swaps.</summary>
+    private static void ChooseFirsts(int[][] moving, int[] held, int[] firsts, SharedPartitions shared)
+    {
+        int copies = moving[0].Length;
+        foreach (int[] members in moving)
+        {
+            int best = members
+                .OrderByDescending(node => 2 * Deficit(node) >= copies ? shared.With(node, members) : 0)
+                .ThenByDescending(Deficit)
+                .First();
+            PreferenceOrder.MakeFirst(members, best);
+            firsts[best]++;
+        }
+        int[] involved = [.. moving.SelectMany(members => members).Distinct()];
+        foreach (int node in involved.OrderByDescending(Deficit))
+        {
+            Predicate<int> canGive = other => Deficit(other) + copies < Deficit(node);
+            bool hasShifted = true;
+            while (hasShifted && Array.Exists(involved, canGive))
+                hasShifted = PreferenceOrder.TryShift(moving, firsts, node, canGive, away: false);
+        }
+
+        // The first places that a node lacks, times the number of replicas.
+        int Deficit(int node) => held[node] - firsts[node] * copies;
     }
 
     private static int[] InPlace(int[] now, List<int> then)

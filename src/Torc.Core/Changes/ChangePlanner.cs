@@ -127,7 +127,7 @@ public static class ChangePlanner
         List<int>[] sets = [.. present.Select(_ => new List<int>())];
         foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.Copies))
         {
-            List<int>[] balanced = new Rebalance(part.Nodes, part.Within(present), part.Copies, scope).Run();
+            List<int>[] balanced = new Rebalance(part.Nodes, part.Within(present), part.Copies).Run(scope);
             for (int partition = 0; partition < sets.Length; partition++)
                 sets[partition].AddRange(balanced[partition].Select(index => part.Members[index]));
         }

@@ -17,7 +17,7 @@ namespace Torc.Core.Maps;
 /// <item><term>6</term><description>Garbage floors without gone nodes.
 /// A database is fenced while its conflict policy is changed.</description></item>
 /// <item><term>7</term><description>Transactions commit atomically across partitions. Commands on one key take
-/// one round trip.</description></item>
+/// one round trip. A new cluster places its replicas in a ring.</description></item>
 /// </list>
 /// </remarks>
 public static class ClusterLevel
@@ -91,6 +91,9 @@ public static class ClusterLevel
 
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
+
+    /// <summary>A cluster that is formed at this level or later places replicas on neighbors in a ring.</summary>
+    public const byte RingPlacement = 7;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

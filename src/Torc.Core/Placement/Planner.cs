@@ -18,8 +18,8 @@ public static class Planner
         NodeInfo[] sorted = [.. nodes.OrderBy(node => node.Id)];
         List<PlacementPart> parts = PlacementPart.Of(sorted, copies);
         Check.That(PlacementPart.CopiesOf(parts) > 0);
-        int[][] chosen = Choose(parts, partitionCount, out warnings);
-        PreferenceOrder.Arrange(chosen, sorted.Length);
+        int[][] chosen = Choose(parts, partitionCount, level, out warnings);
+        PreferenceOrder.Arrange(chosen, sorted.Length, level);
         var draft = new ClusterMapDraft
         {
             Level = level,
@@ -42,14 +42,15 @@ public static class Planner
     public const ulong FirstEpoch = 1;
 
     /// <summary>Per partition the indices of its nodes: what each part chooses, together.</summary>
-    private static int[][] Choose(List<PlacementPart> parts, int partitionCount, out IReadOnlyList<string> warnings)
+    private static int[][] Choose(
+        List<PlacementPart> parts, int partitionCount, byte level, out IReadOnlyList<string> warnings)
     {
         List<int>[] chosen = [.. Enumerable.Range(0, partitionCount).Select(_ => new List<int>())];
         var missing = new List<string>();
         foreach (PlacementPart part in parts)
         {
             var placement = new ReplicaPlacement(part, partitionCount);
-            int[][] sets = placement.Choose();
+            int[][] sets = placement.Choose(level);
             for (int partition = 0; partition < partitionCount; partition++)
                 chosen[partition].AddRange(sets[partition].Select(index => part.Members[index]));
             missing.AddRange(placement.Warnings());

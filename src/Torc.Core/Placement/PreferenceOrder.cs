@@ -1,3 +1,5 @@
+using Torc.Core.Maps;
+
 namespace Torc.Core.Placement;
 
 /// <summary>
@@ -7,47 +9,59 @@ namespace Torc.Core.Placement;
 /// comes close and chains of swaps finish it. The second place is spread over the first's partners, because it is
 /// who takes over.
 /// </summary>
+/// <remarks>
+/// In a ring (<see cref="RingOrder"/>), the greedy pass prefers the node that shares the most partitions with the
+/// others, which is the one in the middle. Cluster clients send their requests to the first replica, so with three
+/// replicas a node then exchanges messages with only its two neighbors.
+/// </remarks>
 internal static class PreferenceOrder
 {
     /// <summary>Reorders each partition's node indices in place.</summary>
-    public static void Arrange(int[][] partitions, int nodes)
+    public static void Arrange(int[][] partitions, int nodes, byte level)
     {
         var held = new int[nodes];
         foreach (int node in partitions.SelectMany(members => members))
             held[node]++;
         var firsts = new int[nodes];
+        int copies = partitions[0].Length;
+        SharedPartitions? shared = level >= ClusterLevel.RingPlacement ? new SharedPartitions(partitions, nodes) : null;
         foreach (int[] members in partitions)
         {
-            int best = 0;
-            for (int index = 1; index < members.Length; index++)
+            int best = members[0];
+            foreach (int node in members)
             {
-                if ((long)firsts[members[index]] * held[members[best]] < (long)firsts[members[best]] * held[members[index]])
-                    best = index;
+                int closer = Closeness(node, members) - Closeness(best, members);
+                if (closer > 0 || (closer == 0 && (long)firsts[node] * held[best] < (long)firsts[best] * held[node]))
+                    best = node;
             }
-            MakeFirst(members, members[best]);
-            firsts[members[0]]++;
+            MakeFirst(members, best);
+            firsts[best]++;
         }
-        int copies = partitions[0].Length;
         for (int node = 0; node < nodes; node++)
         {
-            int low = held[node] / copies, high = (held[node] + copies - 1) / copies;
-            while (firsts[node] > high)
-                Shift(partitions, firsts, node, other => firsts[other] < (held[other] + copies - 1) / copies, away: true);
-            while (firsts[node] < low)
-                Shift(partitions, firsts, node, other => firsts[other] > held[other] / copies, away: false);
+            while (firsts[node] > High(node))
+                Check.That(TryShift(partitions, firsts, node, other => firsts[other] < High(other), away: true));
+            while (firsts[node] < Low(node))
+                Check.That(TryShift(partitions, firsts, node, other => firsts[other] > Low(other), away: false));
         }
         ArrangeSeconds(partitions, nodes);
+
+        int Low(int node) => held[node] / copies;
+        int High(int node) => (held[node] + copies - 1) / copies;
+        int Closeness(int node, int[] members) =>
+            shared is not null && firsts[node] * copies < held[node] ? shared.With(node, members) : 0;
     }
 
     /// <summary>Moves one first place between <paramref name="node"/> and the nearest node that may take or give one, along a chain of swaps.</summary>
-    private static void Shift(int[][] partitions, int[] firsts, int node, Predicate<int> ends, bool away)
+    public static bool TryShift(int[][] partitions, int[] firsts, int node, Predicate<int> ends, bool away)
     {
         var reachedBy = new Dictionary<int, (int From, int Partition)>();
         var frontier = new Queue<int>([node]);
         int end = -1;
         while (end < 0)
         {
-            int at = frontier.Dequeue();
+            if (!frontier.TryDequeue(out int at))
+                return false;
             for (int partition = 0; partition < partitions.Length && end < 0; partition++)
             {
                 int[] members = partitions[partition];
@@ -69,6 +83,7 @@ internal static class PreferenceOrder
         firsts[node] += away ? -1 : 1;
         for (int at = end; at != node; at = reachedBy[at].From)
             MakeFirst(partitions[reachedBy[at].Partition], away ? at : reachedBy[at].From);
+        return true;
     }
 
     private static void ArrangeSeconds(int[][] partitions, int nodes)
@@ -87,7 +102,7 @@ internal static class PreferenceOrder
         }
     }
 
-    private static void MakeFirst(Span<int> members, int node)
+    public static void MakeFirst(Span<int> members, int node)
     {
         int index = members.IndexOf(node);
         (members[0], members[index]) = (members[index], members[0]);

@@ -8,7 +8,7 @@ internal enum MoveScope
     /// <summary>Only to nodes that join: never between two old nodes.</summary>
     ToJoining,
 
-    /// <summary>Only those that have to find another node anyway.</summary>
+    /// <summary>Only those that need another node anyway, or that go back to a node that has the data.</summary>
     Displaced,
 
     /// <summary>Any that brings a node nearer to its share.</summary>
@@ -29,6 +29,12 @@ internal sealed class Rebalance
     /// <summary>The longest chain of moves that evens out one replica.</summary>
     private const int ChainMax = 4;
 
+    /// <summary>
+    /// Two nodes should share less than this part of their partitions. When one of them leaves, the other can take
+    /// over only the rest, and it needs some of those to reach its new share.
+    /// </summary>
+    private const int SharedPercentMax = 75;
+
     private readonly NodeInfo[] _nodes;
     private readonly bool[] _eligible;
     private readonly int _copies;
@@ -39,13 +45,13 @@ internal sealed class Rebalance
     private readonly int[] _firsts;
     private readonly bool[] _isChanged;
     private readonly ReplicaSpread _apartness;
-    private readonly MoveScope _scope;
+    private readonly SharedPartitions _shared;
+    private MoveScope _scope;
 
     /// <param name="nodes">The members (all, or those of a data centre that is planned by itself), with the states and weights that the change gives them.</param>
     /// <param name="replicas">Per partition the indices of those that hold it, in order of preference.</param>
     /// <param name="copies">Replicas wanted, at most as many as nodes that do not leave.</param>
-    /// <param name="scope">What may move.</param>
-    public Rebalance(NodeInfo[] nodes, int[][] replicas, int copies, MoveScope scope)
+    public Rebalance(NodeInfo[] nodes, int[][] replicas, int copies)
     {
         _nodes = nodes;
         _eligible = [.. nodes.Select(node => !node.IsGoing)];
@@ -60,12 +66,13 @@ internal sealed class Rebalance
         foreach (int node in replicas.SelectMany(members => members))
             _held[node]++;
         _apartness = new ReplicaSpread(nodes, _eligible, copies);
-        _scope = scope;
+        _shared = new SharedPartitions(replicas, nodes.Length);
         _shares = NodeShares.Of(nodes, replicas.Length, copies, _held);
     }
 
     /// <summary>Per partition the indices of its nodes, in no particular order.</summary>
-    public List<int>[] Run()
+    /// <param name="scope">What may move.</param>
+    public List<int>[] Run(MoveScope scope)
     {
         for (int partition = 0; partition < _sets.Length; partition++)
         {
@@ -74,10 +81,18 @@ internal sealed class Rebalance
         }
         for (int partition = 0; partition < _sets.Length; partition++)
             Part(partition);
+        if (scope == MoveScope.Any)
+            Even(MoveScope.Displaced); // first, because these moves copy no additional data
+        Even(scope);
+        return _sets;
+    }
+
+    private void Even(MoveScope scope)
+    {
+        _scope = scope;
         while (TryEven())
         {
         }
-        return _sets;
     }
 
     private int Lack(int node) => _shares[node] - _held[node];
@@ -137,27 +152,38 @@ internal sealed class Rebalance
 
     private bool MayTake(int node) => _scope != MoveScope.ToJoining || _nodes[node].State == NodeState.Joining;
 
-    private bool MayMove(int partition, int node) => _scope switch
+    private bool MayMove(int partition, int from, int to) => _scope switch
     {
-        MoveScope.ToJoining => _nodes[node].State != NodeState.Joining,
-        MoveScope.Displaced => !_original[partition].Contains(node),
+        MoveScope.ToJoining => _nodes[from].State != NodeState.Joining,
+        MoveScope.Displaced => !_original[partition].Contains(from) || _original[partition].Contains(to),
         _ => true,
     };
 
     private bool CanTake(int partition, int node, int from) =>
-        !_sets[partition].Contains(node) && MayMove(partition, from)
+        !_sets[partition].Contains(node) && MayMove(partition, from, node)
         && _apartness.Penalty(_sets[partition], from, node) <= _apartness.Penalty(_sets[partition]);
 
-    /// <summary>Of the partitions of the fullest node one whose first node is first most often: a partition that changes may get another first.</summary>
+    /// <summary>
+    /// Moves one replica from the fullest node. Of its partitions, it prefers those that help to even out the first
+    /// places, and then those that keep the number of peers low.
+    /// </summary>
     private bool TryTakeFromFullest(int node)
     {
         (int Partition, int From) best = (-1, -1);
+        (int Excess, int FirstPlace, int Affinity) bestRank = (1, int.MinValue, 0);
         for (int partition = 0; partition < _sets.Length; partition++)
         {
+            if (_sets[partition].Contains(node))
+                continue;
             foreach (int from in _sets[partition])
             {
-                if (Lack(from) < 0 && IsBetter(partition, from, best.Partition, best.From) && CanTake(partition, node, from))
-                    best = (partition, from);
+                if (-Lack(from) < bestRank.Excess)
+                    continue;
+                var rank = (-Lack(from), FirstPlaceGain(partition, from), AffinityGain(partition, node, from));
+                if (rank.CompareTo(bestRank) <= 0 || !CanTake(partition, node, from))
+                    continue;
+                best = (partition, from);
+                bestRank = rank;
             }
         }
         if (best.From >= 0)
@@ -165,14 +191,32 @@ internal sealed class Rebalance
         return best.From >= 0;
     }
 
-    private bool IsBetter(int partition, int from, int thanPartition, int thanFrom)
+    /// <summary>
+    /// Only a partition that moves can get another first node. So moving it helps if its first node is first too often,
+    /// and harms if a node that has no first place to spare has to give it up.
+    /// </summary>
+    private int FirstPlaceGain(int partition, int from)
     {
-        if (thanFrom < 0 || Lack(from) != Lack(thanFrom))
-            return thanFrom < 0 || Lack(from) < Lack(thanFrom);
-        return FirstsToSpare(partition) > FirstsToSpare(thanPartition);
+        if (_isChanged[partition] || _original[partition] is not [int first, ..])
+            return 0;
+        return _firsts[first] * _copies > _shares[first] ? 1 : first == from ? -1 : 0;
     }
 
-    private int FirstsToSpare(int partition) => _isChanged[partition] || _original[partition].Length == 0 ? 0 : _firsts[_original[partition][0]];
+    /// <summary>How much better a node fits the partition's other replicas than the node it would replace.</summary>
+    private int AffinityGain(int partition, int node, int from)
+    {
+        int gain = 0;
+        foreach (int other in _sets[partition])
+            gain += other == from ? 0 : Affinity(node, other, added: 1) - Affinity(from, other, added: 0);
+        return gain;
+    }
+
+    /// <summary>Grows with the partitions that two nodes share, and is negative if they share too many.</summary>
+    private int Affinity(int node, int other, int added)
+    {
+        int shared = _shared.Between(node, other) + added;
+        return shared * 100 < Math.Min(_shares[node], _shares[other]) * SharedPercentMax ? shared : -shared;
+    }
 
     /// <summary>The node takes a replica from another one, which takes one from another, up to a node above its share: the shortest such chain.</summary>
     private bool TryTakeByChain(int node)
@@ -217,6 +261,7 @@ internal sealed class Rebalance
         if (!_isChanged[partition] && _original[partition].Length > 0)
             _firsts[_original[partition][0]]--;
         _isChanged[partition] = true;
+        _shared.Add(_sets[partition], -1);
         if (dropped >= 0)
         {
             _sets[partition].Remove(dropped);
@@ -227,5 +272,6 @@ internal sealed class Rebalance
             _sets[partition].Add(added);
             _held[added]++;
         }
+        _shared.Add(_sets[partition], 1);
     }
 }

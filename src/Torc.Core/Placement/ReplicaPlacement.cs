@@ -1,4 +1,4 @@
-using System.Buffers.Binary;
+using Torc.Core.Maps;
 
 namespace Torc.Core.Placement;
 
@@ -6,7 +6,8 @@ namespace Torc.Core.Placement;
 /// Chooses the set of replicas of every partition, in two steps. First each node gets its number of replicas by
 /// weight (<see cref="Apportionment"/>). Then the partitions are filled one after another down the tree of data centres, racks and
 /// nodes: with L partitions to go, a domain that still has to hold T replicas takes floor(T/L) or ceil(T/L) of this
-/// one. That keeps every domain as even as whole numbers allow, and a node at 0 or 1.
+/// one. That keeps every domain as even as whole numbers allow, and a node at 0 or 1. An <see cref="IFillOrder"/>
+/// decides which domains round up.
 /// </summary>
 /// <remarks>
 /// Weights give way to failure domains: when shares by weight would put more replicas of one partition into a rack
@@ -34,18 +35,20 @@ internal sealed class ReplicaPlacement
     }
 
     /// <summary>Per partition the indices of its nodes in the part, each once, in no particular order.</summary>
-    public int[][] Choose()
+    public int[][] Choose(byte level)
     {
         if (_root is null)
             return _chosen = [.. Enumerable.Range(0, _partitions).Select(_ => Array.Empty<int>())];
         _root.Assume(_byWeight);
         if (!_root.KeepsApart(_partitions))
             _root.Share(_partitions * _copies, _partitions);
+        IFillOrder order =
+            level >= ClusterLevel.RingPlacement ? new RingOrder(_root, _copies) : new ScatteredOrder(_partitions);
         _chosen = new int[_partitions][];
         for (int partition = 0; partition < _partitions; partition++)
         {
             var members = new List<int>(_copies);
-            Fill(_root, _copies, partition, members);
+            Fill(_root, _copies, partition, order, members);
             _chosen[partition] = [.. members];
         }
         return _chosen;
@@ -55,7 +58,7 @@ internal sealed class ReplicaPlacement
     public IReadOnlyList<string> Warnings() =>
         _part.Warnings(_chosen, _byWeight, tolerance: 0, "racks and data centers take priority");
 
-    private void Fill(FailureDomain domain, int copies, int partition, List<int> members)
+    private void Fill(FailureDomain domain, int copies, int partition, IFillOrder order, List<int> members)
     {
         if (copies == 0)
             return;
@@ -67,22 +70,9 @@ internal sealed class ReplicaPlacement
             return;
         }
         int extra = copies - domain.Children.Sum(child => child.Left / left);
-        HashSet<FailureDomain> lifted = [.. domain.Children
-            .Where(child => child.Left % left > 0)
-            .OrderByDescending(child => child.Left % left)
-            .ThenBy(child => Scatter(partition, child))
-            .ThenBy(child => child.Order)
-            .Take(extra)];
+        HashSet<FailureDomain> lifted =
+            [.. order.Sort(domain.Children.Where(child => child.Left % left > 0), partition).Take(extra)];
         foreach (FailureDomain child in domain.Children)
-            Fill(child, child.Left / left + (lifted.Contains(child) ? 1 : 0), partition, members);
-    }
-
-    /// <summary>Breaks ties differently for each partition, so that a node shares partitions with many others and not always the same few.</summary>
-    private static ulong Scatter(int partition, FailureDomain domain)
-    {
-        Span<byte> bytes = stackalloc byte[8];
-        BinaryPrimitives.WriteInt32LittleEndian(bytes, partition);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes[4..], domain.Order);
-        return StableHash.Hash64(bytes);
+            Fill(child, child.Left / left + (lifted.Contains(child) ? 1 : 0), partition, order, members);
     }
 }

@@ -125,6 +125,21 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void Lowering_the_replication_factor_copies_only_a_few_replicas_for_balance()
+    {
+        for (ulong seed = 0; seed < Seeds; seed++)
+        {
+            var random = new SeededRandom(seed);
+            int nodes = 4 + random.Below(30), partitions = 64 << random.Below(3), copies = 1 + random.Below(2);
+            string context = $"seed {seed}: {nodes} nodes, {partitions} partitions, from 3 to {copies} copies";
+            ClusterMap map = Planner.Create(SampleCluster.Nodes(nodes), partitions, 3, [], out _);
+            PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.ReplicationFactor(copies));
+            plan.ReplicasMoved.ShouldBeLessThanOrEqualTo(nodes / 4, context);
+            ChangeSamples.ShouldBeNearShares(ChangeSamples.Run(plan, context), plan, 2, context);
+        }
+    }
+
+    [Fact]
     public void First_places_stay_even()
     {
         ClusterMap map = Planner.Create(SampleCluster.Nodes(3), 256, 3, [], out _);
@@ -135,6 +150,24 @@ public sealed class ChangePlannerTests(ITestOutputHelper output)
             {
                 int firsts = Enumerable.Range(0, 256).Count(partition => map.ReplicasOf(partition)[0] == node.Id);
                 firsts.ShouldBeInRange(256 / map.Nodes.Count - 8, 256 / map.Nodes.Count + 8, $"node {node.Id} of {map.Nodes.Count}");
+            }
+        }
+    }
+
+    [Fact]
+    public void A_join_leaves_first_places_within_two_of_even()
+    {
+        for (ulong seed = 0; seed < Seeds; seed++)
+        {
+            var random = new SeededRandom(seed);
+            int nodes = 3 + random.Below(20), partitions = 64 << random.Below(3);
+            string context = $"seed {seed}: {nodes} nodes, {partitions} partitions";
+            ClusterMap map = Planner.Create(SampleCluster.Nodes(nodes), partitions, 3, [], out _);
+            map = ChangeSamples.Run(ChangePlanner.Plan(map, new ChangeRequest.Join([SampleCluster.Node(99)])), context);
+            foreach (NodeInfo node in map.Nodes)
+            {
+                double firsts = Enumerable.Range(0, partitions).Count(at => map.ReplicasOf(at)[0] == node.Id);
+                firsts.ShouldBe(partitions / (nodes + 1.0), tolerance: 2, $"{context}: node {node.Id}");
             }
         }
     }

@@ -6,15 +6,20 @@ namespace Torc.Tests.Core.Placement;
 
 public sealed class PlannerTests
 {
-    [Fact]
-    public void Every_plan_is_valid_even_and_as_far_apart_as_it_can_be()
+    private const byte LevelBeforeRing = ClusterLevel.RingPlacement - 1;
+
+    [Theory]
+    [InlineData(LevelBeforeRing)]
+    [InlineData(ClusterLevel.Newest)]
+    public void Every_plan_is_valid_even_and_as_far_apart_as_it_can_be(byte level)
     {
         for (ulong seed = 0; seed < 300; seed++)
         {
             var random = new SeededRandom(seed);
             NodeInfo[] nodes = SampleCluster.Random(random);
             int partitions = 1 << random.Below(8), wanted = 1 + random.Below(5);
-            ClusterMap map = Planner.Create(nodes, partitions, wanted, SampleCluster.Keyspaces, out IReadOnlyList<string> warnings);
+            ClusterMap map = Planner.Create(
+                nodes, partitions, wanted, SampleCluster.Keyspaces, out IReadOnlyList<string> warnings, level);
             string context = $"seed {seed}: {nodes.Length} nodes, {partitions} partitions, {wanted} copies";
 
             map.ReplicasPerPartition.ShouldBe(Math.Min(wanted, nodes.Length), context);
@@ -27,8 +32,10 @@ public sealed class PlannerTests
         }
     }
 
-    [Fact]
-    public void Copies_are_on_distinct_racks_whenever_there_are_enough_racks()
+    [Theory]
+    [InlineData(LevelBeforeRing)]
+    [InlineData(ClusterLevel.Newest)]
+    public void Copies_are_on_distinct_racks_whenever_there_are_enough_racks(byte level)
     {
         for (ulong seed = 0; seed < 200; seed++)
         {
@@ -41,7 +48,7 @@ public sealed class PlannerTests
                     nodes.Add(SampleCluster.Node(nodes.Count, 1 + random.Below(4), "", $"r{rack}"));
             }
             int copies = 1 + random.Below(racks);
-            ClusterMap map = Planner.Create(nodes, 64, copies, [], out IReadOnlyList<string> warnings);
+            ClusterMap map = Planner.Create(nodes, 64, copies, [], out IReadOnlyList<string> warnings, level);
             for (int partition = 0; partition < 64; partition++)
                 map.ReplicasOf(partition).ToArray().Select(id => map.NodeOf(id)!.Rack).Distinct().Count().ShouldBe(copies, $"seed {seed}");
             warnings.ShouldNotContain(warning => warning.Contains("in the same rack"), $"seed {seed}");
@@ -58,9 +65,9 @@ public sealed class PlannerTests
     }
 
     [Fact]
-    public void A_node_shares_partitions_with_all_others()
+    public void Below_the_level_of_ring_placement_a_node_shares_partitions_with_all_others()
     {
-        ClusterMap map = Planner.Create(SampleCluster.Nodes(9), 256, 3, [], out _);
+        ClusterMap map = Planner.Create(SampleCluster.Nodes(9), 256, 3, [], out _, LevelBeforeRing);
         var partners = new HashSet<(ushort, ushort)>();
         for (int partition = 0; partition < 256; partition++)
         {
@@ -95,6 +102,24 @@ public sealed class PlannerTests
         string.Join(' ', Enumerable.Range(0, 8).Select(partition => string.Concat(map.ReplicasOf(partition).ToArray())))
             .ShouldBe("023 134 201 302 413 041 230 124");
         map.ClusterId.ShouldBe(13948907918932960895UL);
+    }
+
+    /// <summary>First nodes of different releases compute the first map separately, at the level they share.</summary>
+    [Theory]
+    [InlineData(5, 3081112136594939073UL)]
+    [InlineData(6, 15623985783994390763UL)]
+    [InlineData(7, 17356981580841728527UL)]
+    public void Plans_with_racks_and_weights_are_frozen_at_each_level(byte level, ulong expected)
+    {
+        ulong digest = 0;
+        for (ulong seed = 0; seed < 100; seed++)
+        {
+            var random = new SeededRandom(seed);
+            NodeInfo[] nodes = SampleCluster.Random(random);
+            ClusterMap map = Planner.Create(nodes, 1 << random.Below(9), 1 + random.Below(5), [], out _, level);
+            digest = StableHash.Combine(digest, map.ClusterId);
+        }
+        digest.ShouldBe(expected);
     }
 
     [Fact]

@@ -27,11 +27,32 @@ public sealed class RemovalWhenFullTests
     private long _requests;
 
     [Theory]
-    [InlineData(4, 4, 1_000)] // all partitions move at once
-    [InlineData(5, 32, 1_000)]
-    [InlineData(4, 16, 100)] // small tombstones leave no gaps in memory
-    public void Removing_the_dead_node_frees_the_memory(int nodes, int partitions, int keyBytes) =>
-        FillRemoveAndWrite(new LoopCluster(nodes, partitions, shards: 1, storage: InMemory), keyBytes);
+    [InlineData(4, 4, 1_000, ClusterLevel.RingPlacement - 1)] // all partitions move at once
+    [InlineData(5, 32, 1_000, ClusterLevel.RingPlacement - 1)]
+    [InlineData(4, 16, 100, ClusterLevel.Newest)] // small tombstones leave no gaps in memory
+    public void Removing_the_dead_node_frees_the_memory(int nodes, int partitions, int keyBytes, byte level) =>
+        FillRemoveAndWrite(new LoopCluster(nodes, partitions, shards: 1, storage: InMemory, levelMax: level), keyBytes);
+
+    /// <summary>
+    /// The nodes of a ring fill up at different times. A node can then hold expired keys that it cannot delete before
+    /// the removal, because their other replica has no room for a tombstone.
+    /// </summary>
+    [Theory]
+    [InlineData(4, 4)]
+    [InlineData(5, 32)]
+    public void Removing_the_dead_node_of_a_ring_frees_all_expired_keys_and_tombstones(int nodes, int partitions)
+    {
+        const int keyBytes = 1_000;
+        var cluster = new LoopCluster(nodes, partitions, shards: 1, storage: InMemory);
+        int written = Fill(cluster, keyBytes);
+
+        RemoveDeadNode(cluster);
+        int[] remaining = [.. Enumerable.Range(0, nodes).Except([Dead])];
+        Until(cluster, () => remaining.All(node => RecordsOn(cluster, node) <= 1), "the collection");
+
+        cluster[0].Call("DBSIZE").ShouldBe(":1");
+        ShouldAcceptWrites(cluster, written, keyBytes);
+    }
 
     [Fact]
     public void Removing_the_dead_node_frees_the_disk()
@@ -153,6 +174,15 @@ public sealed class RemovalWhenFullTests
 
     private void FillRemoveAndWrite(LoopCluster cluster, int keyBytes)
     {
+        int written = Fill(cluster, keyBytes);
+        cluster[0].Call("DBSIZE").ShouldBe(":1");
+        RemoveDeadNode(cluster);
+        ShouldAcceptWrites(cluster, written, keyBytes);
+    }
+
+    /// <summary>Kills a node and writes short-lived keys until the others are full. Returns their number.</summary>
+    private static int Fill(LoopCluster cluster, int keyBytes)
+    {
         cluster[0].Call("SET", "kept", "value").ShouldBe("+OK");
         cluster.Kill(Dead);
         int written = 0;
@@ -164,11 +194,18 @@ public sealed class RemovalWhenFullTests
                 cluster.Elapse(20);
         }
         cluster.Elapse(2_000);
-        cluster[0].Call("DBSIZE").ShouldBe(":1");
+        return written;
+    }
 
+    private void RemoveDeadNode(LoopCluster cluster)
+    {
         Ask(cluster, new OperatorRequest.Change(new ChangeRequest.Remove([Dead])));
         Until(cluster, () => MapOf(cluster).IsRemoved(Dead), "the removal");
         Until(cluster, () => cluster[0].Node.View.Peers.All(static peer => !peer.HasFullDisk), "free space");
+    }
+
+    private static void ShouldAcceptWrites(LoopCluster cluster, int written, int keyBytes)
+    {
         for (int key = 0; key < 20; key++)
             TryWrite(cluster, written + key, keyBytes).ShouldBeTrue();
         cluster[0].CallPatiently("GET", "kept").ShouldBe("$5 value");

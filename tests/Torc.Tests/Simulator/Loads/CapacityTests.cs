@@ -1,0 +1,41 @@
+using Torc.Core.Maps;
+using Torc.Simulator;
+using Torc.Simulator.Capacity;
+
+namespace Torc.Tests.Simulator.Loads;
+
+public sealed class CapacityTests
+{
+    private static readonly CapacityPlan Brief = new() { TrialRequests = 500 };
+
+    [Fact]
+    public void Ten_nodes_in_a_ring_need_fewer_socket_calls_and_handle_more_than_scattered_ones()
+    {
+        CapacityResult ring = CapacityRun.Measure(Brief with { Nodes = 10 });
+        CapacityResult scattered =
+            CapacityRun.Measure(Brief with { Nodes = 10, Level = ClusterLevel.RingPlacement - 1 });
+
+        ring.SocketCalls.ShouldBeLessThan(scattered.SocketCalls);
+        ring.PerSecond.ShouldBeGreaterThan(scattered.PerSecond);
+        ring.WrongReads.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_grown_cluster_is_measured_while_a_node_is_down()
+    {
+        CapacityResult result = CapacityRun.Measure(Brief with { Nodes = 5, IsGrown = true, HasNodeDown = true });
+
+        result.CpuShares.Count.ShouldBe(4);
+        result.PerSecond.ShouldBePositive();
+        result.WrongReads.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData("--capacity 2")]
+    [InlineData("--capacity 3,101")]
+    [InlineData("--capacity 3,")]
+    [InlineData("--capacity 3 --partitions 100")]
+    [InlineData("--capacity 3 --keys 0")]
+    public void A_cluster_that_cannot_be_simulated_is_refused(string arguments) =>
+        CommandLine.TryParse(arguments.Split(' '), out _).ShouldBeNull();
+}
