@@ -22,8 +22,9 @@ internal static class HotKeyDraws
             CoolingMs = random.Chance(0.3) ? (int)random.Between(1, 100) : (int)random.Between(100, 3_000),
             KeysMax = random.Chance(0.2) ? 1 + random.Below(4) : 64,
         };
-        settings = settings with { Node = settings.Node with { HotKeys = options } };
-        return random.Chance(0.5) ? settings : Crowded(settings, longer: 2 + random.Below(3));
+        settings = random.Chance(0.5) ? settings : Crowded(settings, longer: 2 + random.Below(3));
+        options = options with { DelayedRequestsMin = 1 << random.Below(6) };
+        return settings with { Node = settings.Node with { HotKeys = options } };
     }
 
     /// <summary>Fewer keys, and pipelines and pauses that are so many times longer: as many requests, which meet. Keys live less long, so that their histories stay as short.</summary>

@@ -102,7 +102,8 @@ internal sealed class KeyOrder
         }
         StartTrackingKeys();
         ref KeyUse use = ref UseOf(request);
-        if (use.Held > 0 || (MustWait(use, request, coordinator) && !TryGoAhead(request)))
+        request.IsDelayed = use.Held > 0 || MustWait(use, request, coordinator);
+        if (request.IsDelayed && (use.Held > 0 || !TryGoAhead(request)))
         {
             use.Held++;
             _delayed.Add(request);

@@ -182,6 +182,9 @@ public sealed class Request
     /// <summary>The session has many more requests queued behind this one for the same key.</summary>
     internal bool IsCrowded { get; set; }
 
+    /// <summary>The request arrived behind one on the same key and connection that it must not overtake.</summary>
+    internal bool IsDelayed { get; set; }
+
     /// <summary>
     /// The number of requests that this one represents as a hot-key sample, or 0 if it is not sampled.
     /// </summary>
@@ -269,6 +272,7 @@ public sealed class Request
         Owner = null;
         BackgroundWork = null;
         (ReplyListener, IsCoalesced, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
+        IsDelayed = false;
         Policy = KeyspacePolicy.Lww;
         Ticket = 0;
         Part = 0;

@@ -15,7 +15,10 @@ public sealed record HotKeyOptions
     /// </summary>
     public int RequestsPerSecondMin { get; init; } = 500;
 
-    /// <summary>Over which that rate is measured.</summary>
+    /// <summary>A key is also hot if this many of its requests wait for their own pipelines in one window.</summary>
+    public int DelayedRequestsMin { get; init; } = 32;
+
+    /// <summary>The window over which both thresholds are measured.</summary>
     public int WindowMs { get; init; } = 200;
 
     /// <summary>A key stays tamed for so long after it was last found hot.</summary>

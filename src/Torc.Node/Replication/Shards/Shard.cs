@@ -436,6 +436,8 @@ public sealed class Shard
     {
         if (request.IsCrowded || (request.Kind == CommandKind.ReadModifyWrite && Coalescing.NeedsBatches(request)))
             Coalescing.OnHot(request, Heat.Changes);
+        if (request.IsDelayed)
+            Coalescing.OnDelayed(request);
         if ((Coalescing.IsEmpty && !request.IsAhead) || !Coalescing.TryTake(request))
             RouteNew(request);
     }

@@ -35,6 +35,7 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
     private readonly List<CoalescedKey> _all = [];
     private readonly Stack<CoalescedKey> _free = new();
     private readonly Queue<CoalescedKey> _due = new();
+    private readonly DelayCounts _delays = new();
     private CoalescingCounts _coalesced;
     private (ulong Turn, ulong GateKey, int Count) _burst;
 
@@ -62,15 +63,23 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
 
     /// <summary>
     /// Whether a read-modify-write should make its key hot without waiting for the sampler: it is part of a burst on
-    /// the key, or batches are already queuing there. Half of the lanes are left for the sampler's keys.
+    /// the key, or batches are already queuing there.
     /// </summary>
     public bool NeedsBatches(Request request)
     {
         bool continues = _burst.Turn == shard.Turn && _burst.GateKey == request.GateKey;
         _burst = (shard.Turn, request.GateKey, continues ? _burst.Count + 1 : 1);
         bool isBusy = _burst.Count == BurstMin || (!continues && shard.Commits.Claims.HasGroup(request.GateKey));
-        return isBusy && (_all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.GateKey))
-            && !CoalescedWrites.MayMerge(request) && CommandSeries.MayRun(shard, request);
+        return isBusy && HasRoomFor(request) && !CoalescedWrites.MayMerge(request)
+            && CommandSeries.MayRun(shard, request);
+    }
+
+    /// <summary>Makes a key hot if its requests keep waiting for each other, which a lane would spare them.</summary>
+    public void OnDelayed(Request request)
+    {
+        if (request.Call is null && _delays.Add(request.GateKey, shard.Now.MonotonicMicros, shard.Options.HotKeys)
+            && HasRoomFor(request))
+            OnHot(request, Heat.Reads | Heat.Changes);
     }
 
     /// <summary>A request for a hot key is about to run.</summary>
@@ -136,6 +145,10 @@ internal sealed class CoalescedKeys(Shard shard, HotKeySampler watch)
             _free.Push(key);
         }
     }
+
+    /// <summary>Half of the lanes are left for the sampler's keys.</summary>
+    private bool HasRoomFor(Request request) =>
+        _all.Count < shard.Options.HotKeys.KeysMax / 2 || HasLane(request.GateKey);
 
     private void EndOfferIfOver(CoalescedKey key)
     {

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Node.Replication.HotKeys;
 using Torc.Node.Replication.Notifications;
 
 namespace Torc.Tests.Node.Replication.HotKeys;
@@ -51,6 +52,27 @@ public sealed class KeyLaneTests
 
         cluster.CountHops().ShouldBeLessThan(20);
         node.TakeOutput().ShouldBe(string.Join(' ', numbers.Select(static number => $":{number} ${$"{number}".Length} {number}")));
+    }
+
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 0)]
+    public void Short_pipelines_that_often_wait_for_themselves_make_their_key_hot(bool isOften, int hotKeys)
+    {
+        var options = new HotKeyOptions();
+        LoopCluster cluster = HotCluster.Make(options);
+        LoopNode node = cluster.NodeOf(isReplica: false);
+
+        for (int round = 0; round < options.DelayedRequestsMin; round++)
+        {
+            node.Node.HotKeys.Coalescing.Keys.ShouldBe(0);
+            node.CallTogether("SET k v", "GET k").ShouldBe("+OK $1 v");
+            node.CallTogether($"SET cold{round} v", $"GET cold{round}").ShouldBe("+OK $1 v");
+            if (!isOften && round % 4 == 0)
+                cluster.Elapse(options.WindowMs / 2);
+        }
+
+        node.Node.HotKeys.Coalescing.Keys.ShouldBe(hotKeys);
     }
 
     [Fact]
