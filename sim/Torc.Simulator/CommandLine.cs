@@ -33,7 +33,7 @@ public sealed record CommandLine
           --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
           --partitions N      with --capacity: the number of partitions (default 64)
           --keys N            with --capacity: the number of keys (default 1000)
-          --grown             with --capacity: start with three nodes, and add the others one at a time
+          --grow-by N         with --capacity: start with three nodes, and add the others N at a time
           --node-down         with --capacity: measure while one node is down
           --any-node          with --capacity: send each request to a random node instead of the key's first replica
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
@@ -152,7 +152,6 @@ public sealed record CommandLine
     {
         "--verbose" => this with { Verbose = true },
         "--day" => this with { Day = true },
-        "--grown" => this with { Capacity = Capacity with { IsGrown = true } },
         "--node-down" => this with { Capacity = Capacity with { HasNodeDown = true } },
         "--any-node" => this with { Capacity = Capacity with { GoesToOwner = false } },
         "--changes" => this with { Changes = true },
@@ -180,6 +179,8 @@ public sealed record CommandLine
             "--capacity" when ParseSizes(value) is { } sizes => this with { CapacitySizes = sizes },
             "--partitions" when isSeed && seed <= ClusterMap.PartitionsMax && ulong.IsPow2(seed) =>
                 this with { Capacity = Capacity with { Partitions = (int)seed } },
+            "--grow-by" when isSeed && seed is > 0 and <= CapacityPlan.NodesMax =>
+                this with { Capacity = Capacity with { NodesPerJoin = (int)seed } },
             "--keys" when isSeed && seed is > 0 and <= int.MaxValue =>
                 this with { Capacity = Capacity with { Keys = (int)seed } },
             "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },

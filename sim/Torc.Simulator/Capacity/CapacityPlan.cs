@@ -25,8 +25,8 @@ public sealed record CapacityPlan
 
     public byte Level { get; init; } = ClusterLevel.Newest;
 
-    /// <summary>The cluster starts with three nodes, and the others join one at a time.</summary>
-    public bool IsGrown { get; init; }
+    /// <summary>If above 0, the cluster starts with three nodes, and the others join this many at a time.</summary>
+    public int NodesPerJoin { get; init; }
 
     /// <summary>The last node is down during the measurement.</summary>
     public bool HasNodeDown { get; init; }

@@ -20,14 +20,14 @@ public static class CapacityRun
     public static CapacityResult Measure(CapacityPlan plan)
     {
         DayPlan day = DayPlan.Whole;
-        RunSettings settings = day.SettingsOf(plan.IsGrown ? CapacityPlan.NodesMin : plan.Nodes) with
+        RunSettings settings = day.SettingsOf(plan.NodesPerJoin > 0 ? CapacityPlan.NodesMin : plan.Nodes) with
         {
             Partitions = plan.Partitions,
             LevelMax = plan.Level,
         };
         using var cluster = new LoadedCluster(settings, day.Costs, plan.Seed);
         while (cluster.Map.Nodes.Count < plan.Nodes)
-            AddNode(cluster);
+            AddNodes(cluster, Math.Min(plan.NodesPerJoin, plan.Nodes - cluster.Map.Nodes.Count));
 
         LoadShape shape = DayPlan.Shape with { Keys = plan.Keys, GoesToOwner = plan.GoesToOwner };
         double high = PerSecondPerNodeMax * plan.Nodes;
@@ -54,14 +54,14 @@ public static class CapacityRun
         return new CapacityResult(plan, rate, cpuShares, socketCalls / requests, messages / requests, []);
     }
 
-    private static void AddNode(LoadedCluster cluster)
+    private static void AddNodes(LoadedCluster cluster, int count)
     {
-        SimulatedMachine machine = cluster.AddMachine();
+        SimulatedMachine[] added = [.. Enumerable.Range(0, count).Select(_ => cluster.AddMachine())];
         NodeHost host = cluster.Machines.All[0].Host!;
-        Check.That(cluster.RunUntil(() => !host.Node.View.Candidates.IsEmpty, JoinMicrosMax));
+        Check.That(cluster.RunUntil(() => host.Node.View.Candidates.Length == count, JoinMicrosMax));
         var join = new OperatorRequest.Change(new ChangeRequest.Join(host.Node.View.Candidates));
-        host.ControlTurn((control, outbox) => control.Ask(new ClusterRequest(machine.Id, join), host.Now, outbox));
+        host.ControlTurn((control, outbox) => control.Ask(new ClusterRequest(added[0].Id, join), host.Now, outbox));
         Check.That(cluster.RunUntil(
-            () => cluster.Machines.IsMember(machine) && !cluster.Map.IsChanging && cluster.IsWhole, JoinMicrosMax));
+            () => added.All(cluster.Machines.IsMember) && !cluster.Map.IsChanging && cluster.IsWhole, JoinMicrosMax));
     }
 }

@@ -127,7 +127,9 @@ public static class ChangePlanner
         List<int>[] sets = [.. present.Select(_ => new List<int>())];
         foreach (PlacementPart part in PlacementPart.Of(draft.Nodes, draft.Copies))
         {
-            List<int>[] balanced = new Rebalance(part.Nodes, part.Within(present), part.Copies).Run(scope);
+            int[][] current = part.Within(present);
+            IEnumerable<int>[]? balanced = RingJoin.TryPlan(part, current, draft.Level);
+            balanced ??= new Rebalance(part.Nodes, current, part.Copies).Run(scope);
             for (int partition = 0; partition < sets.Length; partition++)
                 sets[partition].AddRange(balanced[partition].Select(index => part.Members[index]));
         }

@@ -83,6 +83,62 @@ public sealed class FewPeersTests
         }
     }
 
+    [Fact]
+    public void Nodes_that_join_a_fully_replicated_cluster_together_form_a_ring_without_extra_moves()
+    {
+        for (ulong seed = 0; seed < 40; seed++)
+        {
+            var random = new SeededRandom(seed);
+            int members = 1 + random.Below(3), joining = 4 + random.Below(20);
+            string context = $"seed {seed}: {members} members, {joining} joining";
+            ClusterMap map = Planner.Create(SampleCluster.Nodes(members), 1024, 3, [], out _);
+            NodeInfo[] newcomers = [.. Enumerable.Range(members, joining).Select(id => SampleCluster.Node(id))];
+
+            PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Join(newcomers));
+
+            map = ChangeSamples.Run(plan, context);
+            plan.ReplicasMoved.ShouldBe(Sets(map).Sum(set => set.Count(node => node >= members)), context);
+            ChangeSamples.ShouldBeNearShares(map, plan, 1, context);
+            map.Nodes.Max(node => CountPeers(map, node.Id)).ShouldBeLessThanOrEqualTo(6, context);
+            EffectivePeers(map).ShouldBeLessThan(2.5, context);
+        }
+    }
+
+    /// <summary>The price of few peers: the load of a dead node is split between two nodes, and not among all.</summary>
+    [Fact]
+    public void A_node_takes_over_at_most_half_of_the_requests_of_a_dead_neighbor()
+    {
+        for (int count = 5; count <= 64; count++)
+        {
+            ClusterMap map = Planner.Create(SampleCluster.Nodes(count), 1024, 3, [], out _);
+
+            foreach (IGrouping<ushort, ushort> successors in Sets(map).GroupBy(set => set[0], set => set[1]))
+            {
+                successors.CountBy(node => node).Max(successor => successor.Value)
+                    .ShouldBeLessThanOrEqualTo((successors.Count() + 1) / 2, $"node {successors.Key} of {count}");
+            }
+        }
+    }
+
+    [Fact]
+    public void The_partitions_of_a_dead_node_have_four_sources_and_are_spread_evenly()
+    {
+        for (int count = 5; count <= 20; count++)
+        {
+            ClusterMap map = Planner.Create(SampleCluster.Nodes(count), 256, 3, [], out _);
+            foreach (NodeInfo dead in map.Nodes)
+            {
+                string context = $"node {dead.Id} of {count}";
+                CountPeers(map, dead.Id).ShouldBeGreaterThanOrEqualTo(4, context);
+
+                PlacementPlan plan = ChangePlanner.Plan(map, new ChangeRequest.Remove([dead.Id]));
+
+                plan.ReplicasMoved.ShouldBe(Sets(map).Count(set => set.Contains(dead.Id)), context);
+                ChangeSamples.ShouldBeNearShares(ChangeSamples.Run(plan, context), plan, 1, context);
+            }
+        }
+    }
+
     private static IEnumerable<ushort[]> Sets(ClusterMap map) =>
         Enumerable.Range(0, map.PartitionCount).Select(partition => map.ReplicasOf(partition).ToArray());
 

@@ -23,9 +23,9 @@ public sealed class CapacityTests
     [Fact]
     public void A_grown_cluster_is_measured_while_a_node_is_down()
     {
-        CapacityResult result = CapacityRun.Measure(Brief with { Nodes = 5, IsGrown = true, HasNodeDown = true });
+        CapacityResult result = CapacityRun.Measure(Brief with { Nodes = 6, NodesPerJoin = 2, HasNodeDown = true });
 
-        result.CpuShares.Count.ShouldBe(4);
+        result.CpuShares.Count.ShouldBe(5);
         result.PerSecond.ShouldBePositive();
         result.WrongReads.ShouldBeEmpty();
     }
@@ -36,6 +36,7 @@ public sealed class CapacityTests
     [InlineData("--capacity 3,")]
     [InlineData("--capacity 3 --partitions 100")]
     [InlineData("--capacity 3 --keys 0")]
+    [InlineData("--capacity 5 --grow-by 0")]
     public void A_cluster_that_cannot_be_simulated_is_refused(string arguments) =>
         CommandLine.TryParse(arguments.Split(' '), out _).ShouldBeNull();
 }

@@ -1,0 +1,42 @@
+using Torc.Core.Maps;
+
+namespace Torc.Core.Placement;
+
+/// <summary>
+/// Plans the join of several nodes to members that each store every partition, such as three nodes with three replicas.
+/// Any placement then copies data only to the new nodes, so a ring (<see cref="RingOrder"/>) costs no additional moves.
+/// </summary>
+/// <remarks>
+/// Other joins use <see cref="Rebalance"/> and do not keep the ring, because a new node that takes its share from every
+/// member must share partitions with most of them.
+/// </remarks>
+internal static class RingJoin
+{
+    /// <param name="part">The members and the joining nodes.</param>
+    /// <param name="current">The replicas of each partition, in order of preference.</param>
+    /// <param name="level">The cluster's level.</param>
+    /// <returns>The new replicas of each partition, or null if the change is not such a join.</returns>
+    public static int[][]? TryPlan(PlacementPart part, int[][] current, byte level)
+    {
+        int members = part.Nodes.Count(node => node.State == NodeState.Normal);
+        int joining = part.Nodes.Count(node => node.State == NodeState.Joining);
+        if (level < ClusterLevel.RingPlacement || joining < 2 || members + joining < part.Nodes.Length
+            || !Array.TrueForAll(current, set => set.Length == members))
+            return null;
+        int[][] ring = new ReplicaPlacement(part, current.Length).Choose(level);
+        if (Array.Find(ring, HasOnlyMembers) is not [_, ..] unmoved)
+            return ring;
+
+        // A partition that does not move keeps its first replica, so choose those that have the right one already.
+        var shared = new SharedPartitions(ring, part.Nodes.Length);
+        int middle = unmoved.MaxBy(node => shared.With(node, unmoved));
+        IEnumerable<int> partitions =
+            Enumerable.Range(0, current.Length).OrderByDescending(partition => current[partition][0] == middle);
+        var planned = new int[current.Length][];
+        foreach ((int partition, int[] set) in partitions.Zip(ring.OrderByDescending(HasOnlyMembers)))
+            planned[partition] = set;
+        return planned;
+
+        bool HasOnlyMembers(int[] set) => Array.TrueForAll(set, node => part.Nodes[node].State == NodeState.Normal);
+    }
+}
