@@ -34,24 +34,27 @@ public sealed class RemovalWhenFullTests
         FillRemoveAndWrite(new LoopCluster(nodes, partitions, shards: 1, storage: InMemory, levelMax: level), keyBytes);
 
     /// <summary>
-    /// The nodes of a ring fill up at different times. A node can then hold expired keys that it cannot delete before
-    /// the removal, because their other replica has no room for a tombstone.
+    /// Nodes may fill up at different times. A node then holds expired keys, which DBSIZE counts, until their other
+    /// replica has room for a tombstone. Collection is gradual, so the first free space may be less than a burst needs.
     /// </summary>
     [Theory]
-    [InlineData(4, 4)]
+    [InlineData(4, 4)] // all partitions move at once
+    [InlineData(5, 16)]
     [InlineData(5, 32)]
-    public void Removing_the_dead_node_of_a_ring_frees_all_expired_keys_and_tombstones(int nodes, int partitions)
+    public void Removing_the_dead_node_of_a_ring_admits_writes_within_a_second_and_frees_all_garbage(
+        int nodes, int partitions)
     {
         const int keyBytes = 1_000;
         var cluster = new LoopCluster(nodes, partitions, shards: 1, storage: InMemory);
         int written = Fill(cluster, keyBytes);
 
         RemoveDeadNode(cluster);
+        cluster.Elapse(1_000);
+
+        ShouldAcceptWrites(cluster, written, keyBytes);
         int[] remaining = [.. Enumerable.Range(0, nodes).Except([Dead])];
         Until(cluster, () => remaining.All(node => RecordsOn(cluster, node) <= 1), "the collection");
-
         cluster[0].Call("DBSIZE").ShouldBe(":1");
-        ShouldAcceptWrites(cluster, written, keyBytes);
     }
 
     [Fact]
