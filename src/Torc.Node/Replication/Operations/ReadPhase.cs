@@ -367,8 +367,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     /// <summary>
     /// Asks the nearest in-sync replica that has not been asked, preferring sets that are short of their quorum. Among
-    /// equally near nodes, all reads of a turn choose the same one so that they share a frame, and the choice varies
-    /// from turn to turn.
+    /// equally near nodes, it prefers those that this node talks to most. All reads of a turn break a tie in the same
+    /// way so that they share a frame, and that choice varies from turn to turn.
     /// </summary>
     private bool AskAnother()
     {
@@ -389,7 +389,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             ushort node = operation.Replicas[replica];
             int distance = Shard.View.PeerOf(node)!.Distance;
             bool isLate = operation.Request.Kind != CommandKind.Lock && Shard.Stalls.IsLate(node, Shard.Now);
-            ulong rank = isLate ? ulong.MaxValue : StableHash.Combine(turn, node);
+            ulong rank = isLate ? ulong.MaxValue : RankOf(node, turn);
             if (best >= 0 && (distance > bestDistance || (distance == bestDistance && rank >= bestRank)))
                 continue;
             best = replica;
@@ -401,6 +401,13 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _asked = _asked.With(best);
         Ask(operation.Replicas[best], wantsData: false);
         return true;
+    }
+
+    /// <summary>The lowest rank is asked first. The top byte is the affinity, and the rest breaks ties.</summary>
+    private ulong RankOf(ushort node, ulong turn)
+    {
+        int grade = Shard.Affinities.GradeOf(Shard.View.Map!, Shard.View.Self, node);
+        return ((ulong)(PeerAffinities.GradeMax - grade) << 56) | (StableHash.Combine(turn, node) >> 8);
     }
 
     private void Ask(ushort node, bool wantsData)

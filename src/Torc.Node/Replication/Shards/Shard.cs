@@ -288,6 +288,8 @@ public sealed class Shard
     /// <summary>Coalesces the requests of this node's clients on hot keys.</summary>
     internal CoalescedKeys Coalescing { get; }
 
+    internal PeerAffinities Affinities { get; } = new();
+
     internal KeyGate Gate { get; }
 
     /// <summary>Keys that blocked clients wait for.</summary>

@@ -1,0 +1,51 @@
+using Torc.Core.Maps;
+
+namespace Torc.Node.Replication.Operations;
+
+/// <summary>
+/// Grades the peers by how much of this node's traffic the cluster map sends their way. A read asks the peer with the
+/// higher grade, because its message is more likely to share a socket call with others.
+/// </summary>
+/// <remarks>
+/// Two nodes exchange messages for each partition of which one is the first replica and the other is a replica, so both
+/// of them count the same. The grades are coarse, so that peers with about the same traffic share the reads evenly.
+/// <para>
+/// In a cluster with fewer than twice as many nodes as replicas, all grades are equal. Its nodes have few peers anyway,
+/// and a small change of weight would shift most reads from one node to another.
+/// </para>
+/// </remarks>
+internal sealed class PeerAffinities
+{
+    public const int GradeMax = 4;
+
+    private ClusterMap? _map;
+    private int[] _grades = []; // by place in the map
+
+    /// <summary>From 0 to <see cref="GradeMax"/>, which is the grade of the busiest link.</summary>
+    public int GradeOf(ClusterMap map, ushort self, ushort peer)
+    {
+        if (map != _map)
+        {
+            _grades = Grade(map, self);
+            _map = map;
+        }
+        return map.PlaceOf(peer) is >= 0 and int place ? _grades[place] : 0;
+    }
+
+    private static int[] Grade(ClusterMap map, ushort self)
+    {
+        var shared = new int[map.Nodes.Count];
+        if (map.Nodes.Count < 2 * map.ReplicasPerPartition)
+            return shared;
+        for (int partition = 0; partition < map.PartitionCount; partition++)
+        {
+            ReadOnlySpan<ushort> replicas = map.ReplicasOf(partition);
+            if (!replicas.Contains(self))
+                continue;
+            foreach (ushort peer in replicas[0] == self ? replicas[1..] : replicas[..1])
+                shared[map.PlaceOf(peer)]++;
+        }
+        int most = Math.Max(shared.Max(), 1);
+        return Array.ConvertAll(shared, count => (count * GradeMax + most / 2) / most);
+    }
+}

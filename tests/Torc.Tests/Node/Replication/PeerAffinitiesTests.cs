@@ -1,0 +1,24 @@
+using Torc.Core.Maps;
+using Torc.Core.Placement;
+using Torc.Node.Replication.Operations;
+using Torc.Tests.Core.Placement;
+
+namespace Torc.Tests.Node.Replication;
+
+public sealed class PeerAffinitiesTests
+{
+    [Fact]
+    public void Both_neighbors_in_a_ring_are_preferred_equally_and_in_a_small_cluster_nobody_is()
+    {
+        var affinities = new PeerAffinities();
+
+        Grades(nodes: 10).ShouldBe([0, 0, 4, 0, 4, 0, 0, 0, 0, 0]);
+        Grades(nodes: 5).ShouldBe([0, 0, 0, 0, 0]);
+
+        int[] Grades(int nodes)
+        {
+            ClusterMap map = Planner.Create(SampleCluster.Nodes(nodes), 256, 3, [], out _);
+            return [.. map.Nodes.Select(peer => affinities.GradeOf(map, self: 3, peer.Id))];
+        }
+    }
+}
