@@ -46,6 +46,7 @@ public sealed class ClusterPageTests
 
         StartWaiting(terminal, third, 3);
         terminal.Take("changing.md", "torc join");
+        terminal.Take("sizing.md", "torc ring");
         terminal.Take("changing.md", "torc weight");
         terminal.Take("changing.md", "torc keyspace");
         third.Kill();
