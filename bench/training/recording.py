@@ -16,7 +16,7 @@ from training import workloads
 
 PROFILE = os.path.join(contenders.ROOT, "src/Torc.Server/Profile.mibc")
 ABOUT = """Records src/Torc.Server/Profile.mibc, which tells the compiler how the server behaves under load.
-Build the solution in Release first, and again afterwards. It needs psql and BullMQ, and takes about three minutes."""
+Build the solution in Release first, and again afterwards. It needs psql and BullMQ, and takes about two minutes."""
 # Every method stays in its first, instrumented form, so the counts cover the whole run.
 INSTRUMENTED = {
     "DOTNET_ReadyToRun": "0", "DOTNET_TieredPGO": "1", "DOTNET_TieredPGO_InstrumentOnlyHotCode": "0",

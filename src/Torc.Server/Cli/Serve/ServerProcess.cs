@@ -62,6 +62,8 @@ internal static class ServerProcess
             log.NoClusterPort(ports.ClusterPortProblem);
         if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch && !CpuScheduling.TryWaitForTurns())
             log.NoBatchPolicy();
+        if (BuildInfo.LacksProfile)
+            log.NoPrecompiledCode();
 
         var fate = new FatalErrorHandler(log);
         using var tls = new NodeTls(live, firstTls, loggers.CreateLogger("Tls"), fate.Fail);

@@ -103,7 +103,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     internal IReadOnlyList<bool> CompletePartitions => _shard.InSyncPartitions;
 
-    /// <summary>Queues the requests of one connection; the batch is the shard's from now on. Somebody must call <c>Pump</c> afterwards.</summary>
+    /// <summary>Takes over a batch and those that follow it. The caller must pump the shard afterwards.</summary>
     internal void AddRequests(RequestBatch batch) => Add(ShardWork.Of(batch));
 
     internal StagedRequests StagedBy(EventLoop loop) =>

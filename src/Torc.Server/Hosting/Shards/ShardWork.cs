@@ -7,7 +7,7 @@ namespace Torc.Server.Hosting.Shards;
 
 internal enum ShardWorkKind
 {
-    /// <summary>Requests of one connection, in order.</summary>
+    /// <summary>A chain of request batches, in order.</summary>
     Requests,
 
     /// <summary>A peer's frame, of which the shard takes the messages for its partitions.</summary>

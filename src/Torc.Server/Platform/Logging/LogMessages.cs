@@ -184,6 +184,11 @@ internal static partial class LogMessages
         + "clients run on the same machine")]
     internal static partial void NoBatchPolicy(this ILogger log);
 
+    [LoggerMessage(803, LogLevel.Warning,
+        "this CPU lacks AVX2, so Torc cannot use its precompiled code and needs about half as much CPU time again; "
+        + "set DOTNET_TieredPGO=1 in the environment to restore its speed")]
+    internal static partial void NoPrecompiledCode(this ILogger log);
+
     [LoggerMessage(70, LogLevel.Warning,
         "maxclients is lowered from {Wanted} to {Clients} because the open file limit is {Limit} (ulimit -n) and the "
         + "node needs some files itself. Raise the limit to allow more clients")]

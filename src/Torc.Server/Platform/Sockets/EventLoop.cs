@@ -39,7 +39,7 @@ internal sealed class EventLoop : IDisposable
     /// </summary>
     private const long RoundMicrosMax = 1_000;
 
-    /// <summary>How long a loop with nothing else to do waits for blocked work: about the length of a turn.</summary>
+    /// <summary>How long a loop waits for blocked work before it sends its output: about one turn.</summary>
     private const long BlockedMicrosMax = 50;
 
     /// <summary>Bounds the search for repeated posts, because a round may have thousands of posts.</summary>
