@@ -103,6 +103,20 @@ public static class RowChanges
         return changes.IndexOf(bytes[sizeof(ushort)..]) >= 0 && changes.IndexOf(bytes) >= 0;
     }
 
+    /// <summary>Whether a row was built on a plain write that an older row of its key does not know of.</summary>
+    public static bool NamesNewPlainWrite(ReadOnlySpan<byte> changes, ReadOnlySpan<byte> older)
+    {
+        ReadOnlySpan<byte> byVersion = [RequestId.ByVersion & 0xFF, RequestId.ByVersion >> 8];
+        if (changes.IndexOf(byVersion) < 0)
+            return false;
+        while (TryRead(ref changes, out RowChange change))
+        {
+            if (change.Name.Node == RequestId.ByVersion && !TryFind(older, change.Name, out _))
+                return true;
+        }
+        return false;
+    }
+
     internal static bool IsValid(ReadOnlySpan<byte> changes)
     {
         while (TryRead(ref changes, out _))

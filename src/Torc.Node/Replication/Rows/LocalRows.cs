@@ -506,7 +506,8 @@ internal sealed class LocalRows(
         bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && current.ContentVersion == row.ContentVersion;
-        if (current.NamesChanges && !row.NamesChanges)
+        // This replica may have missed the plain write itself, and see only a row that was built on it.
+        if (current.NamesChanges && (!row.NamesChanges || RowChanges.NamesNewPlainWrite(row.Changes, current.Changes)))
             replaced.Add(key, current.Changes);
         if (forgets)
             replaced.Add(key, row.Changes);

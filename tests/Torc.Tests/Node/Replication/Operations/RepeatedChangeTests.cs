@@ -70,6 +70,31 @@ public sealed class RepeatedChangeTests
         cluster[2].Call("GET", _key).ShouldBe("$3 new");
     }
 
+    /// <summary>Node 1 never gets the SET, only the row that a later APPEND builds on it.</summary>
+    [Fact]
+    public void A_late_attempt_is_not_applied_again_when_a_replica_missed_the_write_that_replaced_it()
+    {
+        var cluster = new LoopCluster(
+            3, options: LoopCluster.TwoRounds with { ForwardTimeoutMs = 200, RepairIntervalMs = 600_000 });
+        cluster[0].Call("SET", _key, "old").ShouldBe("+OK");
+        cluster.Cut(1, 0);
+        cluster.Cut(0, 1);
+        cluster[1].Send("APPEND", _key, "-first").ShouldBeEmpty();
+        cluster.Elapse(400);
+        cluster[1].TakeOutput().ShouldBe(":9");
+        cluster[0].Call("SET", _key, "new").ShouldBe("+OK");
+        string second = cluster[1].Send("APPEND", _key, "-second");
+        cluster.Elapse(400);
+        (second + cluster[1].TakeOutput()).ShouldBe(":10");
+        cluster.Lose(0, 1);
+
+        cluster.Heal(1, 0);
+        cluster.Heal(0, 1);
+        cluster.Elapse(5_000);
+
+        cluster[2].CallPatiently("GET", _key).ShouldBe("$10 new-second");
+    }
+
     /// <summary>Nodes 1 and 2 make the change. Its first coordinator gets it late, and has long taken node 1 for dead.</summary>
     [Fact]
     public void A_late_run_does_not_make_again_what_a_copy_that_it_is_cut_off_from_has_made()
