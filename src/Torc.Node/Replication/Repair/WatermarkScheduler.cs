@@ -107,6 +107,8 @@ internal sealed class WatermarkScheduler(Shard shard)
         {
             _next = (_next + 1) % map.PartitionCount;
             var partition = (ushort)_next;
+            if (HasMissedEarlySweep(partition))
+                ShortenPause(partition);
             if (!IsDue(map, partition) || !TryLeaveOutGone(map, partition, out ushort[] gone))
                 continue;
             WatermarkAttemptKind kind = gone is [] ? WatermarkAttemptKind.Ordinary : WatermarkAttemptKind.DrainHints;
@@ -145,6 +147,16 @@ internal sealed class WatermarkScheduler(Shard shard)
     {
         if (partition < _notBeforeMicros.Length)
             _notBeforeMicros[partition] = Math.Max(_notBeforeMicros[partition], shard.Now.MonotonicMicros + milliseconds * Instant.MicrosPerMs);
+    }
+
+    /// <summary>
+    /// An attempt can end before its sweep skips a tombstone. The pause after that attempt was then derived from the
+    /// long age, and would delay the repeat by a quarter of that age.
+    /// </summary>
+    private void ShortenPause(ushort partition)
+    {
+        long latestMicros = shard.Now.MonotonicMicros + Math.Max(StepMs(partition), YieldMs) * Instant.MicrosPerMs;
+        _notBeforeMicros[partition] = Math.Min(_notBeforeMicros[partition], latestMicros);
     }
 
     private long AgeMs(ushort partition) => IsSpaceShort || HasMissedEarlySweep(partition)

@@ -13,6 +13,9 @@ public sealed class MissedSweepTests
         /// <summary>The sweep finds the tombstone too late in the log, as after a compaction.</summary>
         Moved,
 
+        /// <summary>The same, but this replica's own attempt has ended before the sweep finds the tombstone.</summary>
+        MovedAfterOwnAttempt,
+
         /// <summary>The key expired after this replica had closed the timestamp.</summary>
         ExpiredLate,
     }
@@ -20,6 +23,7 @@ public sealed class MissedSweepTests
     [Theory]
     [InlineData(Miss.NoSweep)]
     [InlineData(Miss.Moved)]
+    [InlineData(Miss.MovedAfterOwnAttempt)]
     [InlineData(Miss.ExpiredLate)]
     public void Tombstones_below_an_early_watermark_do_not_wait_for_the_tombstone_age(Miss miss)
     {
@@ -36,9 +40,14 @@ public sealed class MissedSweepTests
         cluster.Elapse(5_000);
         PartitionCounts counts = cluster[0].Node.Shards[0].Store.Counts(0, 0);
         (counts.Records, counts.Live).ShouldBe((1, 0));
-        long offset = miss == Miss.Moved ? -1 : long.MaxValue;
+        long offset = miss is Miss.Moved or Miss.MovedAfterOwnAttempt ? -1 : long.MaxValue;
         for (int node = 0; node < 3 && miss != Miss.NoSweep; node++)
             cluster[node].ShardTurn(0, shard => shard.Tombstones.Sweep.Begin(0, stamp, offset));
+        for (int node = 0; node < 3 && miss == Miss.MovedAfterOwnAttempt; node++)
+        {
+            cluster[node].ShardTurn(0, shard => shard.Tombstones.Scheduler
+                .OnEnded(0, isOfCache: false, wasRaised: true));
+        }
 
         cluster.Elapse(30_000);
 
