@@ -32,7 +32,7 @@ public sealed class CommandBuffer : IDisposable
     private InlineEnds _inlineEnds;
     private bool _usesBytes, _usesEnds; // the command has outgrown the inline storage
     private int _length;
-    private GradualCopy? _move; // of the argument that is under way, into _bytes
+    private GradualCopy? _move; // copies the start of the current argument into _bytes
     private bool _isLarge; // known without a look at the arrays: a command that waited for its quorum has left the processor's caches
 
     /// <summary>Number of complete arguments, the command's name included.</summary>

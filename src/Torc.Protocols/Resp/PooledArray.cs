@@ -24,6 +24,7 @@ internal static class PooledArray<T>
     /// </summary>
     internal static void Grow(ref T[] array, int used, int needed, long expected)
     {
+        Check.That(used <= array.Length);
         T[] larger = Successor(array, needed, expected);
         array.AsSpan(0, used).CopyTo(larger);
         Return(ref array);

@@ -49,7 +49,7 @@ internal sealed class BlockedClients(AwaitedKeys awaited, KeyGate gate)
     /// <summary>
     /// A key's coordinator also changes without a new map, for example when a node's disk recovers. Clients that stayed
     /// here would be overtaken by later clients at the new coordinator. So their waits end, and their nodes renew them
-    /// there. That goes on for one heartbeat interval, because those nodes may learn of the change later.
+    /// there. This continues for one heartbeat interval, because those nodes may learn of the change later.
     /// </summary>
     public void OnViewChanged(Shard shard, ClusterView previous)
     {

@@ -185,7 +185,7 @@ internal static partial class LogMessages
     internal static partial void NoBatchPolicy(this ILogger log);
 
     [LoggerMessage(803, LogLevel.Warning,
-        "this CPU lacks AVX2, so Torc cannot use its precompiled code and needs about half as much CPU time again; "
+        "this CPU lacks AVX2, so Torc cannot use its precompiled code and needs about 50% more CPU time; "
         + "set DOTNET_TieredPGO=1 in the environment to restore its speed")]
     internal static partial void NoPrecompiledCode(this ILogger log);
 

@@ -263,7 +263,7 @@ internal sealed class EventLoop : IDisposable
 
     private bool HasTurns => _turns.Count > 0 || _staged.Count > 0;
 
-    /// <summary>Work that is staged meanwhile is left for the next call.</summary>
+    /// <summary>Runs the staged work that is not blocked. Work that it stages in turn waits for the next call.</summary>
     private void RunUnblocked()
     {
         for (int left = _staged.Count, index = 0; left > 0; left--)

@@ -41,10 +41,7 @@ public sealed class LongStringTests
     [Fact]
     public void A_GET_has_few_chunks_in_flight_when_all_nodes_are_near()
     {
-        LoopCluster cluster = ChunkedCluster.Of(1);
-        string value = Value[..(ChunkedCluster.RecordBytes * 3 / 2)];
-        cluster.Ask(0, "SET", "k", value).ShouldBe("+OK");
-        cluster.Elapse(3_000);
+        LoopCluster cluster = WithValueOnDisk(out string value);
         Queue<(int Shard, ColdRead Read)> reads = cluster[0].HeldReads = new();
 
         cluster[0].Call("GET", "k").ShouldBeEmpty();
@@ -59,10 +56,7 @@ public sealed class LongStringTests
     [Fact]
     public void Chunks_that_are_read_from_disk_in_any_order_make_the_value()
     {
-        LoopCluster cluster = ChunkedCluster.Of(1);
-        string value = Value[..(ChunkedCluster.RecordBytes * 3 / 2)];
-        cluster.Ask(0, "SET", "k", value).ShouldBe("+OK");
-        cluster.Elapse(3_000);
+        LoopCluster cluster = WithValueOnDisk(out string value);
         Queue<(int Shard, ColdRead Read)> reads = cluster[0].HeldReads = new();
 
         cluster[0].Call("GET", "k").ShouldBeEmpty();
@@ -199,5 +193,14 @@ public sealed class LongStringTests
 
         cluster.Ask(0, "GET", "k").ShouldBe($"${value.Length} {value}");
         cluster.StoreOf(0).Statistics.ColdReadsTotal.ShouldBeGreaterThanOrEqualTo(cluster.PartsOf(0));
+    }
+
+    private static LoopCluster WithValueOnDisk(out string value)
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1);
+        value = Value[..(ChunkedCluster.RecordBytes * 3 / 2)];
+        cluster.Ask(0, "SET", "k", value).ShouldBe("+OK");
+        cluster.Elapse(3_000);
+        return cluster;
     }
 }
