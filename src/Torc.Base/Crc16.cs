@@ -1,36 +1,50 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Base;
 
 /// <summary>
-/// CRC-16/XMODEM (polynomial 0x1021, initial value 0, not reflected): the checksum behind Redis Cluster's slots. Four bytes
-/// at a time by four tables (slicing, Kounavis and Berry 2005), since every command needs one.
+/// CRC-16/XMODEM (polynomial 0x1021, initial value 0, not reflected): the checksum behind Redis Cluster's slots. Eight bytes
+/// at a time by eight tables (slicing, Kounavis and Berry 2005), since every command needs one.
 /// </summary>
 public static class Crc16
 {
     private const ushort Polynomial = 0x1021;
     private const int Entries = 256;
+    private const int TableCount = 8;
     private static readonly ushort[] Tables = MakeTables();
 
     public static ushort Compute(ReadOnlySpan<byte> data)
     {
-        ReadOnlySpan<ushort> tables = Tables;
+        ref ushort tables = ref Tables[0];
         uint crc = 0;
-        for (; data.Length >= sizeof(uint); data = data[sizeof(uint)..])
+        for (; data.Length >= sizeof(ulong); data = data[sizeof(ulong)..])
         {
-            uint word = BinaryPrimitives.ReadUInt32BigEndian(data) ^ (crc << 16);
-            crc = (uint)(tables[3 * Entries + (int)(word >> 24)] ^ tables[2 * Entries + (byte)(word >> 16)]
-                ^ tables[Entries + (byte)(word >> 8)] ^ tables[(byte)word]);
+            ulong word = BinaryPrimitives.ReadUInt64BigEndian(data) ^ ((ulong)crc << 48);
+            crc = OfWord(ref Unsafe.Add(ref tables, 4 * Entries), (uint)(word >> 32)) ^ OfWord(ref tables, (uint)word);
+        }
+        if (data.Length >= sizeof(uint))
+        {
+            crc = OfWord(ref tables, BinaryPrimitives.ReadUInt32BigEndian(data) ^ (crc << 16));
+            data = data[sizeof(uint)..];
         }
         foreach (byte value in data)
-            crc = (ushort)((crc << 8) ^ tables[(byte)(crc >> 8) ^ value]);
+            crc = (ushort)((crc << 8) ^ Unsafe.Add(ref tables, (byte)(crc >> 8) ^ value));
         return (ushort)crc;
     }
+
+    /// <summary>Looks up each byte in one of four consecutive tables. A byte needs no bounds check.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static uint OfWord(ref ushort tables, uint word) => (uint)(
+        Unsafe.Add(ref Unsafe.Add(ref tables, 3 * Entries), word >> 24)
+        ^ Unsafe.Add(ref Unsafe.Add(ref tables, 2 * Entries), (word >> 16) & 0xFF)
+        ^ Unsafe.Add(ref Unsafe.Add(ref tables, Entries), (word >> 8) & 0xFF)
+        ^ Unsafe.Add(ref tables, word & 0xFF));
 
     /// <summary>Table i gives what a byte contributes with i zero bytes behind it.</summary>
     private static ushort[] MakeTables()
     {
-        var tables = new ushort[4 * Entries];
+        var tables = new ushort[TableCount * Entries];
         for (int index = 0; index < Entries; index++)
         {
             int crc = index << 8;

@@ -17,64 +17,73 @@ public static class FreeList<T>
     private static readonly Magazine?[] Empty = new Magazine?[DepotMagazines];
 
     [ThreadStatic]
-    private static Magazine? _loaded;
+    private static Local? _local;
 
-    [ThreadStatic]
-    private static Magazine? _previous; // full or empty, but for its first use
+    /// <summary>
+    /// The calling thread's part of the list. Finding it takes about as long as renting an object, so a loop can do
+    /// that once. Do not store it, because no other thread may use it.
+    /// </summary>
+    public static Local OfThread => _local ??= new Local();
 
-    public static T Rent()
+    public static T Rent() => OfThread.Rent();
+
+    public static void Return(T item) => OfThread.Return(item);
+
+    /// <summary>The two magazines of one thread.</summary>
+    public sealed class Local
     {
-        Magazine? loaded = _loaded;
-        return loaded is { Count: > 0 } ? loaded.Pop() : RentFromElsewhere();
-    }
+        private Magazine _loaded = new();
+        private Magazine? _previous; // full or empty
 
-    /// <summary>Like <see cref="Rent()"/>, and prefetches the start of the object that is rented next.</summary>
-    public static T Rent(int prefetchedBytes)
-    {
-        Magazine? loaded = _loaded;
-        if (loaded is not { Count: > 1 })
-            return Rent();
-        CpuCache.Prefetch(loaded.Items[loaded.Count - 2].Value, prefetchedBytes);
-        return loaded.Pop();
-    }
+        public T Rent() => _loaded.Count > 0 ? _loaded.Pop() : RentFromElsewhere();
 
-    public static void Return(T item)
-    {
-        Magazine? loaded = _loaded;
-        if (loaded is null || loaded.Count == MagazineItems)
-            loaded = LoadEmpty();
-        loaded.Items[loaded.Count++].Value = item;
-    }
-
-    private static T RentFromElsewhere()
-    {
-        if (_previous is { Count: > 0 })
+        /// <summary>Like <see cref="Rent()"/>, and prefetches the start of the object that is rented next.</summary>
+        public T Rent(int prefetchedBytes)
         {
-            (_loaded, _previous) = (_previous, _loaded);
+            Magazine loaded = _loaded;
+            if (loaded.Count <= 1)
+                return Rent();
+            CpuCache.Prefetch(loaded.Items[loaded.Count - 2].Value, prefetchedBytes);
+            return loaded.Pop();
         }
-        else
+
+        public void Return(T item)
         {
-            if (Take(Full) is not { } full)
-                return new T();
+            if (_loaded.Count == MagazineItems)
+                LoadEmpty();
+            _loaded.Items[_loaded.Count++].Value = item;
+        }
+
+        private T RentFromElsewhere()
+        {
+            if (_previous is { Count: > 0 })
+            {
+                (_loaded, _previous) = (_previous, _loaded);
+            }
+            else
+            {
+                if (Take(Full) is not { } full)
+                    return new T();
+                if (_previous is not null)
+                    Put(Empty, _previous);
+                _previous = _loaded;
+                _loaded = full;
+            }
+            return _loaded.Pop();
+        }
+
+        private void LoadEmpty()
+        {
+            if (_previous is { Count: 0 })
+            {
+                (_loaded, _previous) = (_previous, _loaded);
+                return;
+            }
             if (_previous is not null)
-                Put(Empty, _previous);
+                Put(Full, _previous);
             _previous = _loaded;
-            _loaded = full;
+            _loaded = Take(Empty) ?? new Magazine();
         }
-        return _loaded!.Pop();
-    }
-
-    private static Magazine LoadEmpty()
-    {
-        if (_previous is { Count: 0 })
-        {
-            (_loaded, _previous) = (_previous, _loaded);
-            return _loaded!;
-        }
-        if (_previous is not null)
-            Put(Full, _previous);
-        _previous = _loaded;
-        return _loaded = Take(Empty) ?? new Magazine();
     }
 
     private static Magazine? Take(Magazine?[] depot)

@@ -1,3 +1,4 @@
+using System.Runtime.Intrinsics.X86;
 using Torc.Storage.Directory;
 
 namespace Torc.Storage;
@@ -6,8 +7,13 @@ namespace Torc.Storage;
 /// How far a key's record has been brought towards the processor's cache; see <see cref="ShardStore.Prefetch"/>. Holds no references.
 /// Forget it when the store changes.
 /// </summary>
-public struct RecordPrefetch
+public unsafe struct RecordPrefetch
 {
+    private const int LineBytes = 64;
+
+    /// <summary>The record's memory, or null. It may be freed later, so it is only prefetched and never read.</summary>
+    internal byte* Record;
+
     internal DirectoryPrefetch Way;
 
     /// <summary>The key, while its partition's directory is being loaded.</summary>
@@ -29,6 +35,18 @@ public struct RecordPrefetch
     public void End()
     {
         AwaitsDirectory = false;
+        Record = null;
         Way.End();
+    }
+
+    /// <summary>Starts to load the record into the L2 cache, which allows more concurrent loads than L1.</summary>
+    internal readonly void LoadRecord()
+    {
+        if (!Sse.IsSupported || Record == null)
+            return;
+        Sse.Prefetch1(Record);
+        Sse.Prefetch1(Record + LineBytes);
+        if (!IsReplaced)
+            Sse.Prefetch1(Record + (2 * LineBytes));
     }
 }

@@ -45,6 +45,7 @@ public sealed unsafe class ShardStore : IDisposable
     internal ShardStore(StorageOptions options, SegmentTable segments, SegmentSupply supply, MemoryLimit limit, MemoryBudget? budget, PartitionTable partitions, LogTail log, EditedRows edited)
     {
         (_options, _segments, _supply, _budget, _partitions, _log, _edited) = (options, segments, supply, budget, partitions, log, edited);
+        LargeBytesMin = options.LargeRows?.BytesMin ?? int.MaxValue;
         _suspects = new Suspects(segments, partitions);
         _lookup = new RecordLookup(segments, _suspects);
         _scan = new HashScan(segments, log.LogId);
@@ -115,7 +116,8 @@ public sealed unsafe class ShardStore : IDisposable
     public FindOutcome Find(scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
     {
         cold = null;
-        _resolved = finished;
+        if (_resolved != finished) // saves a write barrier
+            _resolved = finished;
         PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
         if (partition == null)
         {
@@ -175,8 +177,19 @@ public sealed unsafe class ShardStore : IDisposable
         approach.AwaitsDirectory = true;
     }
 
-    /// <summary>Goes on until all are there: looks at the buckets that have arrived and asks for records, or for the next bucket of a key that found its own full.</summary>
+    /// <summary>
+    /// Locates the records of all keys, and then starts to load them. Most of those loads miss the TLB, and the CPU
+    /// overlaps such misses only if few instructions lie between them.
+    /// </summary>
     public void FinishPrefetch(Span<RecordPrefetch> approaches)
+    {
+        LocateRecords(approaches);
+        foreach (ref RecordPrefetch approach in approaches)
+            approach.LoadRecord();
+    }
+
+    /// <summary>Walks the directory for all keys in turn, a step at a time, so that their misses overlap.</summary>
+    private void LocateRecords(Span<RecordPrefetch> approaches)
     {
         foreach (ref RecordPrefetch approach in approaches)
         {
@@ -275,7 +288,7 @@ public sealed unsafe class ShardStore : IDisposable
     }
 
     /// <summary>Shorter rows are never made large.</summary>
-    public int LargeBytesMin => _options.LargeRows?.BytesMin ?? int.MaxValue;
+    public int LargeBytesMin { get; }
 
     /// <summary>Makes a row large (<see cref="ILargeRow"/>) that a Find of this turn gave, if it is one for that. Then the next Find gives it so.</summary>
     public bool TryEnlarge(in RecordKey key, in RecordView found)
@@ -426,7 +439,7 @@ public sealed unsafe class ShardStore : IDisposable
         if (!approach.Way.Advance(_partitions.Buckets, out ulong* entry))
             return;
         _partitions.Buckets.Arrived.Add(approach.Directory, approach.Way.Hash, entry);
-        _segments.Prefetch(Bucket.AddressOf(*entry), approach.IsReplaced);
+        approach.Record = _segments.LocateForPrefetch(Bucket.AddressOf(*entry), approach.IsReplaced);
     }
 
     /// <summary>The ordinary case is one line of the directory and one record in memory; this is every other.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
 using Torc.Node.Replication.Contracts;
@@ -41,6 +42,15 @@ internal static class StringRow
 
     /// <summary>Replies with the value as GET does; false when the key holds another kind.</summary>
     public static bool ReplyValue(in RowView row, bool isLive, Request request, ByteWriter reply)
+    {
+        if (!isLive || row.Kind != RowKind.String || row.Large is not null)
+            return ReplyUnusual(row, isLive, request, reply);
+        reply.Bulk(row.Value);
+        return true;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static bool ReplyUnusual(in RowView row, bool isLive, Request request, ByteWriter reply)
     {
         if (isLive && row.Kind == RowKind.String && row.Large is LargeRow large)
         {

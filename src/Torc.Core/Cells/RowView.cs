@@ -241,7 +241,7 @@ public ref struct RowView
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryDecodeStored(Version max, ReadOnlySpan<byte> bytes, out RowView row)
     {
-        if (!max.IsValid || !SimpleRow.TrySplit(bytes, out _, out _))
+        if (!max.IsValid || (bytes is not [RowCodec.PlainString, ..] && !SimpleRow.TrySplit(bytes, out _, out _)))
             return TryDecode(max, bytes, out row);
         Unsafe.SkipInit(out row);
         row.MaxVersion = max;

@@ -21,7 +21,15 @@ public static class RowWriter
     }
 
     /// <summary>SET: a new base, its string cell, and an expiry when <paramref name="deadlineMs"/> is not 0.</summary>
-    public static Version String(ByteWriter to, Version version, ReadOnlySpan<byte> value, long deadlineMs) => Value(to, version, RowKind.String, value, deadlineMs);
+    public static Version String(ByteWriter to, Version version, ReadOnlySpan<byte> value, long deadlineMs)
+    {
+        if (deadlineMs != 0)
+            return Value(to, version, RowKind.String, value, deadlineMs);
+        Check.That(version.IsValid);
+        to.WriteByte(RowCodec.PlainString);
+        to.Write(value);
+        return version;
+    }
 
     /// <summary>The same for a value of any kind.</summary>
     public static Version Value(ByteWriter to, Version version, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs, ItemAttributes item = default)

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Torc.Core.Clocks;
 
 /// <summary>
@@ -48,6 +50,7 @@ public readonly record struct Version(ulong Stamp, ulong ActorValue) : IComparab
         return order != 0 ? order : ActorValue.CompareTo(other.ActorValue);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool operator <(Version left, Version right) =>
         left.Stamp < right.Stamp || (left.Stamp == right.Stamp && left.ActorValue < right.ActorValue);
 

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 
 namespace Torc.Core.Repair;
@@ -16,6 +17,7 @@ public struct RowHashInput
     internal bool HasChanges;
 
     /// <summary>The parameters are those of <see cref="RowHash.Of"/>.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)] // every write would clear its large frame, even without trees
     public static void Read(ulong keyHash, in RowView row, Version floor, out RowHashInput input)
     {
         input = default;

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Torc.Core.Replication;
 
 /// <summary>What consistency levels mean for a number of replicas, and their names as users write them.</summary>
@@ -9,6 +11,7 @@ public static class Levels
     public static string AllNames { get; } = string.Join(", ", Names);
 
     /// <summary>Replicas needed out of <paramref name="replicas"/> that count together; never more than there are.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Required(ConsistencyLevel level, int replicas)
     {
         Check.That(replicas > 0);

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 using Torc.Base;
 
 namespace Torc.Protocols.Resp;
@@ -136,12 +137,23 @@ public sealed class CommandBuffer : IDisposable
         for (int index = 0; index < arguments.Length; index++)
         {
             ArgumentRange argument = arguments[index];
-            input.Slice(argument.Start, argument.Length).CopyTo(bytes[length..]);
+            CopyArgument(input[argument.Start..], bytes[length..], argument.Length);
             length += argument.Length;
             ends[index] = length;
         }
         _length = length;
         Count = arguments.Length;
+    }
+
+    /// <summary>Copies a short argument as one vector, and so may also copy some of the bytes that follow it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static void CopyArgument(ReadOnlySpan<byte> from, Span<byte> to, int length)
+    {
+        int vectorBytes = Vector128<byte>.Count;
+        if (length <= vectorBytes && from.Length >= vectorBytes && to.Length >= vectorBytes)
+            Vector128.Create(from).CopyTo(to);
+        else
+            from[..length].CopyTo(to);
     }
 
     /// <summary>Appends a piece of the argument that is under way; <paramref name="toCome"/> more bytes of it are announced.</summary>

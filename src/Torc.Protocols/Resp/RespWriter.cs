@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Torc.Base;
 
@@ -21,6 +22,9 @@ namespace Torc.Protocols.Resp;
 public static class RespWriter
 {
     private const int IntegerTextBytesMax = 20;
+    private const int HeaderBytesMax = IntegerTextBytesMax + 3;
+
+    private static ReadOnlySpan<byte> LineEnd => "\r\n"u8;
 
     /// <summary><c>+text</c>. CR and LF in the text become spaces.</summary>
     public static void SimpleString(this ByteWriter to, ReadOnlySpan<byte> text) => Line(to, (byte)'+', text);
@@ -46,9 +50,11 @@ public static class RespWriter
     /// <summary>A string of any bytes.</summary>
     public static void Bulk(this ByteWriter to, ReadOnlySpan<byte> data)
     {
-        Header(to, (byte)'$', data.Length);
-        to.Write(data);
-        EndLine(to);
+        Span<byte> reply = to.GetSpan(checked(HeaderBytesMax + data.Length + LineEnd.Length));
+        int start = FormatHeader(reply, (byte)'$', data.Length);
+        data.CopyTo(reply[start..]);
+        LineEnd.CopyTo(reply[(start + data.Length)..]);
+        to.Advance(start + data.Length + LineEnd.Length);
     }
 
     /// <summary>A string of so many bytes, which the caller is to fill in.</summary>
@@ -210,14 +216,16 @@ public static class RespWriter
         Header(to, mark, count);
     }
 
-    private static void Header(ByteWriter to, byte mark, long value)
+    private static void Header(ByteWriter to, byte mark, long value) =>
+        to.Advance(FormatHeader(to.GetSpan(HeaderBytesMax), mark, value));
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int FormatHeader(Span<byte> line, byte mark, long value)
     {
-        Span<byte> line = to.GetSpan(IntegerTextBytesMax + 3);
         line[0] = mark;
         int length = 1 + ((ulong)value < 1_000 ? FormatSmall((uint)value, line[1..]) : FormatInteger(value, line[1..]));
-        line[length] = (byte)'\r';
-        line[length + 1] = (byte)'\n';
-        to.Advance(length + 2);
+        LineEnd.CopyTo(line[length..]);
+        return length + LineEnd.Length;
     }
 
     /// <summary>Up to three digits: the lengths of nearly all strings.</summary>
@@ -240,5 +248,5 @@ public static class RespWriter
         return length;
     }
 
-    private static void EndLine(ByteWriter to) => to.Write("\r\n"u8);
+    private static void EndLine(ByteWriter to) => to.Write(LineEnd);
 }

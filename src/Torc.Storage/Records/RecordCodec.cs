@@ -152,7 +152,8 @@ internal static class RecordCodec
         BinaryPrimitives.WriteUInt64LittleEndian(start[24..], (ulong)(header.Version >> 64));
         key.CopyTo(to[HeaderBytes..]);
         row.CopyTo(to[(HeaderBytes + key.Length)..]);
-        to[(HeaderBytes + key.Length + row.Length)..].Clear();
+        for (int padding = HeaderBytes + key.Length + row.Length; padding < to.Length; padding++)
+            to[padding] = 0;
     }
 
     /// <summary>Checksums a record that was written, or copied to another place.</summary>
@@ -188,13 +189,16 @@ internal static class RecordCodec
             BinaryPrimitives.ReadUInt128LittleEndian(bytes[16..]), (int)(keyAndKind & KeyBytesMax), BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]));
     }
 
-    public static int KeyLength(ReadOnlySpan<byte> record) => (int)(BinaryPrimitives.ReadUInt32LittleEndian(record[8..]) & KeyBytesMax);
+    public static int KeyLength(ReadOnlySpan<byte> record) =>
+        (int)(BinaryPrimitives.ReadUInt32LittleEndian(record.Slice(8, sizeof(uint))) & KeyBytesMax);
 
-    public static int RowLength(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadInt32LittleEndian(record[4..]);
+    public static int RowLength(ReadOnlySpan<byte> record) =>
+        BinaryPrimitives.ReadInt32LittleEndian(record.Slice(4, sizeof(int)));
 
     public static ReadOnlySpan<byte> Key(ReadOnlySpan<byte> record) => record.Slice(HeaderBytes, KeyLength(record));
 
-    public static UInt128 Version(ReadOnlySpan<byte> record) => BinaryPrimitives.ReadUInt128LittleEndian(record[16..]);
+    public static UInt128 Version(ReadOnlySpan<byte> record) =>
+        BinaryPrimitives.ReadUInt128LittleEndian(record.Slice(16, 16));
 
     public static RecordFlags Flags(ReadOnlySpan<byte> record) => (RecordFlags)(record[12] & FlagsMask);
 

@@ -16,8 +16,6 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     private const int AddressBits = 40;
     private const int UnitShift = 3;
     private const int LineBytes = 64;
-    private const int PrefetchedLines = 3;
-    private const int PrefetchedLinesOfReplaced = 2;
     private const int PopulatedBytesMax = 4 << 20;
 
     private readonly NativeArena _memory;
@@ -128,19 +126,16 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
     }
 
     /// <summary>
-    /// Asks the processor to load the first lines of a record: its header, a usual key, and a small value. For a record that is to be replaced it loads the place of
-    /// its mark instead of the value. The processor has few loads under way at a time, so one that nobody needs costs as much as a miss.
+    /// Returns where a record is in memory, or null. If it is about to be replaced, its dead mark is prefetched.
     /// </summary>
-    public void Prefetch(long address, bool isReplaced)
+    public byte* LocateForPrefetch(long address, bool isReplaced)
     {
         Segment segment = At(address, out int offset);
         if (!Sse.IsSupported || !segment.IsResident)
-            return;
-        int lines = isReplaced ? PrefetchedLinesOfReplaced : PrefetchedLines;
-        for (int line = 0; line < lines; line++) // into the second-level cache, which can wait for more loads at once
-            Sse.Prefetch1(segment.Memory + offset + line * LineBytes);
+            return null;
         if (isReplaced)
             segment.PrefetchMarks(offset);
+        return segment.Memory + offset;
     }
 
     /// <summary>Asks for the lines where a record's header and a usual key are.</summary>

@@ -15,6 +15,21 @@ public sealed class ChecksumTests
     }
 
     [Fact]
+    public void Crc16_agrees_with_the_bitwise_definition_at_every_length()
+    {
+        var random = new SeededRandom(1);
+        byte[] bytes = [.. Enumerable.Range(0, 200).Select(_ => (byte)random.Next())];
+        int expected = 0;
+        for (int length = 1; length <= bytes.Length; length++)
+        {
+            expected ^= bytes[length - 1] << 8;
+            for (int bit = 0; bit < 8; bit++)
+                expected = ((expected << 1) ^ ((expected & 0x8000) != 0 ? 0x1021 : 0)) & 0xFFFF;
+            Crc16.Compute(bytes.AsSpan(0, length)).ShouldBe((ushort)expected, $"{length} bytes");
+        }
+    }
+
+    [Fact]
     public void Crc32C_has_the_vectors_of_RFC_3720()
     {
         Crc32C.Compute(Digits).ShouldBe(0xE3069283u);

@@ -1,4 +1,5 @@
 using Torc.Node.Clients.PubSub;
+using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
@@ -105,7 +106,13 @@ public sealed class BrokerCalls(Session session)
     {
         if (Subscriber?.Tracking is { } tracking)
             (_reads ??= new TrackedReads(session)).OnRun(request, tracking);
-        else if (session.MultiQueue is { } unit && request.Spec.Has(CommandTraits.RunsTransaction)
+        else if (session.MultiQueue is { } unit)
+            OnRunInMulti(request, unit);
+    }
+
+    private void OnRunInMulti(Request request, MultiQueue unit)
+    {
+        if (request.Spec.Has(CommandTraits.RunsTransaction)
             && unit.Commands.Any(static command => command.Spec.Has(CommandTraits.SetsTracking)))
             (_reads ??= new TrackedReads(session)).OnRunOfTracking(request);
     }

@@ -20,4 +20,7 @@ internal struct KeyFilter
         word |= bits;
         return isNew;
     }
+
+    /// <summary>Makes the filter report that any key may have been added.</summary>
+    public void AddAll() => ((Span<ulong>)this).Fill(ulong.MaxValue);
 }

@@ -74,6 +74,7 @@ internal sealed class KeyOrder
     private KeyFilter _keys; // of the requests since nothing was in flight
     private bool _isMixed; // they could overtake each other if they had the same key
     private bool _tracksKeys;
+    private bool _isStandalone; // every request in flight was admitted in a cluster of one node
 
     /// <param name="commands">The session's commands whose replies have not left.</param>
     /// <param name="coordinatorOf">Where a request would go now.</param>
@@ -89,6 +90,7 @@ internal sealed class KeyOrder
     public bool Admit(Request request)
     {
         int coordinator = _coordinatorOf(request);
+        _isStandalone = false;
         if (_all.Outstanding == 0)
         {
             _keys = default;
@@ -111,6 +113,24 @@ internal sealed class KeyOrder
         }
         Enter(request, coordinator);
         use.Take(request);
+        return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="Admit"/>, in a cluster of one node. No request can overtake another there, so the key is not
+    /// recorded. If a node joins while the request is in flight, its key is found in the session's queue.
+    /// </summary>
+    public bool AdmitStandalone(Request request, int self)
+    {
+        if (_all.Outstanding == 0)
+        {
+            _keys.AddAll();
+            _isMixed = false;
+            _isStandalone = true;
+        }
+        if (!_isStandalone || _tracksKeys)
+            return Admit(request);
+        Enter(request, self);
         return true;
     }
 

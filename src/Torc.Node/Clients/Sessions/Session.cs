@@ -215,6 +215,7 @@ public sealed class Session
     /// </summary>
     private bool TakeCommands(ref ReadOnlySpan<byte> input)
     {
+        FreeList<Request>.Local free = FreeList<Request>.OfThread;
         while (TakesCommands)
         {
             if (_scheduler.MustStartBefore(input))
@@ -222,17 +223,19 @@ public sealed class Session
                 FlushReady();
                 continue;
             }
-            _next ??= RentRequest();
+            Request request = _next ?? RentRequest(free);
             RespLimits limits = Login.IsAuthenticated ? _node.Limits : _node.LimitsBeforeAuthentication;
-            ParseOutcome outcome = _reader.Read(ref input, _next.Arguments, limits, out RespError? error);
+            ParseOutcome outcome = _reader.Read(ref input, request.Arguments, limits, out RespError? error);
             if (outcome == ParseOutcome.NeedMore)
+            {
+                _next = request;
                 return true;
+            }
             if (outcome == ParseOutcome.Error)
             {
                 FailProtocol(error!);
                 return false;
             }
-            Request request = _next;
             _next = null;
             Accept(request);
             if (outcome == ParseOutcome.Refused)
@@ -309,6 +312,7 @@ public sealed class Session
     {
         _now = now;
         _window.OnDelivery();
+        FreeList<Request>.Local free = FreeList<Request>.OfThread;
         int start = 0, end = 0, taken = 0;
         do
         {
@@ -339,7 +343,7 @@ public sealed class Session
                 Measure(request, shown);
                 _scheduler.WasRun(request);
                 end += reply.Length;
-                LeaveQueue();
+                LeaveQueue(free);
                 if (!HeadIsAnswered)
                     continue;
                 Output.Write(bytes[start..end]);
@@ -423,9 +427,11 @@ public sealed class Session
         Watched.Clear();
     }
 
-    internal Request RentRequest()
+    internal Request RentRequest() => RentRequest(FreeList<Request>.OfThread);
+
+    private Request RentRequest(FreeList<Request>.Local free)
     {
-        Request request = FreeList<Request>.Rent(Request.PrefetchBytes);
+        Request request = free.Rent(Request.PrefetchBytes);
         request.Session = this;
         return request;
     }
@@ -437,9 +443,12 @@ public sealed class Session
     /// </summary>
     internal void Dispatch(Request request)
     {
-        if (!request.IsOrdered || _keyOrder.Admit(request))
+        if (!request.IsOrdered || AdmitInKeyOrder(request))
             Enqueue(request);
     }
+
+    private bool AdmitInKeyOrder(Request request) =>
+        View is { IsStandalone: true } view ? _keyOrder.AdmitStandalone(request, view.Self) : _keyOrder.Admit(request);
 
     private void Enqueue(Request request) => _dispatched.Add(_node.ShardOf(request.Partition), request);
 
@@ -482,7 +491,8 @@ public sealed class Session
     {
         bool muted = request.IsMuted;
         CommandsReceived++;
-        LastCommand = request.Spec.Name;
+        if (!ReferenceEquals(LastCommand, request.Spec.Name)) // saves a write barrier
+            LastCommand = request.Spec.Name;
         Broker.OnRun(request);
         if (IsClusterClient && Redirects.TryWrite(this, request, _now, _scratch))
         {
@@ -532,7 +542,7 @@ public sealed class Session
             return;
         }
         Output.Write(shown);
-        LeaveQueue();
+        LeaveQueue(FreeList<Request>.OfThread);
     }
 
     /// <summary>Whether all earlier commands have had their replies written to the output.</summary>
@@ -555,14 +565,23 @@ public sealed class Session
 
     private void WriteAnswered()
     {
-        while (HeadIsAnswered)
+        if (!HeadIsAnswered)
+            return;
+        FreeList<Request>.Local free = FreeList<Request>.OfThread;
+        do
         {
             _buffered.MoveTo(_queue.Peek(), Output);
-            LeaveQueue();
+            LeaveQueue(free);
         }
+        while (HeadIsAnswered);
     }
 
-    private void LeaveQueue() => Return(Broker.OnReplySent(_queue.Dequeue()));
+    private void LeaveQueue(FreeList<Request>.Local free)
+    {
+        Request request = Broker.OnReplySent(_queue.Dequeue());
+        request.Reset();
+        free.Return(request);
+    }
 
     private void Measure(Request request, ReadOnlySpan<byte> reply)
     {

@@ -93,6 +93,9 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     internal bool IsSelfFit { get; } =
         clockIsTrusted && !peers.Any(peer => peer.Node.Id == self && peer.Reluctance > 0);
 
+    /// <summary>Whether this node is the only member, and so coordinates every request and waits for no peer.</summary>
+    internal bool IsStandalone { get; } = map is { Nodes: [{ } only] } && only.Id == self;
+
     /// <summary>What this node is to its cluster. A removed one keeps the last map in which it was a member.</summary>
     public MembershipState Membership { get; } = standing;
 

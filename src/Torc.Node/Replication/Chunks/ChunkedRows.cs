@@ -158,7 +158,7 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>The key has another record.</summary>
     public void OnReplaced(in RecordKey key)
     {
-        if (Find(key) is not { } owner)
+        if (_owners.Count == 0 || Find(key) is not { } owner)
             return;
         (owner.DueMicros, owner.IsDamaged) = (0, false);
         if (AreFreedEagerly)

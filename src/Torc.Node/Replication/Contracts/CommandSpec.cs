@@ -91,6 +91,8 @@ public delegate bool ArgumentCheck(Request request, ByteWriter reply);
 /// </summary>
 public sealed record CommandSpec
 {
+    private readonly KeyPositions _keys;
+
     /// <summary>Its place in counters, subcommands included; given by the table.</summary>
     public int Number { get; internal set; }
 
@@ -130,7 +132,14 @@ public sealed record CommandSpec
 
     public CommandFlags Flags { get; init; }
 
-    public KeyPositions Keys { get; init; }
+    public KeyPositions Keys
+    {
+        get => _keys;
+        init => _keys = value;
+    }
+
+    /// <summary>The position of the first key. Unlike <see cref="Keys"/>, this does not copy a large struct.</summary>
+    internal int FirstKeyIn(CommandBuffer arguments) => _keys.FirstIn(arguments);
 
     /// <summary>
     /// What happens to the keys, in the words of Redis' key specifications ("RW insert"), where the kind does not tell.

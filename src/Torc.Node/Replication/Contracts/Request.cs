@@ -224,7 +224,7 @@ public sealed class Request
     /// <summary>Routes a client's command that goes to its shard unchanged, and maps its database number.</summary>
     internal void LeaveSession(ClusterMap map)
     {
-        RouteByKey(Spec.Keys.FirstIn(Arguments), map);
+        RouteByKey(Spec.FirstKeyIn(Arguments), map);
         Keyspace = map.Places.PlaceOf(Keyspace);
         ApplyPolicy(map);
     }

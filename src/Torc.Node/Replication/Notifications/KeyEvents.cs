@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
@@ -136,6 +137,7 @@ internal static class KeyEvents
     /// What a handler's change is told as. A key that had expired is told before what takes its place, and a key that
     /// goes with its last element after the command.
     /// </summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public static KeyEventList Of(in WriteContext context, in RowView delta)
     {
         Request request = context.Request;

@@ -23,6 +23,9 @@ internal sealed class RefusedForwards(Shard shard)
     private readonly Dictionary<ForwardLine, int> _reroutedCounts = [];
     private Request? _resumed; // first in its line, also if it is routed again at once
 
+    /// <summary>No request is being rerouted.</summary>
+    public bool IsEmpty => _reroutedCounts.Count == 0;
+
     /// <summary>Whether a client's write could overtake an earlier one if it went to this coordinator now.</summary>
     public bool CouldOvertake(Request request, int coordinator)
     {

@@ -40,12 +40,10 @@ internal sealed class RequestDispatcher(Shard shard)
         switch (request.Kind)
         {
             case CommandKind.Read:
-                if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard, request))
-                    Begin(shard.Pool.TakeRead(), request);
+                RunRead(request);
                 break;
             case CommandKind.Write or CommandKind.PartitionFlush:
-                if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
-                    Begin(shard.Pool.TakeWrite(), request);
+                RunWrite(request);
                 break;
             case CommandKind.Lock when ReferenceEquals(request.Spec.Name, LockCommands.Logged):
                 shard.Outbox.Observe(shard.Store.AppendedOffset);
@@ -87,6 +85,20 @@ internal sealed class RequestDispatcher(Shard shard)
             default:
                 throw new InvariantException($"a request of kind {request.Kind} reached a shard");
         }
+    }
+
+    /// <summary>Runs a read that nothing has to delay.</summary>
+    public void RunRead(Request request)
+    {
+        if (!shard.Gate.IsEmpty || !ReadOperation.TryAnswer(shard, request))
+            Begin(shard.Pool.TakeRead(), request);
+    }
+
+    /// <summary>Runs a plain write that nothing has to delay.</summary>
+    public void RunWrite(Request request)
+    {
+        if (!shard.Gate.IsEmpty || !MutationOperation.TryApply(shard, request))
+            Begin(shard.Pool.TakeWrite(), request);
     }
 
     /// <summary>Runs a write, or a read that found an incomplete write, as an atomic read-modify-write.</summary>

@@ -17,6 +17,7 @@
 
 using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
@@ -107,6 +108,30 @@ internal sealed class LocalRows(
     public FindOutcome Read(scoped in RecordKey key, ColdRead? finished, Outbox outbox, out RowView row, out RecordView record, out ColdRead? cold, bool forPart = false)
     {
         FindOutcome outcome = store.Find(key, finished, out record, out cold);
+        if (outcome != FindOutcome.Found || !_damaged.IsEmpty || !TryDecodeSmall(record, out row))
+            return ReadUnusual(key, outcome, finished, outbox, out row, ref record, ref cold, forPart);
+        outbox.Observe(record.EndOffset);
+        JoinFlushWatermark(key, ref row, outbox);
+        return FindOutcome.Found;
+    }
+
+    /// <summary>Decodes a row that is neither large nor long enough to be converted to a large one.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool TryDecodeSmall(scoped in RecordView record, out RowView row)
+    {
+        ReadOnlySpan<byte> bytes = record.Row;
+        if (!record.IsLarge && bytes.Length < store.LargeBytesMin && !ChunkManifest.IsStub(bytes))
+            return RowView.TryDecodeStored(Version.FromUInt128(record.Version), bytes, out row);
+        row = default;
+        return false;
+    }
+
+    /// <summary>Completes a read whose record is missing, on disk, large or damaged.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private FindOutcome ReadUnusual(
+        scoped in RecordKey key, FindOutcome outcome, ColdRead? finished, Outbox outbox, out RowView row,
+        scoped ref RecordView record, scoped ref ColdRead? cold, bool forPart)
+    {
         if (outcome == FindOutcome.Found)
         {
             outbox.Observe(record.EndOffset);
@@ -158,8 +183,13 @@ internal sealed class LocalRows(
     private void JoinFlushWatermark(scoped in RecordKey key, ref RowView row, Outbox outbox)
     {
         FlushWatermark floor = floors.Of(key.Keyspace, key.Partition);
-        if (floor.Version.IsNone)
-            return;
+        if (!floor.Version.IsNone)
+            JoinAndRemember(key, floor, ref row, outbox);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void JoinAndRemember(scoped in RecordKey key, FlushWatermark floor, ref RowView row, Outbox outbox)
+    {
         ReadOnlySpan<byte> changes = row.Changes;
         Join(floor, ref row, outbox);
         if (!changes.IsEmpty && !row.NamesChanges)
@@ -205,7 +235,22 @@ internal sealed class LocalRows(
     /// must come from a read of this key in this turn, with no other call on this object since. After a corrupt read,
     /// pass the absent row and the returned place.
     /// </summary>
-    public ApplyResult Apply(in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox)
+    public ApplyResult Apply(in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox) =>
+        SimplyReplaces(key, delta, current)
+            ? new ApplyResult(Store(key, place, current, delta, outbox), true, delta.MaxVersion, false, null)
+            : CheckAndMerge(key, delta, current, place, outbox);
+
+    /// <summary>
+    /// The usual case, in which a merge would yield the delta: a newer write replaces an entire row, and neither a
+    /// promise nor a watermark stands in its way.
+    /// </summary>
+    private bool SimplyReplaces(in RecordKey key, in RowView delta, in RowView current) =>
+        !current.IsAbsent && delta.IsWhole && delta.MaxVersion > current.MaxVersion && IsUserDatabase(key.Keyspace)
+        && promises.IsEmpty && delta.MaxVersion.Stamp > garbage.InEffect(key.Partition);
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private ApplyResult CheckAndMerge(
+        in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox)
     {
         if (IsPromised(key, delta, current, outbox, out ApplyResult refused))
             return refused;
@@ -505,7 +550,7 @@ internal sealed class LocalRows(
         bool isOfUsers = IsUserDatabase(key.Keyspace), isTombstone = IsTombstone(row);
         bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
-        bool hasSameContent = isObserved && current.ContentVersion == row.ContentVersion;
+        bool hasSameContent = isObserved && HaveSameContent(current, row);
         // This replica may have missed the plain write itself, and see only a row that was built on it.
         if (current.NamesChanges && (!row.NamesChanges || RowChanges.NamesNewPlainWrite(row.Changes, current.Changes)))
             replaced.Add(key, current.Changes);
@@ -533,6 +578,10 @@ internal sealed class LocalRows(
         }
         return outcome;
     }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static bool HaveSameContent(in RowView left, in RowView right) =>
+        left.ContentVersion == right.ContentVersion;
 
     private void NotifyWatchers(in RecordKey key, Version written)
     {

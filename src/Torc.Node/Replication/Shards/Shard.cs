@@ -11,7 +11,7 @@
 // Unless the key is hot (CoalescedKeys) or OneRoundCommands takes the request, RequestRouting asks Router for a
 // coordinator. If that is another node, a ForwardOperation sends the request there and relays the reply. At the
 // coordinator, RequestDispatcher starts the operation that fits the CommandKind. The operation ends by passing its
-// reply to RequestReplies.
+// reply to RequestReplies. While none of these steps could delay it, a read or a plain write skips them (DirectRoute).
 //
 // SET key value (any in-sync replica coordinates; one round trip):
 //
@@ -421,8 +421,19 @@ public sealed class Shard
     {
         if (Sampler.IsDue())
             ExecuteSampled(request);
+        else if (DirectRoute.IsOpen(this, request))
+            RunDirectly(request);
         else
             CoalesceOrRoute(request);
+    }
+
+    private void RunDirectly(Request request)
+    {
+        if (request.Kind == CommandKind.Read)
+            _dispatcher.RunRead(request);
+        else
+            _dispatcher.RunWrite(request);
+        WakeWaiting();
     }
 
     private void ExecuteSampled(Request request)

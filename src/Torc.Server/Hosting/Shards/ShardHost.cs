@@ -322,7 +322,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
     /// <summary>Returns true when this batch is finished and no other follows it.</summary>
     private bool RunBatch(RequestBatch batch, ref int commands, Outbox outbox)
     {
-        while (!batch.IsFinished)
+        for (int end = batch.IsFinished ? 0 : batch.Requests.Count; batch.Next < end;)
         {
             if (!HasRoom(commands, outbox))
                 return false;

@@ -143,8 +143,12 @@ internal sealed class InDoubtRequests(Shard shard)
     /// <summary>A request is answered, whatever it is.</summary>
     public void Ended(Request request)
     {
-        if (request.InProgressNumber == 0 || request.RequestId.IsNone)
-            return;
+        if (request.InProgressNumber != 0 && !request.RequestId.IsNone)
+            Unlist(request);
+    }
+
+    private void Unlist(Request request)
+    {
         ulong number = request.Attempt.InProgressNumber;
         request.Attempt.InProgressNumber = 0;
         OfKey changes = _byKey[request.GateKey];
