@@ -45,13 +45,16 @@ public static class RowChanges
 {
     private const int IdBytes = sizeof(ushort) + sizeof(ulong);
 
-    public static void Write(ByteWriter to, in RowChange change)
+    /// <summary>Appends a change. The answer gets the tag of the attempt, if one is given.</summary>
+    public static void Write(ByteWriter to, in RowChange change, Version attempt = default)
     {
         to.WriteUInt16(change.Name.Node);
         to.WriteUInt64(change.Name.Number);
         if (!change.Name.HasTime)
             to.WriteInt64(change.WrittenMs);
-        Varint.Write(to, (ulong)change.Answer.Length);
+        Varint.Write(to, (ulong)(change.Answer.Length + (attempt.IsNone ? 0 : RecordedReply.TagBytes)));
+        if (!attempt.IsNone)
+            RecordedReply.WriteTag(to, attempt);
         to.Write(change.Answer);
     }
 
@@ -103,19 +106,17 @@ public static class RowChanges
         return changes.IndexOf(bytes[sizeof(ushort)..]) >= 0 && changes.IndexOf(bytes) >= 0;
     }
 
-    /// <summary>Whether a row was built on a plain write that an older row of its key does not know of.</summary>
-    public static bool NamesNewPlainWrite(ReadOnlySpan<byte> changes, ReadOnlySpan<byte> older)
-    {
-        ReadOnlySpan<byte> byVersion = [RequestId.ByVersion & 0xFF, RequestId.ByVersion >> 8];
-        if (changes.IndexOf(byVersion) < 0)
-            return false;
-        while (TryRead(ref changes, out RowChange change))
-        {
-            if (change.Name.Node == RequestId.ByVersion && !TryFind(older, change.Name, out _))
-                return true;
-        }
-        return false;
-    }
+    /// <summary>
+    /// Whether a plain write came between an older row and a newer one, so that the newer row cannot have taken over
+    /// the older row's request IDs.
+    /// </summary>
+    /// <remarks>
+    /// A row that is built on a plain write starts a new list with that write's ID, and later IDs are appended. So only
+    /// the first ID counts. The ID of a plain write further on belongs to a retry, which kept the IDs before it.
+    /// </remarks>
+    public static bool FollowsPlainWrite(ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older) =>
+        !TryRead(ref newer, out RowChange first)
+        || (first.Name.Node == RequestId.ByVersion && !TryFind(older, first.Name, out _));
 
     internal static bool IsValid(ReadOnlySpan<byte> changes)
     {

@@ -92,6 +92,9 @@ public static class ClusterLevel
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
 
+    /// <summary>From this level on a row tells the attempts of a request apart, even if their replies are equal.</summary>
+    public const byte AttemptTags = 7;
+
     /// <summary>A cluster that is formed at this level or later places replicas on neighbors in a ring.</summary>
     public const byte RingPlacement = 7;
 

@@ -62,7 +62,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private RequestId _requestId;
     private bool _checksFlush;
     private RequesterWatermarks? _watermarks; // the local GC watermarks at the time the row was read
-    private byte[]? _answer; // the request's reply, as another replica's row records it
+    private byte[]? _idsWithRequest; // the request IDs of a peer's row that has this request's ID
     private bool _hasMerged;
     private bool _isActive;
     private bool _asksAll;
@@ -105,7 +105,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _promise = promise;
         _requestId = change;
         _checksFlush = mindsFlush;
-        _answer = null;
+        _idsWithRequest = null;
         _local.Clear();
         _isHeaderOnly = local.Large is not null;
         _hasUncovered = false;
@@ -191,8 +191,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         // counts, so its row must be merged.
         if (reply.HasData && _quorum.Decision is ReadDecision.FetchData or ReadDecision.Waiting)
             MergeRow(reply.Row);
-        if (RowChanges.TryFind(reply.Row.Changes, _requestId, out ReadOnlySpan<byte> answer))
-            _answer = answer.ToArray();
+        if (RowChanges.TryFind(reply.Row.Changes, _requestId, out _))
+            _idsWithRequest = reply.Row.Changes.ToArray();
         bool counts = operation.Counts(replica, reply.Complete);
         if (counts && _isHeaderOnly && _promise.IsNone && TryEndWithCurrentRow(replica, reply.Digest))
             return;
@@ -496,8 +496,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 
     private void End(in RowView row)
     {
-        if (_answer is not null && !row.NamesChanges)
-            owner.OnAlreadyApplied(_answer); // a plain write replaced it, but not yet on all replicas
+        if (!_requestId.IsNone && !IsAgreed && TryFindReplaced(row, out ReadOnlySpan<byte> recorded))
+            owner.OnAlreadyApplied(recorded);
         else if (!row.LacksValue)
             owner.OnRow(row);
         else if (!_asksAll)
@@ -506,6 +506,18 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             owner.OnRow(row); // no replica has the value, so it was lost
         else
             owner.OnValueOutOfReach();
+    }
+
+    /// <summary>
+    /// Finds an attempt of the request that a plain write has replaced in the merged row, but not yet on every replica.
+    /// The replica that still has the attempt may be this one.
+    /// </summary>
+    private bool TryFindReplaced(scoped in RowView merged, out ReadOnlySpan<byte> recorded)
+    {
+        ReadOnlySpan<byte> older = _idsWithRequest is null ? View(_localVersion, _local).Changes : _idsWithRequest;
+        return RowChanges.TryFind(older, _requestId, out recorded)
+            && !RowChanges.TryFind(merged.Changes, _requestId, out _)
+            && RowChanges.FollowsPlainWrite(merged.Changes, older);
     }
 
     /// <summary>

@@ -11,14 +11,20 @@ namespace Torc.Node.Replication.Rows;
 /// A coordinator may still run such a request, because it was wrongly considered dead or received the request late. It
 /// reads a quorum first, and a member of that quorum finds the ID here
 /// (<see cref="Operations.ReadModifyWrite.OutcomeCheck"/>).
+/// <para>
+/// A replica stands for the attempt that it held last, because an attempt that was committed is never followed by
+/// another. So a later attempt replaces an earlier one here, and the current row takes precedence over both.
+/// </para>
 /// </remarks>
 internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
 {
     private readonly record struct Entry(ulong Key, RequestId Name, long UntilMicros);
 
+    private readonly record struct Record(byte[] Answer, long UntilMicros);
+
     private readonly Queue<Entry> _inOrder = new(), _byClients = new();
     private long _nowMicros, _wallMs;
-    private readonly Dictionary<(ulong Key, RequestId Name), byte[]> _answers = [];
+    private readonly Dictionary<(ulong Key, RequestId Name), Record> _answers = [];
 
     public bool IsEmpty => _answers.Count == 0;
 
@@ -28,11 +34,12 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         while (RowChanges.TryRead(ref changes, out RowChange change))
         {
             ulong gate = Promises.GateOf(key);
-            if (_answers.ContainsKey((gate, change.Name)))
+            if (_answers.TryGetValue((gate, change.Name), out Record known) && change.Answer.SequenceEqual(known.Answer))
                 continue;
-            _answers.Add((gate, change.Name), change.Answer.ToArray());
             bool isByClient = change.Name.Node == RequestId.ByClient;
-            (isByClient ? _byClients : _inOrder).Enqueue(new Entry(gate, change.Name, _nowMicros + (isByClient ? clientsLifeMicros : lifeMicros)));
+            long untilMicros = _nowMicros + (isByClient ? clientsLifeMicros : lifeMicros);
+            _answers[(gate, change.Name)] = new Record(change.Answer.ToArray(), untilMicros);
+            (isByClient ? _byClients : _inOrder).Enqueue(new Entry(gate, change.Name, untilMicros));
         }
     }
 
@@ -43,10 +50,15 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
             Add(key, row.Changes);
     }
 
-    public bool TryFind(in RecordKey key, RequestId name, out byte[] answer)
+    /// <summary>Finds the <see cref="RecordedReply"/> of a request, unless the key's current row has its ID.</summary>
+    public bool TryFind(in RecordKey key, in RowView row, RequestId name, out byte[] answer)
     {
         answer = [];
-        return !IsEmpty && _answers.TryGetValue((Promises.GateOf(key), name), out answer!);
+        if (IsEmpty || !_answers.TryGetValue((Promises.GateOf(key), name), out Record known)
+            || RowChanges.TryFind(row.Changes, name, out _))
+            return false;
+        answer = known.Answer;
+        return true;
     }
 
     public void OnTick(Instant now)
@@ -61,7 +73,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         while (inOrder.TryPeek(out Entry oldest) && oldest.UntilMicros < _nowMicros)
         {
             inOrder.Dequeue();
-            _answers.Remove((oldest.Key, oldest.Name));
+            if (_answers.Remove((oldest.Key, oldest.Name), out Record known) && known.UntilMicros > oldest.UntilMicros)
+                _answers.Add((oldest.Key, oldest.Name), known); // a later attempt, which has its own place in the queue
         }
     }
 }

@@ -411,7 +411,7 @@ internal sealed class ReplicaRequests(Shard shard)
             shard.Store.Cache.CountUse(key.Hash);
         bool mayHaveForgotten = read.MindsFlush && shard.FlushWatermarks.IsAbove(read.Keyspace, message.Partition, promise.Change) && !RowChanges.TryFind(row.Changes, promise.Change, out _);
         // Reading the row may have revealed that it was replaced. An empty reply means that the outcome is unknown.
-        if (shard.ReplacedRequests.TryFind(key, promise.Change, out byte[] answer) || mayHaveForgotten)
+        if (shard.ReplacedRequests.TryFind(key, row, promise.Change, out byte[] answer) || mayHaveForgotten)
             ReadReply.WriteMade(shard.Outbox.Gated(from), message.Partition, read.Operation, answer);
         else if (!promise.Stamp.IsNone && row.MaxVersion >= promise.Stamp)
             ReadReply.WriteFailure(shard.Outbox.Gated(from), message.Partition, read.Operation, ReadStatus.Preempted, complete: true, row.MaxVersion);

@@ -110,8 +110,9 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (applied.Outcome != ApplyOutcome.Applied || written.BaseVersion < _version)
             return;
         _wasOverwritten = true;
-        if (!written.NamesChanges)
-            Shard.ReplacedRequests.Add(RecordKey, ProposedRow().Changes);
+        RowView proposed = ProposedRow();
+        if (RowChanges.FollowsPlainWrite(written.Changes, proposed.Changes))
+            Shard.ReplacedRequests.Add(RecordKey, proposed.Changes);
     }
 
     public override void Prefetch()

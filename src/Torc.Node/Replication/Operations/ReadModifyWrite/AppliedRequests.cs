@@ -20,7 +20,9 @@ internal static class AppliedRequests
     /// <param name="row">On which it is made.</param>
     /// <param name="answer">Of the change; null: it is not to be named.</param>
     /// <param name="to">Gets the names.</param>
-    public static void Write(Shard shard, Request request, in RowView row, ByteWriter? answer, ByteWriter to)
+    /// <param name="attempt">The version to tag the answer with (<see cref="RecordedReply"/>), or none.</param>
+    public static void Write(
+        Shard shard, Request request, in RowView row, ByteWriter? answer, ByteWriter to, Version attempt = default)
     {
         to.Clear();
         ReadOnlySpan<byte> named = row.Changes;
@@ -35,7 +37,7 @@ internal static class AppliedRequests
         WritePlainWrite(shard, row, to);
         shard.InDoubt.RecordUnwritten(request, to);
         if (answer is not null)
-            WriteOwn(shard, request, answer, to);
+            WriteOwn(shard, request, answer, to, attempt);
     }
 
     /// <summary>
@@ -78,8 +80,11 @@ internal static class AppliedRequests
             RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8));
     }
 
-    public static void WriteOwn(Shard shard, Request request, ByteWriter answer, ByteWriter to) =>
-        RowChanges.Write(to, new RowChange(request.RequestId, shard.Now.WallMs, answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax ? answer.Written : default));
+    public static void WriteOwn(Shard shard, Request request, ByteWriter answer, ByteWriter to, Version attempt = default)
+    {
+        bool fits = answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
+        RowChanges.Write(to, new RowChange(request.RequestId, shard.Now.WallMs, fits ? answer.Written : default), attempt);
+    }
 
     private static int CountOfClients(ReadOnlySpan<byte> named)
     {

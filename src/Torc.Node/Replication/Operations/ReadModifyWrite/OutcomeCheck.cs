@@ -1,6 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Operations.ReadModifyWrite;
@@ -23,7 +24,8 @@ internal enum CheckedOutcome
 /// </summary>
 /// <remarks>
 /// The attempt was committed only if a quorum had it. One replica is not enough, because the others may have refused
-/// that attempt and accepted another request instead.
+/// that attempt and accepted another request instead. Replicas that have different attempts do not add up, because each
+/// attempt ran on another value. So the replicas are counted by their <see cref="RecordedReply"/>.
 /// <para>
 /// A replica that has been down since before the request cannot have formed a quorum with this node. It may have formed
 /// one with others, because only this node may be cut off from it.
@@ -36,10 +38,34 @@ internal enum CheckedOutcome
 /// </remarks>
 internal sealed class OutcomeCheck(KeyOperation operation)
 {
+    private readonly List<Attempt> _attempts = [];
     private QuorumRule _rule;
     private RequestId _requestId;
     private Version _plainAttempt;
     private ReplicaSet _applied, _others, _failed, _unreachable, _overwritten;
+    private bool _isInSomeRow;
+
+    private readonly record struct Attempt(byte[] Recorded, ReplicaSet Holders);
+
+    /// <summary>The version that the replicas were asked to promise.</summary>
+    public Version Promise { get; private set; }
+
+    /// <summary>The record of the attempt that a quorum had, or null.</summary>
+    public byte[]? CommittedAttempt
+    {
+        get
+        {
+            foreach (Attempt attempt in _attempts)
+            {
+                if (_rule.IsMetBy(attempt.Holders))
+                    return attempt.Recorded;
+            }
+            return null;
+        }
+    }
+
+    /// <summary>All replicas have answered, and none has a row from which an attempt could still be completed.</summary>
+    public bool AreAllAttemptsGone => !_isInSomeRow && _applied.Or(_others).Count == operation.Replicas.Length;
 
     /// <summary>Asks all replicas.</summary>
     /// <param name="rule">The quorum that commits an attempt.</param>
@@ -54,10 +80,9 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         (_rule, _requestId) = (rule, change);
         _plainAttempt = plainAttempt;
         _applied = _others = _failed = _unreachable = _overwritten = ReplicaSet.Empty;
-        FindOutcome found = operation.Shard.Rows.Read(operation.RecordKey, operation.CompletedRead, operation.Shard.Outbox, out RowView row, out _);
-        Count(local, operation.Shard.ReplacedRequests.TryFind(operation.RecordKey, change, out _), found is FindOutcome.Found or FindOutcome.NotFound, row);
-        if (found == FindOutcome.Found && operation.MayCoordinate && Overwrites(row))
-            _overwritten = _overwritten.With(local);
+        _attempts.Clear();
+        _isInSomeRow = false;
+        Promise = stamp;
         for (int replica = 0; replica < operation.Replicas.Length; replica++)
         {
             if (replica == local)
@@ -72,7 +97,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
             else
                 _failed = _failed.With(replica);
         }
-        return Outcome;
+        return Decide();
     }
 
     /// <summary>
@@ -91,10 +116,29 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     {
         int replica = operation.Replicas.IndexOf(from);
         if (replica >= 0)
-            Count(replica, reply.Status == ReadStatus.Made && !reply.Answer.IsEmpty, reply.Status == ReadStatus.Answered, reply.Row);
+            Count(replica, reply.Answer, reply.Status == ReadStatus.Answered, reply.Row);
         if (replica >= 0 && reply is { Status: ReadStatus.Answered, Complete: true } && Overwrites(reply.Row))
             _overwritten = _overwritten.With(replica);
-        return Outcome;
+        return Decide();
+    }
+
+    /// <summary>Counts this replica anew, because it has given no promise and may have accepted writes since.</summary>
+    private void CountLocal()
+    {
+        (Shard shard, int local) = (operation.Shard, operation.LocalIndex);
+        FindOutcome found =
+            shard.Rows.Read(operation.RecordKey, operation.CompletedRead, shard.Outbox, out RowView row, out _);
+        _applied = _applied.Without(local);
+        _others = _others.Without(local);
+        _failed = _failed.Without(local);
+        for (int i = 0; i < _attempts.Count; i++)
+            _attempts[i] = _attempts[i] with { Holders = _attempts[i].Holders.Without(local) };
+        if (shard.ReplacedRequests.TryFind(operation.RecordKey, row, _requestId, out byte[] remembered))
+            AddHolder(local, remembered);
+        else
+            Count(local, remembered: default, found is FindOutcome.Found or FindOutcome.NotFound, row);
+        if (found == FindOutcome.Found && operation.MayCoordinate && Overwrites(row))
+            _overwritten = _overwritten.With(local);
     }
 
     /// <summary>Whether the row is a newer SET. A tombstone may be an expired row that depended on the value.</summary>
@@ -104,14 +148,29 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     private bool IsOverwritten =>
         _rule.IsMetBy(_overwritten) && operation.RuleOf(operation.Request.WriteLevel).IsMetBy(_overwritten);
 
-    private void Count(int replica, bool remembers, bool isRead, in RowView row)
+    private void Count(int replica, ReadOnlySpan<byte> remembered, bool isRead, in RowView row)
     {
-        if (remembers || RowChanges.TryFind(row.Changes, _requestId, out _))
-            _applied = _applied.With(replica);
+        bool isInRow = RowChanges.TryFind(row.Changes, _requestId, out ReadOnlySpan<byte> recorded);
+        _isInSomeRow |= isInRow || RequestId.OfWrite(row.BaseVersion) == _requestId;
+        if (isInRow || !remembered.IsEmpty)
+            AddHolder(replica, isInRow ? recorded : remembered);
         else if (isRead)
             _others = _others.With(replica);
         else
             _failed = _failed.With(replica);
+    }
+
+    private void AddHolder(int replica, ReadOnlySpan<byte> recorded)
+    {
+        _applied = _applied.With(replica);
+        for (int i = 0; i < _attempts.Count; i++)
+        {
+            if (!recorded.SequenceEqual(_attempts[i].Recorded))
+                continue;
+            _attempts[i] = _attempts[i] with { Holders = _attempts[i].Holders.With(replica) };
+            return;
+        }
+        _attempts.Add(new Attempt(recorded.ToArray(), ReplicaSet.Single(replica)));
     }
 
     public CheckedOutcome OnPeerDown(ushort node)
@@ -119,33 +178,37 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         int replica = operation.Replicas.IndexOf(node);
         if (replica >= 0 && !_applied.Contains(replica) && !_others.Contains(replica))
             _failed = _failed.With(replica);
-        return Outcome;
+        return Decide();
     }
 
-    /// <summary>Whether any quorum would include this node and a replica that stalled before the request.</summary>
-    private bool IsOnlyHereAndOnStalled()
+    public CheckedOutcome Decide()
     {
-        ReplicaSet stalled = ReplicaSet.Empty, possible = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_others);
-        foreach (int replica in possible.Except(_applied))
+        CountLocal();
+        if (CommittedAttempt is not null || IsOverwritten)
+            return CheckedOutcome.Committed;
+        ReplicaSet undecided = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_applied).Except(_others);
+        bool mayBeCommitted = MayBeCommitted(ReplicaSet.Empty, undecided); // an attempt that nobody has reported
+        foreach (Attempt attempt in _attempts)
+            mayBeCommitted |= MayBeCommitted(attempt.Holders, undecided);
+        return !mayBeCommitted ? CheckedOutcome.NotCommitted
+            : undecided.Except(_failed).Except(_unreachable).IsEmpty ? CheckedOutcome.Unknown
+            : CheckedOutcome.Waiting;
+    }
+
+    private bool MayBeCommitted(ReplicaSet holders, ReplicaSet undecided) =>
+        MayBeQuorum(holders.Or(undecided.Except(_unreachable))) && !IsOnlyHereAndOnStalled(holders, undecided);
+
+    /// <summary>Whether any quorum would include this node and a replica that stalled before the request.</summary>
+    private bool IsOnlyHereAndOnStalled(ReplicaSet holders, ReplicaSet undecided)
+    {
+        ReplicaSet stalled = ReplicaSet.Empty;
+        foreach (int replica in undecided)
         {
             if (operation.Shard.Contacts.HasStalledSinceBefore(operation.Replicas[replica], operation.Request))
                 stalled = stalled.With(replica);
         }
-        bool isOnlyHere = possible.Except(stalled).Without(operation.LocalIndex).IsEmpty;
+        bool isOnlyHere = holders.Or(undecided).Except(stalled).Without(operation.LocalIndex).IsEmpty;
         return isOnlyHere && !_rule.IsMetBy(stalled);
-    }
-
-    public CheckedOutcome Outcome
-    {
-        get
-        {
-            ReplicaSet open = ReplicaSet.FirstOf(operation.Replicas.Length).Except(_applied).Except(_others).Except(_failed).Except(_unreachable);
-            return _rule.IsMetBy(_applied) || IsOverwritten ? CheckedOutcome.Committed
-                : !MayBeQuorum(_applied.Or(open).Or(_failed)) ? CheckedOutcome.NotCommitted
-                : IsOnlyHereAndOnStalled() ? CheckedOutcome.NotCommitted
-                : open.IsEmpty ? CheckedOutcome.Unknown
-                : CheckedOutcome.Waiting;
-        }
     }
 
     private bool MayBeQuorum(ReplicaSet holders) =>

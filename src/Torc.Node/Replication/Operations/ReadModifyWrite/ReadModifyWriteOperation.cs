@@ -23,6 +23,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
@@ -53,8 +54,21 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool _maySkipRead;
     private bool _isCounted;
     private bool _expires; // the latest write deletes the key because it has expired
-    private bool _isNew; // no other attempt of this request has been committed
+    private Precedent _precedent;
     private int _attempts;
+
+    /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
+    private enum Precedent
+    {
+        /// <summary>One may have been committed, so the quorum read looks for the request ID.</summary>
+        Unknown,
+
+        /// <summary>None was committed below the version that replicas promised to the outcome check.</summary>
+        NoneBelowCheck,
+
+        /// <summary>None was committed, and none can be.</summary>
+        None,
+    }
 
     public ReadModifyWriteOperation(Shard shard)
         : base(shard) => (_outcomeCheck, _batch) = (new OutcomeCheck(this), new BatchedUpdates(this));
@@ -78,7 +92,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>
     /// The request ID to send with the promise request, or none if no other attempt can have been committed.
     /// </summary>
-    protected virtual RequestId PromiseRequestId => _isNew ? RequestId.None : Request.RequestId;
+    protected virtual RequestId PromiseRequestId => IsNew ? RequestId.None : Request.RequestId;
+
+    private bool IsNew => _precedent != Precedent.Unknown;
+
+    /// <summary>No other node can be running the request: it is a superseded write, or too young for a retry.</summary>
+    private bool IsOnlyCoordinator =>
+        Request.RequestId.Node == RequestId.ByVersion || (IsFresh && !Request.MayBeApplied);
 
     protected override bool MayBeApplied => WasSent || Request.MayBeApplied;
 
@@ -93,7 +113,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _row.ClearAndKeep(RetainedBytesMax);
         _changes.ClearAndKeep(RetainedBytesMax);
         _difference.ClearAndKeep(RetainedBytesMax);
-        _isCounted = _isNew = _expires = false;
+        _isCounted = _expires = false;
+        _precedent = Precedent.Unknown;
         _batch.Forget();
         _edit = null;
         _maySkipRead = true;
@@ -154,7 +175,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     public override void OnTick()
     {
         if (Phase == UpdatePhase.CheckingOutcome)
-            OnOutcomeChecked(_outcomeCheck.Outcome);
+            OnOutcomeChecked(_outcomeCheck.Decide());
         else
             base.OnTick();
     }
@@ -198,8 +219,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     public override void OnAlreadyApplied(ReadOnlySpan<byte> answer)
     {
         Reply.Clear();
-        Reply.Write(answer);
-        if (answer.IsEmpty)
+        Reply.Write(RecordedReply.ReplyOf(answer));
+        if (Reply.Length == 0)
         {
             AnswerResultLost();
             return;
@@ -207,7 +228,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Register();
         LeaveAttempt();
         Phase = UpdatePhase.CheckingOutcome;
-        Version promise = Shard.Clock.Stamp(Shard.Now, VersionLowerBound);
+        Version promise = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, NewestHere()));
         Version plainAttempt = Request.Kind == CommandKind.Write && WasSent ? Stamp : Version.None;
         QuorumRule quorum = RuleOf(ConsistencyLevel.Quorum);
         OnOutcomeChecked(_outcomeCheck.Begin(quorum, Request.RequestId, promise, ChecksFlush, plainAttempt));
@@ -220,8 +241,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Phase = UpdatePhase.Local;
         if (outcome == CheckedOutcome.Committed)
         {
-            AppliedRequests.Translate(Reply, Request.Protocol);
-            AnswerCommitted();
+            AnswerCheckedAttempt();
         }
         else if (outcome == CheckedOutcome.Unknown || WasFlushed) // a flush erases the replicas' request IDs
         {
@@ -229,9 +249,43 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         else
         {
-            _isNew = true;
-            RetryAbove(Version.None);
+            RunAfterCheck();
         }
+    }
+
+    /// <summary>The committed attempt need not be the one whose discovery started the check.</summary>
+    private void AnswerCheckedAttempt()
+    {
+        if (_outcomeCheck.CommittedAttempt is { } recorded)
+        {
+            Reply.Clear();
+            Reply.Write(RecordedReply.ReplyOf(recorded));
+        }
+        AppliedRequests.Translate(Reply, Request.Protocol);
+        if (Reply.Length == 0)
+            AnswerResultLost();
+        else
+            AnswerCommitted();
+    }
+
+    /// <summary>
+    /// Continues after a check that found no committed attempt. If another node can still commit one, the result holds
+    /// only under the check's promise, so the quorum read uses that promise and starts at once.
+    /// </summary>
+    private void RunAfterCheck()
+    {
+        _precedent = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator ? Precedent.None : Precedent.NoneBelowCheck;
+        LeaveAttempt();
+        if (!MayCoordinate)
+            OnMovedAway();
+        else
+            Run(null);
+    }
+
+    protected override void OnSending()
+    {
+        base.OnSending();
+        _precedent = Precedent.Unknown; // this attempt may be committed without this node learning of it
     }
 
     public override void OnSuperseded(Version winner)
@@ -287,7 +341,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected void RunToRead()
     {
         _maySkipRead = false;
-        _isNew = true;
+        _precedent = Precedent.None;
         Run(null);
     }
 
@@ -296,7 +350,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     protected void OnOtherRequest()
     {
-        _isNew = _isCounted = false;
+        _precedent = Precedent.Unknown;
+        _isCounted = false;
         _attempts = 0;
         Shard.InDoubt.AssignId(Request);
     }
@@ -319,7 +374,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (!TryRead(finished, out RowView row, out _))
             return;
-        if (!_isNew && (Shard.ReplacedRequests.TryFind(RecordKey, Request.RequestId, out byte[] answer) || WasFlushed))
+        if (_precedent == Precedent.NoneBelowCheck && !HoldsCheckedPromise(row))
+            _precedent = Precedent.Unknown;
+        if (!IsNew && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
         {
             OnAlreadyApplied(answer);
             return;
@@ -335,7 +392,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnReady(row, Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion)));
             return;
         }
-        _promise = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, Version.Max(row.MaxVersion, Shard.Promises.MinUpdateVersion(RecordKey))));
+        _promise = _precedent == Precedent.NoneBelowCheck
+            ? _outcomeCheck.Promise
+            : Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, NewestHere(row)));
         Shard.TraceStamped(Request, _promise, _promise);
         long appended = Shard.Store.AppendedOffset;
         PromiseOutcome outcome = Shard.Promises.Give(RecordKey, _promise, finished, Shard.Outbox, out ColdRead? cold);
@@ -349,8 +408,26 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (mayHaveMoved && !TryRead(finished, out row, out _))
             return;
         Phase = UpdatePhase.Reading;
-        Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, mindsFlush: !_isNew && ChecksFlush);
+        Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, mindsFlush: !IsNew && ChecksFlush);
     }
+
+    private Version NewestHere()
+    {
+        Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
+        return NewestHere(row);
+    }
+
+    private Version NewestHere(in RowView row) => Version.Max(row.MaxVersion, Shard.Promises.MinUpdateVersion(RecordKey));
+
+    /// <summary>Whether nothing that this node knows of has preempted the outcome check's promise.</summary>
+    private bool HoldsCheckedPromise(in RowView row) =>
+        Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise && NewestHere(row) <= _outcomeCheck.Promise;
+
+    /// <summary>The version to tag this attempt's reply with, or none for a request's first attempt.</summary>
+    private Version TagOf(Version stamp) =>
+        (MayBeApplied || Request.RequestId.Node == RequestId.ByClient) && Map.Level >= ClusterLevel.AttemptTags
+            ? stamp
+            : Version.None;
 
     /// <summary>Runs the handler on the row, and writes the result.</summary>
     /// <param name="row">The merged row of a quorum, or the row that this node wrote last.</param>
@@ -366,6 +443,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reply.Clear();
         bool isRelative = false;
         bool isMade = RowChanges.TryFind(row.Changes, Request.RequestId, out ReadOnlySpan<byte> answer);
+        answer = RecordedReply.ReplyOf(answer);
         Reply.Write(answer);
         AppliedRequests.Translate(Reply, Request.Protocol);
         _edit = null;
@@ -400,7 +478,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         RowView made;
         if (_edit is not null)
         {
-            AppliedRequests.Write(Shard, Request, row, isNamed ? Reply : null, _changes);
+            AppliedRequests.Write(Shard, Request, row, isNamed ? Reply : null, _changes, TagOf(stamp));
             _edit.NameChanges(stamp, _changes.Written, out made);
         }
         else
@@ -472,7 +550,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// <summary>Encodes the handler's new row together with the request IDs that it must record.</summary>
     protected void WriteWithRequestIds(in RowView row, Version stamp, bool isNew, ByteWriter to)
     {
-        AppliedRequests.Write(Shard, Request, row, isNew ? Reply : null, _changes);
+        AppliedRequests.Write(Shard, Request, row, isNew ? Reply : null, _changes, TagOf(stamp));
         WriteWithRequestIds(stamp, to);
     }
 
