@@ -16,7 +16,7 @@ public sealed record HotKeyOptions
     public int RequestsPerSecondMin { get; init; } = 500;
 
     /// <summary>A key is also hot if this many of its requests wait for their own pipelines in one window.</summary>
-    public int DelayedRequestsMin { get; init; } = 32;
+    public int DelayedRequestsMin { get; init; } = 8;
 
     /// <summary>The window over which both thresholds are measured.</summary>
     public int WindowMs { get; init; } = 200;
