@@ -95,6 +95,9 @@ public static class ClusterLevel
     /// <summary>From this level on a row tells the attempts of a request apart, even if their replies are equal.</summary>
     public const byte AttemptTags = 7;
 
+    /// <summary>From this level on a replica reports a plain write that its newer row was not built on.</summary>
+    public const byte OverlookedWrites = 7;
+
     /// <summary>A cluster that is formed at this level or later places replicas on neighbors in a ring.</summary>
     public const byte RingPlacement = 7;
 

@@ -34,7 +34,7 @@ public class FrozenNumbersTests
     [Fact]
     public void Answers()
     {
-        Enum.GetValues<WriteStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsWhole"]);
+        Enum.GetValues<WriteStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Applied", "1 Superseded", "2 Refused", "3 Promised", "4 NeedsWhole", "5 Overlooked"]);
         Enum.GetValues<WatermarkStep>().Select(step => $"{(byte)step} {step}").ShouldBe(["1 Close", "2 Hold", "3 Raise"]);
         Enum.GetValues<WatermarkAnswer>().Select(answer => $"{(byte)answer} {answer}").ShouldBe(["1 Done", "2 NotYet", "3 Refused"]);
         Enum.GetValues<ReadStatus>().Select(status => $"{(byte)status} {status}").ShouldBe(["0 Answered", "1 Damaged", "2 Refused", "3 Preempted", "4 Made"]);

@@ -20,6 +20,12 @@ public enum WriteStatus : byte
 
     /// <summary>Not applied: this copy does not hold the row that an <see cref="EditMessage"/> builds on.</summary>
     NeedsWhole = 4,
+
+    /// <summary>
+    /// Like <see cref="Superseded"/>, but the later write is a read-modify-write that did not see this plain write, so
+    /// it cannot be ordered after it. From cluster level 7 on.
+    /// </summary>
+    Overlooked = 5,
 }
 
 /// <summary>
@@ -126,7 +132,7 @@ public readonly record struct WriteReply(ulong Operation, WriteStatus Status, bo
     public static bool TryRead(ReadOnlySpan<byte> body, out WriteReply message)
     {
         message = default;
-        if (body.Length != Bytes || body[StatusPlace] > (byte)WriteStatus.NeedsWhole)
+        if (body.Length != Bytes || body[StatusPlace] > (byte)WriteStatus.Overlooked)
             return false;
         var winner = new Version(BinaryPrimitives.ReadUInt64LittleEndian(body[StampPlace..]), BinaryPrimitives.ReadUInt64LittleEndian(body[ActorPlace..]));
         message = new WriteReply(BinaryPrimitives.ReadUInt64LittleEndian(body), (WriteStatus)body[StatusPlace], body[CompletePlace] != 0, winner);

@@ -221,7 +221,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             Fail(replica);
             return;
         }
-        if (reply.Status == WriteStatus.Promised || (reply.Status == WriteStatus.Superseded && MayLack(reply.Winner)))
+        if (reply.Status is WriteStatus.Promised or WriteStatus.Overlooked
+            || (reply.Status == WriteStatus.Superseded && MayLack(reply.Winner)))
         {
             owner.OnPreempted(reply.Winner);
             return;
@@ -545,7 +546,9 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             ApplyResult applied = Shard.ApplyReplicated(operation.RecordKey, merged, operation.CompletedRead);
             operation.RememberObserved();
             bool isOutbid = (applied.Outcome == ApplyOutcome.Promised && !IsFullAndDispensable(replica))
-                || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false } && MayLack(applied.Winner));
+                || (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
+                    && (MayLack(applied.Winner)
+                        || OverlookedWrites.IsOverlooked(Shard, operation.RecordKey, merged, operation.CompletedRead)));
             // A lock is brief. Skipping this replica would make the read depend on a peer that may be frozen or down.
             bool isLocked = applied.Outcome == ApplyOutcome.Stalled && Shard.Locks.Blocks(operation.RecordKey);
             if ((isOutbid || isLocked) && _quorum.Decision == ReadDecision.Repair)

@@ -160,6 +160,14 @@ internal sealed class ReplicaRequests(Shard shard)
         OneRoundOperation? proposer = shard.OneRound.ProposerOf(key);
         ApplyResult applied = shard.ApplyReplicated(key, write.Delta, finished);
         proposer?.OnPeerWrite(write.Delta, applied);
+        if (applied is { Outcome: ApplyOutcome.Applied, Reflected: false }
+            && shard.View.Map!.Level >= ClusterLevel.OverlookedWrites
+            && OverlookedWrites.IsOverlooked(shard, key, write.Delta, finished))
+        {
+            bool isInSync = shard.IsInSync(message.Partition);
+            Answer(from, message, new WriteReply(write.Operation, WriteStatus.Overlooked, isInSync, applied.Winner));
+            return true;
+        }
         AnswerApplied(from, message, write.Operation, applied);
         return true;
     }
