@@ -114,9 +114,15 @@ public static class RowChanges
     /// A row that is built on a plain write starts a new list with that write's ID, and later IDs are appended. So only
     /// the first ID counts. The ID of a plain write further on belongs to a retry, which kept the IDs before it.
     /// </remarks>
-    public static bool FollowsPlainWrite(ReadOnlySpan<byte> newer, ReadOnlySpan<byte> older) =>
-        !TryRead(ref newer, out RowChange first)
-        || (first.Name.Node == RequestId.ByVersion && !TryFind(older, first.Name, out _));
+    public static bool FollowsPlainWrite(in RowView newer, ReadOnlySpan<byte> olderChanges)
+    {
+        if (!newer.NamesChanges)
+            return true;
+        ReadOnlySpan<byte> changes = newer.Changes;
+        return TryRead(ref changes, out RowChange first)
+            && first.Name.Node == RequestId.ByVersion
+            && !TryFind(olderChanges, first.Name, out _);
+    }
 
     internal static bool IsValid(ReadOnlySpan<byte> changes)
     {

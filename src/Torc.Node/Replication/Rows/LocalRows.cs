@@ -552,7 +552,7 @@ internal sealed class LocalRows(
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
         // This replica may have missed the plain write itself, and see only a row that was built on it.
-        if (current.NamesChanges && RowChanges.FollowsPlainWrite(row.Changes, current.Changes))
+        if (current.NamesChanges && RowChanges.FollowsPlainWrite(row, current.Changes))
             replaced.Add(key, current.Changes);
         if (forgets)
             replaced.Add(key, row.Changes);

@@ -111,7 +111,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
             return;
         _wasOverwritten = true;
         RowView proposed = ProposedRow();
-        if (RowChanges.FollowsPlainWrite(written.Changes, proposed.Changes))
+        if (RowChanges.FollowsPlainWrite(written, proposed.Changes))
             Shard.ReplacedRequests.Add(RecordKey, proposed.Changes);
     }
 

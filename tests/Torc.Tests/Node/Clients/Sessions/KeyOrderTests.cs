@@ -48,7 +48,7 @@ public sealed class KeyOrderTests
     }
 
     [Fact]
-    public void The_same_holds_while_keys_are_not_tracked()
+    public void A_request_waits_for_a_forwarded_one_while_keys_are_not_tracked()
     {
         Request answered = Queued(CommandKind.Write, "other");
         _order.AdmitStandalone(answered, Self).ShouldBeTrue();
