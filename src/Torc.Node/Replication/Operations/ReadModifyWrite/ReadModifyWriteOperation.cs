@@ -228,7 +228,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Register();
         LeaveAttempt();
         Phase = UpdatePhase.CheckingOutcome;
-        Version promise = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, NewestHere()));
+        Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
+        Version promise = NewBallot(row);
         Version plainAttempt = Request.Kind == CommandKind.Write && WasSent ? Stamp : Version.None;
         QuorumRule quorum = RuleOf(ConsistencyLevel.Quorum);
         OnOutcomeChecked(_outcomeCheck.Begin(quorum, Request.RequestId, promise, ChecksFlush, plainAttempt));
@@ -376,7 +377,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             return;
         if (_precedent == Precedent.NoneBelowCheck && !HoldsCheckedPromise(row))
             _precedent = Precedent.Unknown;
-        if (!IsNew && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
+        if (!IsNew
+            && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
         {
             OnAlreadyApplied(answer);
             return;
@@ -392,10 +394,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnReady(row, Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion)));
             return;
         }
-        _promise = _precedent == Precedent.NoneBelowCheck
-            ? _outcomeCheck.Promise
-            : Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, NewestHere(row)));
-        Shard.TraceStamped(Request, _promise, _promise);
+        _promise = _precedent == Precedent.NoneBelowCheck ? _outcomeCheck.Promise : NewBallot(row);
         long appended = Shard.Store.AppendedOffset;
         PromiseOutcome outcome = Shard.Promises.Give(RecordKey, _promise, finished, Shard.Outbox, out ColdRead? cold);
         Check.That(outcome != PromiseOutcome.Preempted);
@@ -411,17 +410,20 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Reading.Begin(row, RuleOf(ReadLevel), _promise, PromiseRequestId, mindsFlush: !IsNew && ChecksFlush);
     }
 
-    private Version NewestHere()
+    private Version NewBallot(in RowView row)
     {
-        Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out RowView row, out _);
-        return NewestHere(row);
+        Version ballot = Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, NewestHere(row)));
+        Shard.TraceStamped(Request, ballot, ballot);
+        return ballot;
     }
 
-    private Version NewestHere(in RowView row) => Version.Max(row.MaxVersion, Shard.Promises.MinUpdateVersion(RecordKey));
+    private Version NewestHere(in RowView row) =>
+        Version.Max(row.MaxVersion, Shard.Promises.MinUpdateVersion(RecordKey));
 
     /// <summary>Whether nothing that this node knows of has preempted the outcome check's promise.</summary>
     private bool HoldsCheckedPromise(in RowView row) =>
-        Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise && NewestHere(row) <= _outcomeCheck.Promise;
+        Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise
+        && NewestHere(row) <= _outcomeCheck.Promise;
 
     /// <summary>The version to tag this attempt's reply with, or none for a request's first attempt.</summary>
     private Version TagOf(Version stamp) =>
