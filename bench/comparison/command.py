@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 from comparison import (
-    backups, builds, caches, colds, contenders, contests, elements, giants, joins, larges, machine, nodes, report,
-    scenarios, searches, sizes, startups, statements, strings)
+    backups, builds, caches, colds, contenders, contests, elements, giants, joins, larges, loops, machine, nodes,
+    report, scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.processes import Trouble
 
@@ -37,6 +37,7 @@ scenarios:
   memcached   one node in memory, through each one's own protocol
   applications  counters, locks, hot keys, scripts and BullMQ on three nodes, against Redis 8.8 with two replicas
   strings     one node in memory against Redis 8.8 and Garnet 2.2: SET and GET, -P 16, 64; three nodes at QUORUM
+  loops       the same loads on a node with two event loops against a node with one: CPU time per command
   startup     three new nodes: the time to their first reply, and their first seconds beside their warm rate
   nodes       ten simulated nodes against three: the request rate within the same p99 latency (sim/Torc.Simulator)
   size        memory for each key, and the time to come back with millions of keys
@@ -62,7 +63,8 @@ EXAMPLES = """examples:
 """
 SCENARIOS_OF_OPTION = {
     **dict.fromkeys(("load", "entry_nodes"), [scenarios.APPLICATIONS]),
-    **dict.fromkeys(("setting", "redis_server", "warm_up"), [scenarios.APPLICATIONS, scenarios.STRINGS]),
+    **dict.fromkeys(("setting", "redis_server"), [scenarios.APPLICATIONS, scenarios.STRINGS]),
+    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS],
     "garnet_server": [scenarios.STRINGS]}
 
 
@@ -136,6 +138,8 @@ def run(options):
             hold_loads(name, applications.measure, options, settings, facts, quiet)
         elif name == scenarios.STRINGS:
             hold_loads(name, strings.measure, options, settings, facts, quiet)
+        elif name == scenarios.LOOPS:
+            hold_loads(name, loops.measure, options, settings, facts, quiet)
         elif name == scenarios.STARTUP:
             hold_startup(settings, facts, quiet)
         elif name == scenarios.NODES:

@@ -171,6 +171,7 @@ SCENARIOS = {
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
+            "loops": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -184,9 +185,10 @@ SEARCH = "search"
 SQL = "sql"
 APPLICATIONS = "applications"
 STRINGS = "strings"
+LOOPS = "loops"
 STARTUP = "startup"
 NODES = "nodes"
-NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE,
+NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE,
          SEARCH, SQL)
 
 

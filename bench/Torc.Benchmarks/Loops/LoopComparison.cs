@@ -16,7 +16,10 @@ namespace Torc.Benchmarks.Loops;
 /// <remarks>Two nodes of one loop each share nothing but the machine: what they cost at once is the least that two loops can.</remarks>
 internal static class LoopComparison
 {
-    private const int ClientsOfLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100, Rounds = 5;
+    private const int ClientsOfLoop = 50, Pipeline = 16, Operations = 1_600_000, Keys = 400_000, ValueBytes = 100;
+
+    // Many short rounds keep the samples of a ratio close in time, because the speed of a shared machine drifts.
+    private const int Slices = 10, Rounds = 31;
 
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
 
@@ -32,10 +35,15 @@ internal static class LoopComparison
         ];
         foreach ((string name, Func<int, string[]> command, int replyBytes) in loads)
         {
-            byte[][] batches = BatchesOf(command);
+            byte[][][] slices = [.. BatchesOf(command).Chunk(Operations / Pipeline / Slices)];
             (double One, double Two, double Apart)[] rounds =
-                [.. Enumerable.Range(0, Rounds + 1).Select(_ => (MicrosOf(batches, replyBytes, one), MicrosOf(batches, replyBytes, two), MicrosOf(batches, replyBytes, one, another)))];
-            rounds = rounds[1..]; // the first one warms up
+            [
+                .. Enumerable.Range(0, Slices + Rounds).Select(round => slices[round % Slices]).Select(batches => (
+                    MicrosOf(batches, replyBytes, one),
+                    MicrosOf(batches, replyBytes, two),
+                    MicrosOf(batches, replyBytes, one, another))),
+            ];
+            rounds = rounds[Slices..]; // the first pass creates the keys and warms up
             Console.WriteLine(
                 $"{name}: {Median(rounds, static round => round.One):F2} µs on one loop, {Median(rounds, static round => round.Two):F2} on two, ratio {Median(rounds, static round => round.Two / round.One):F2}; "
                 + $"two nodes at once {Median(rounds, static round => round.Apart / round.One):F2}");
@@ -51,7 +59,7 @@ internal static class LoopComparison
             node.Begin(batches, replyBytes, done);
         if (!done.Wait(Patience))
             throw new TimeoutException("the replies are not the expected ones");
-        return (Environment.CpuUsage.TotalTime - before).TotalMicroseconds / Operations / nodes.Length;
+        return (Environment.CpuUsage.TotalTime - before).TotalMicroseconds / (batches.Length * Pipeline) / nodes.Length;
     }
 
     private static double Median<T>(T[] rounds, Func<T, double> figure) => rounds.Select(figure).Order().ElementAt(rounds.Length / 2);

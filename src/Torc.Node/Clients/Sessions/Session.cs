@@ -335,7 +335,8 @@ public sealed class Session
             }
             if (!isDue || reply.Start != end)
             {
-                Output.Write(bytes[start..end]);
+                if (start != end)
+                    Output.Write(bytes[start..end]);
                 start = end = reply.Start;
             }
             if (isDue)
@@ -348,7 +349,7 @@ public sealed class Session
                     continue;
                 Output.Write(bytes[start..end]);
                 start = end;
-                WriteAnswered();
+                WriteAnswered(free);
             }
             else
             {
@@ -553,7 +554,10 @@ public sealed class Session
     private void FlushReady()
     {
         do
-            WriteAnswered();
+        {
+            if (HeadIsAnswered)
+                WriteAnswered(FreeList<Request>.OfThread);
+        }
         while (_scheduler.TryAdvancePipeline());
         if (_scheduler.IsWaiting)
             _scheduler.StartIfFirst();
@@ -563,11 +567,9 @@ public sealed class Session
         _window.OnIdle();
     }
 
-    private void WriteAnswered()
+    /// <summary>Writes the buffered replies at the head of the queue. There must be at least one.</summary>
+    private void WriteAnswered(FreeList<Request>.Local free)
     {
-        if (!HeadIsAnswered)
-            return;
-        FreeList<Request>.Local free = FreeList<Request>.OfThread;
         do
         {
             _buffered.MoveTo(_queue.Peek(), Output);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -33,12 +34,16 @@ public sealed class Prefetcher
     /// <summary>
     /// For the first of some requests; how many that are. A single one would wait as long here as when it runs.
     /// </summary>
+    [SkipLocalsInit]
+    [MethodImpl(MethodImplOptions.NoInlining)] // a caller would clear the scratch space
     public int Prefetch(ReadOnlySpan<Request> next)
     {
         int count = Math.Min(next.Length, BatchMax);
         if (count <= 1)
             return count;
-        Span<RecordPrefetch> approaches = _prefetches;
+        // On the stack, because a field would move between the caches of the event loops that run this shard.
+        Unsafe.SkipInit(out Scratch scratch);
+        Span<RecordPrefetch> approaches = scratch;
         bool namesElements = false;
         for (int index = 0; index < count; index++)
         {
@@ -157,5 +162,11 @@ public sealed class Prefetcher
         _shard.Store.Prefetch(key, use, ref approach);
         if (use == RecordUse.Change)
             _shard.Rows.Observers.Prefetch(key);
+    }
+
+    [InlineArray(BatchMax)]
+    private struct Scratch
+    {
+        private RecordPrefetch _first;
     }
 }

@@ -30,7 +30,7 @@ internal sealed class EventLoop : IDisposable
     /// <summary>With so many commands together the round is cut short: their clients have the replies sooner.</summary>
     private const int CommandsPerRoundMax = 256;
 
-    /// <summary>With so many the shards have a turn, while what was made for them is still in the processor's first cache.</summary>
+    /// <summary>At this many commands per shard, the shards run while the requests are still cached.</summary>
     private const int CommandsPerTurnMax = 64;
 
     /// <summary>
@@ -54,7 +54,7 @@ internal sealed class EventLoop : IDisposable
     private readonly Func<Instant> _clock;
     private readonly Action<Exception> _fail;
     private readonly ConcurrentQueue<IRoundWork> _posted = new();
-    private List<IRoundWork> _taken = [];
+    private readonly List<IRoundWork> _taken = [];
     private List<IRoundWork> _turns = [];
     private readonly List<IStagedWork> _staged = [];
     private List<IRoundWork> _logs = [];
@@ -158,14 +158,17 @@ internal sealed class EventLoop : IDisposable
     /// <summary>From its queue, after each socket: runs what came so far when that is much. True: clients were written to.</summary>
     internal bool CutRound()
     {
-        if (_commands >= CommandsPerRoundMax)
+        if (_commands < CommandsPerRoundMax)
         {
-            RunDeferred();
-            return true;
+            if (_commandsOfTurn >= CommandsPerTurnMax * Math.Max(_staged.Count, 1))
+                RunTurns();
+            return false;
         }
-        if (_commandsOfTurn >= CommandsPerTurnMax)
-            RunTurns();
-        return false;
+        RunUnblocked();
+        if (_staged.Count > 0 && _commands < 2 * CommandsPerRoundMax)
+            return false; // reading the next socket is better than waiting for a busy shard
+        RunDeferred();
+        return true;
     }
 
     public void Dispose()
@@ -214,8 +217,12 @@ internal sealed class EventLoop : IDisposable
             if (_taken.IndexOf(work, _taken.Count - compared) < 0)
                 _taken.Add(work);
         }
-        if (_taken.Count > 0)
-            RunAll(ref _taken);
+        foreach (IRoundWork work in _taken)
+        {
+            work.RunInRound();
+            CutRound();
+        }
+        _taken.Clear();
     }
 
     /// <summary>Turns first, and what they bring; then the logs, and what that lets go; then the connections. A write that finishes at once brings no turn.</summary>
