@@ -113,6 +113,7 @@ public sealed unsafe class ShardStore : IDisposable
         StoreOpener.Open(disk, options, now, out store, out report);
 
     /// <summary>Finds a record. Pass the cold read that an earlier call gave, once it has run.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)] // a caller would spend its whole inlining budget on it
     public FindOutcome Find(scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
     {
         cold = null;
@@ -227,6 +228,7 @@ public sealed unsafe class ShardStore : IDisposable
     public PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, bool isElsewhere = false) =>
         Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isElsewhere && _budget != null) ? AppendUse.Delete : AppendUse.Put);
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, AppendUse use)
     {
         long size = RecordCodec.SizeOf(key.Key.Length, row.Length);
@@ -248,18 +250,26 @@ public sealed unsafe class ShardStore : IDisposable
         if (old.Segment == null && !(_partitions.HasRoom && (Cache.HasRoomForKey || Space.IsSpending)))
             return PutOutcome.MemoryFull;
         var header = new RecordHeader(RecordKind.Put, flags, key.Keyspace, key.Partition, version, key.Key.Length, row.Length);
-        LargeRecord? large = old.Segment?.Large;
-        if (_budget != null && old.Segment != null && size <= old.Size && large == null)
+        if (_budget != null && old.Segment is { Large: null } && size <= old.Size)
         {
             RecordOverwrite.Run(_segments, _budget, old, header, key.Key, row);
             _changes++;
             return PutOutcome.Done;
         }
+        return Append(key, old, header, row, use);
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)] // an overwrite would have to clear its large frame
+    private PutOutcome Append(
+        in RecordKey key, in RecordPlace old, in RecordHeader header, ReadOnlySpan<byte> row, AppendUse use)
+    {
+        int size = header.Size;
+        LargeRecord? large = old.Segment?.Large;
         if (_budget != null && old.Segment != null && size <= old.Size + RecordCodec.HeaderBytes)
             use = AppendUse.Delete; // A row that gets a deadline or a digit more frees as much as it takes.
         if (_budget != null || !_edited.TryPut(_log, old, header, key.Key, row, use, out PutOutcome outcome, out long address))
         {
-            outcome = _log.Reserve((int)size, use);
+            outcome = _log.Reserve(size, use);
             address = outcome == PutOutcome.Done ? _log.Append(header, key.Key, row) : 0;
         }
         if (outcome != PutOutcome.Done)
@@ -282,7 +292,7 @@ public sealed unsafe class ShardStore : IDisposable
         {
             partition.Directory.Insert(key.Hash, address);
         }
-        partition.Add(flags, size, version);
+        partition.Add(header.Flags, size, header.Version);
         _changes++;
         return PutOutcome.Done;
     }
@@ -321,6 +331,7 @@ public sealed unsafe class ShardStore : IDisposable
     public PutOutcome Rewrite(in RecordPlace found) => _edited.Large.Rewrite(_log, found.Segment!.Large!, AppendUse.Put);
 
     /// <summary>Drops a record for good (a collected tombstone, a moved key) and logs that. Done too when there is none.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public PutOutcome Forget(in RecordKey key)
     {
         PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
@@ -443,6 +454,7 @@ public sealed unsafe class ShardStore : IDisposable
     }
 
     /// <summary>The ordinary case is one line of the directory and one record in memory; this is every other.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private FindOutcome FindSlowly(PartitionState partition, scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
     {
         view = default;
@@ -485,6 +497,7 @@ public sealed unsafe class ShardStore : IDisposable
         found.Stamp == _changes && found.Hash == key.Hash && found.Partition == _partitions.Get(key.Keyspace, key.Partition);
 
     /// <summary>The key was put or forgotten: records that may have been its own, and could not be read, are not to come back.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private void Suspect(in RecordKey key, PartitionState partition)
     {
         foreach (long address in partition.Directory.Candidates(key.Hash))
@@ -496,6 +509,7 @@ public sealed unsafe class ShardStore : IDisposable
     }
 
     /// <summary>Cold: a record on disk may be the key's.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private FindOutcome LookUp(in RecordKey key, out RecordPlace place)
     {
         PartitionState partition = _partitions.GetOrAdd(key.Keyspace, key.Partition);

@@ -201,7 +201,7 @@ public ref struct RowView
     private readonly CellEnumerator CellHeads => new(this);
 
     /// <summary>What a plain SET leaves, nearly always.</summary>
-    internal readonly bool IsPlainString => !_encoded.IsEmpty && _encoded[0] == RowCodec.PlainString;
+    public readonly bool IsPlainString => !_encoded.IsEmpty && _encoded[0] == RowCodec.PlainString;
 
     private readonly bool IsShort => _encoded.IsEmpty || !RowCodec.IsGeneral(_encoded[0]);
 

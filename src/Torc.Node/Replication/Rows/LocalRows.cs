@@ -235,6 +235,7 @@ internal sealed class LocalRows(
     /// must come from a read of this key in this turn, with no other call on this object since. After a corrupt read,
     /// pass the absent row and the returned place.
     /// </summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public ApplyResult Apply(in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox) =>
         SimplyReplaces(key, delta, current)
             ? new ApplyResult(Store(key, place, current, delta, outbox), true, delta.MaxVersion, false, null)
@@ -551,11 +552,8 @@ internal sealed class LocalRows(
         bool forgets = _isOnlyReplica || (ForgetsDeletes && isOfUsers && isTombstone && row.MaxVersion == row.BaseVersion);
         bool isObserved = Observers.Observes(key.Keyspace);
         bool hasSameContent = isObserved && HaveSameContent(current, row);
-        // This replica may have missed the plain write itself, and see only a row that was built on it.
-        if (current.NamesChanges && RowChanges.FollowsPlainWrite(row, current.Changes))
-            replaced.Add(key, current.Changes);
-        if (forgets)
-            replaced.Add(key, row.Changes);
+        if (forgets || current.NamesChanges)
+            RememberRequests(key, current, row, forgets);
         ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, row);
         outbox.Observe(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
@@ -579,6 +577,17 @@ internal sealed class LocalRows(
         return outcome;
     }
 
+    /// <summary>Keeps the request IDs that the key's row is about to lose.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void RememberRequests(in RecordKey key, in RowView current, in RowView row, bool forgets)
+    {
+        // This replica may have missed the plain write itself, and see only a row that was built on it.
+        if (current.NamesChanges && RowChanges.FollowsPlainWrite(row, current.Changes))
+            replaced.Add(key, current.Changes);
+        if (forgets)
+            replaced.Add(key, row.Changes);
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static bool HaveSameContent(in RowView left, in RowView right) =>
         left.ContentVersion == right.ContentVersion;
@@ -589,7 +598,11 @@ internal sealed class LocalRows(
             Watched.OnWritten(key, written);
     }
 
-    private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row) => ApplyOutcomes.Of(store.Put(key, place, FlagsOf(row), row.MaxVersion.ToUInt128(), row.Encoded, _isReplicated));
+    private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row)
+    {
+        RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
+        return ApplyOutcomes.Of(store.Put(key, place, flags, row.MaxVersion.ToUInt128(), row.Encoded, _isReplicated));
+    }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView row)
@@ -607,6 +620,7 @@ internal sealed class LocalRows(
     private bool IsEditOf(in RecordKey key, in RecordPlace place, LargeEdit edit) =>
         (edit.Length >= store.LargeBytesMin / 2 || edit.Parts is not null) && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
 
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private static RecordFlags FlagsOf(in RowView row)
     {
         RecordFlags flags = RecordFlags.None;
