@@ -20,8 +20,8 @@ public static class FreeList<T>
     private static Local? _local;
 
     /// <summary>
-    /// The calling thread's part of the list. Finding it takes about as long as renting an object, so a loop can do
-    /// that once. Do not store it, because no other thread may use it.
+    /// The calling thread's part of the list. Finding it takes about as long as renting an object, so fetch it once
+    /// before a loop. Do not store it, because no other thread may use it.
     /// </summary>
     public static Local OfThread => _local ??= new Local();
 

@@ -44,7 +44,7 @@ public ref struct RecordView
     /// <summary>The row, when it is kept in a form of its own; <see cref="Row"/> has its summary then.</summary>
     public readonly ILargeRow? Large => FoundAt.Segment?.Large?.Use();
 
-    /// <summary>Whether there is a <see cref="Large"/> row. Unlike that property, this is no use of the row.</summary>
+    /// <summary>Whether there is a <see cref="Large"/> row. This does not mark it as used.</summary>
     public readonly bool IsLarge => FoundAt.Segment?.Large is not null;
 
     public readonly UInt128 Version => Record.IsEmpty ? default : RecordCodec.Version(Record);

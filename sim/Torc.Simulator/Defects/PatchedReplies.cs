@@ -33,7 +33,8 @@ internal sealed class PatchedReplies(Defect defect) : FrameTampering
 
     private WriteReply Better(in WriteReply reply) => defect switch
     {
-        Defect.OutrankedIsApplied when reply.Status is WriteStatus.Superseded or WriteStatus.Overlooked => reply with { Status = WriteStatus.Applied },
+        Defect.OutrankedIsApplied when reply.Status is WriteStatus.Superseded or WriteStatus.Overlooked =>
+            reply with { Status = WriteStatus.Applied },
         _ => reply with { Complete = ClaimsComplete || reply.Complete },
     };
 

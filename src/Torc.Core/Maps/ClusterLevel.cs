@@ -92,7 +92,7 @@ public static class ClusterLevel
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
 
-    /// <summary>From this level on a row tells the attempts of a request apart, even if their replies are equal.</summary>
+    /// <summary>From this level on a row tells a request's attempts apart, even if their replies are equal.</summary>
     public const byte AttemptTags = 7;
 
     /// <summary>From this level on a replica reports a plain write that its newer row was not built on.</summary>

@@ -113,7 +113,7 @@ public readonly ref struct ReadReply
 
     public Version MaxVersion { get; private init; }
 
-    /// <summary>With <see cref="ReadStatus.Made"/>: what the client is told.</summary>
+    /// <summary>With <see cref="ReadStatus.Made"/>: the <see cref="RecordedReply"/>, which may have a tag.</summary>
     public ReadOnlySpan<byte> Answer { get; private init; }
 
     /// <summary>The row when <see cref="HasData"/>; absent otherwise.</summary>

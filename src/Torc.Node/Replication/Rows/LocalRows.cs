@@ -236,7 +236,8 @@ internal sealed class LocalRows(
     /// pass the absent row and the returned place.
     /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    public ApplyResult Apply(in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox) =>
+    public ApplyResult Apply(
+        in RecordKey key, in RowView delta, in RowView current, in RecordPlace place, Outbox outbox) =>
         SimplyReplaces(key, delta, current)
             ? new ApplyResult(Store(key, place, current, delta, outbox), true, delta.MaxVersion, false, null)
             : CheckAndMerge(key, delta, current, place, outbox);

@@ -12,7 +12,7 @@ namespace Torc.Node.Replication.Rows;
 /// reads a quorum first, and a member of that quorum finds the ID here
 /// (<see cref="Operations.ReadModifyWrite.OutcomeCheck"/>).
 /// <para>
-/// A replica stands for the attempt that it held last, because an attempt that was committed is never followed by
+/// A replica reports only the attempt that it held last, because an attempt that was committed is never followed by
 /// another. So a later attempt replaces an earlier one here, and the current row takes precedence over both.
 /// </para>
 /// </remarks>
@@ -34,7 +34,8 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         while (RowChanges.TryRead(ref changes, out RowChange change))
         {
             ulong gate = Promises.GateOf(key);
-            if (_answers.TryGetValue((gate, change.Name), out Record known) && change.Answer.SequenceEqual(known.Answer))
+            if (_answers.TryGetValue((gate, change.Name), out Record known)
+                && change.Answer.SequenceEqual(known.Answer))
                 continue;
             bool isByClient = change.Name.Node == RequestId.ByClient;
             long untilMicros = _nowMicros + (isByClient ? clientsLifeMicros : lifeMicros);

@@ -80,10 +80,12 @@ internal static class AppliedRequests
             RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8));
     }
 
-    public static void WriteOwn(Shard shard, Request request, ByteWriter answer, ByteWriter to, Version attempt = default)
+    public static void WriteOwn(
+        Shard shard, Request request, ByteWriter answer, ByteWriter to, Version attempt = default)
     {
         bool fits = answer.Length <= ReadModifyWriteOperation.RecordedReplyBytesMax;
-        RowChanges.Write(to, new RowChange(request.RequestId, shard.Now.WallMs, fits ? answer.Written : default), attempt);
+        RowChanges.Write(
+            to, new RowChange(request.RequestId, shard.Now.WallMs, fits ? answer.Written : default), attempt);
     }
 
     private static int CountOfClients(ReadOnlySpan<byte> named)

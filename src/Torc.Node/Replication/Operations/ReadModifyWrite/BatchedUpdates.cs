@@ -121,7 +121,8 @@ internal sealed class BatchedUpdates(ReadModifyWriteOperation first)
     {
         RequestId name = next.Request.RequestId;
         return next.Request.Session is null && name is { IsNone: false }
-            && (RowChanges.MayName(row.Changes, name) || first.Shard.InDoubt.IsFromStoppedNode(name) || next.WasFlushed || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, name, out _));
+            && (RowChanges.MayName(row.Changes, name) || first.Shard.InDoubt.IsFromStoppedNode(name) || next.WasFlushed
+                || first.Shard.ReplacedRequests.TryFind(first.RecordKey, row, name, out _));
     }
 
     /// <summary>The row is on its way, and may count whatever becomes of its writer.</summary>

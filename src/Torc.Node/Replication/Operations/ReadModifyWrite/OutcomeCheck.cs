@@ -50,6 +50,9 @@ internal sealed class OutcomeCheck(KeyOperation operation)
     /// <summary>The version that the replicas were asked to promise.</summary>
     public Version Promise { get; private set; }
 
+    /// <summary>The version of the local row when it was last counted.</summary>
+    public Version LocalVersion { get; private set; }
+
     /// <summary>The record of the attempt that a quorum had, or null.</summary>
     public byte[]? CommittedAttempt
     {
@@ -64,7 +67,7 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         }
     }
 
-    /// <summary>All replicas have answered, and none has a row from which an attempt could still be completed.</summary>
+    /// <summary>All replicas have answered, and none has a row that could still complete an attempt.</summary>
     public bool AreAllAttemptsGone => !_isInSomeRow && _applied.Or(_others).Count == operation.Replicas.Length;
 
     /// <summary>Asks all replicas.</summary>
@@ -122,12 +125,13 @@ internal sealed class OutcomeCheck(KeyOperation operation)
         return Decide();
     }
 
-    /// <summary>Counts this replica anew, because it has given no promise and may have accepted writes since.</summary>
+    /// <summary>Recounts the local replica, which has given no promise and may have accepted writes since.</summary>
     private void CountLocal()
     {
         (Shard shard, int local) = (operation.Shard, operation.LocalIndex);
         FindOutcome found =
             shard.Rows.Read(operation.RecordKey, operation.CompletedRead, shard.Outbox, out RowView row, out _);
+        LocalVersion = row.MaxVersion;
         _applied = _applied.Without(local);
         _others = _others.Without(local);
         _failed = _failed.Without(local);

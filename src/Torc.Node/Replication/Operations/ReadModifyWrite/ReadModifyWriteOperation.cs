@@ -54,11 +54,11 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private bool _maySkipRead;
     private bool _isCounted;
     private bool _expires; // the latest write deletes the key because it has expired
-    private Precedent _precedent;
+    private EarlierOutcome _earlier;
     private int _attempts;
 
     /// <summary>What is known about the attempts of this request that have been sent so far.</summary>
-    private enum Precedent
+    private enum EarlierOutcome
     {
         /// <summary>One may have been committed, so the quorum read looks for the request ID.</summary>
         Unknown,
@@ -94,7 +94,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     protected virtual RequestId PromiseRequestId => IsNew ? RequestId.None : Request.RequestId;
 
-    private bool IsNew => _precedent != Precedent.Unknown;
+    private bool IsNew => _earlier != EarlierOutcome.Unknown;
 
     /// <summary>No other node can be running the request: it is a superseded write, or too young for a retry.</summary>
     private bool IsOnlyCoordinator =>
@@ -114,7 +114,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _changes.ClearAndKeep(RetainedBytesMax);
         _difference.ClearAndKeep(RetainedBytesMax);
         _isCounted = _expires = false;
-        _precedent = Precedent.Unknown;
+        _earlier = EarlierOutcome.Unknown;
         _batch.Forget();
         _edit = null;
         _maySkipRead = true;
@@ -138,7 +138,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     protected override void OnMoved()
     {
-        if (Phase == UpdatePhase.Reading || Writing.IsActive)
+        if (Phase is UpdatePhase.Reading or UpdatePhase.CheckingOutcome || Writing.IsActive)
             RetryAbove(Version.None);
     }
 
@@ -271,11 +271,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
 
     /// <summary>
     /// Continues after a check that found no committed attempt. If another node can still commit one, the result holds
-    /// only under the check's promise, so the quorum read uses that promise and starts at once.
+    /// only under the check's promise, so the quorum read uses that promise.
     /// </summary>
     private void RunAfterCheck()
     {
-        _precedent = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator ? Precedent.None : Precedent.NoneBelowCheck;
+        _earlier = _outcomeCheck.AreAllAttemptsGone && IsOnlyCoordinator
+            ? EarlierOutcome.None
+            : EarlierOutcome.NoneBelowCheck;
         LeaveAttempt();
         if (!MayCoordinate)
             OnMovedAway();
@@ -286,7 +288,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override void OnSending()
     {
         base.OnSending();
-        _precedent = Precedent.Unknown; // this attempt may be committed without this node learning of it
+        _earlier = EarlierOutcome.Unknown; // this attempt may be committed without this node learning of it
     }
 
     public override void OnSuperseded(Version winner)
@@ -342,7 +344,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected void RunToRead()
     {
         _maySkipRead = false;
-        _precedent = Precedent.None;
+        _earlier = EarlierOutcome.None;
         Run(null);
     }
 
@@ -351,7 +353,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// </summary>
     protected void OnOtherRequest()
     {
-        _precedent = Precedent.Unknown;
+        _earlier = EarlierOutcome.Unknown;
         _isCounted = false;
         _attempts = 0;
         Shard.InDoubt.AssignId(Request);
@@ -375,8 +377,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         if (!TryRead(finished, out RowView row, out _))
             return;
-        if (_precedent == Precedent.NoneBelowCheck && !HoldsCheckedPromise(row))
-            _precedent = Precedent.Unknown;
+        if (_earlier == EarlierOutcome.NoneBelowCheck && !HoldsCheckedPromise(row))
+            _earlier = EarlierOutcome.Unknown;
         if (!IsNew
             && (Shard.ReplacedRequests.TryFind(RecordKey, row, Request.RequestId, out byte[] answer) || WasFlushed))
         {
@@ -394,7 +396,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             OnReady(row, Shard.Clock.Stamp(Shard.Now, Version.Max(VersionLowerBound, row.MaxVersion)));
             return;
         }
-        _promise = _precedent == Precedent.NoneBelowCheck ? _outcomeCheck.Promise : NewBallot(row);
+        _promise = _earlier == EarlierOutcome.NoneBelowCheck ? _outcomeCheck.Promise : NewBallot(row);
         long appended = Shard.Store.AppendedOffset;
         PromiseOutcome outcome = Shard.Promises.Give(RecordKey, _promise, finished, Shard.Outbox, out ColdRead? cold);
         Check.That(outcome != PromiseOutcome.Preempted);
@@ -420,9 +422,13 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private Version NewestHere(in RowView row) =>
         Version.Max(row.MaxVersion, Shard.Promises.MinUpdateVersion(RecordKey));
 
-    /// <summary>Whether nothing that this node knows of has preempted the outcome check's promise.</summary>
+    /// <summary>
+    /// Whether the outcome check's result still holds: nothing has preempted its promise, and this replica, which gave
+    /// no promise, has accepted no write since it was counted.
+    /// </summary>
     private bool HoldsCheckedPromise(in RowView row) =>
-        Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise
+        row.MaxVersion == _outcomeCheck.LocalVersion
+        && Version.Max(VersionLowerBound, row.MaxVersion) < _outcomeCheck.Promise
         && NewestHere(row) <= _outcomeCheck.Promise;
 
     /// <summary>The version to tag this attempt's reply with, or none for a request's first attempt.</summary>

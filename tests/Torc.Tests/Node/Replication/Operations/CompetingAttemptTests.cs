@@ -1,7 +1,9 @@
 using System.Text;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Cluster.Messages;
 using Torc.Storage;
+using Torc.Tests.Node.Replication.Commits;
 
 namespace Torc.Tests.Node.Replication.Operations;
 
@@ -80,6 +82,31 @@ public sealed class CompetingAttemptTests
 
         _cluster[0].TakeOutput().ShouldBe(":52");
         _cluster[2].Call("GET", _key).ShouldBe("$2 60");
+    }
+
+    [Fact]
+    public void A_retry_gets_the_first_reply_if_its_coordinator_leaves_during_the_outcome_check()
+    {
+        foreach (int[] cast in Stage.Casts(4))
+        {
+            var stage = new Stage(cast);
+            stage.Delay(static (_, _, kind) => kind == PeerMessageKind.TreeRoots);
+            stage.BeginLeave(0);
+            stage.Call(1, "TORC.REQUEST x INCR a").ShouldBe(":1");
+            stage.Call(1, "SET a 5").ShouldBe("+OK");
+            stage.Delay(static (_, _, kind) => kind == PeerMessageKind.ReadReply);
+            stage.Call(1, "TORC.REQUEST x INCR a").ShouldBeEmpty();
+
+            for (int ticks = 0; stage[0].ReplicasOf("a").Contains((ushort)stage[0].Index); ticks++)
+            {
+                ticks.ShouldBeLessThan(500);
+                stage.Cluster.Elapse(20);
+            }
+            stage.Heal();
+
+            stage.Await(1, 400).ShouldBe(":1");
+            stage.Call(1, "GET a").ShouldBe("$1 5");
+        }
     }
 
     /// <summary>Node 0 is the key's usual coordinator.</summary>

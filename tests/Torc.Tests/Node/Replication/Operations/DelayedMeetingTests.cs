@@ -10,8 +10,8 @@ namespace Torc.Tests.Node.Replication.Operations;
 /// INCR often have the same reply. <c>TORC_NIGHTLY=1</c> runs more seeds.
 /// </summary>
 /// <remarks>
-/// A SET that another client's SET replaces leaves no trace, so its retry can take effect a second time before its reply
-/// (docs/internals/read-modify-write.md). The check allows that only if several clients send SET.
+/// A SET that another client's SET replaces leaves no trace, so its retry can take effect a second time before its
+/// reply (docs/internals/read-modify-write.md). The check allows that only if several clients send SET.
 /// </remarks>
 public sealed class DelayedMeetingTests(ITestOutputHelper output)
 {
