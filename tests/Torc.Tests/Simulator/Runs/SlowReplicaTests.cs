@@ -34,12 +34,23 @@ public sealed class SlowReplicaTests(ITestOutputHelper output)
         with.ShouldBeLessThanOrEqualTo(without * 6 / 5);
     }
 
+    /// <summary>Pools three seeds, because the ratio from a single run varies by about 0.02.</summary>
     private static long Percentile99(RunSettings settings)
     {
-        RunResult result = SimulationRun.Run(RunPlan.Of(1, settings, DurationMicros) with { Faults = [] });
-        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
-        long[] answers = [.. result.Answers.Where(static answer => answer.AtMicros is > NoticedMicros and < DurationMicros).Select(static answer => answer.Micros).Order()];
-        answers.Length.ShouldBeGreaterThan(5_000);
+        long[] answers = [.. ((ulong[])[1, 2, 3]).SelectMany(seed => Latencies(settings, seed)).Order()];
         return answers[answers.Length * 99 / 100];
+    }
+
+    private static long[] Latencies(RunSettings settings, ulong seed)
+    {
+        RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, DurationMicros) with { Faults = [] });
+        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+        long[] answers =
+        [
+            .. result.Answers.Where(static answer => answer.AtMicros is > NoticedMicros and < DurationMicros)
+                .Select(static answer => answer.Micros),
+        ];
+        answers.Length.ShouldBeGreaterThan(5_000);
+        return answers;
     }
 }
