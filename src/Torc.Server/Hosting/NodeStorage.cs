@@ -23,7 +23,9 @@ internal sealed class NodeStorage : IDisposable
 
     private NodeStorage(SettingValues settings)
     {
-        int shards = settings.Get(SettingTable.Shards) is > 0 and int given ? given : Math.Min(settings.EventLoops, SettingTable.ShardsMax);
+        int shards = settings.Get(SettingTable.Shards) is > 0 and int given
+            ? given
+            : Math.Min(settings.Threads.Shards, SettingTable.ShardsMax);
         var wish = new DataDirectoryOptions(settings.FirstNodes.ToString(), (ushort)shards, settings.Get(SettingTable.SegmentBytes));
         if (settings.Get(SettingTable.Storage) == StorageChoice.Log)
         {

@@ -74,7 +74,8 @@ internal static class ServerProcess
         var report = new NodeReport(settings, listener, tls, exposure);
         using var survey = new ClusterStatusCollector(tls.MakeHttpHandler());
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
-        using var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fate.Fail);
+        using var transport =
+            new LoopTransport(settings.Threads.EventLoops, static () => HostClock.Now, ringBuffers, fate.Fail);
         if (ringBuffers > 0 && !transport.UsesRing)
             log.NoRing();
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { UnauthenticatedPeersMax = Math.Min(shares.Peers / 2, UnauthenticatedPeersMax), Tls = tls };

@@ -31,7 +31,7 @@ public static class ScalingSettings
     { IsPath = true };
 
     public static readonly Setting<int> ProcessorBudget = Number(Group, "processor-budget-percent", 0, 0, 100_000,
-        "; 100: one CPU; 0: one CPU per event loop",
+        "; 100: one CPU; 0: as many CPUs as event-loops specifies, or else half of all CPUs",
         "CPU usage at which 'torc autoscale' considers this node fully loaded. It does not limit the node. Set it if "
         + "the node has less CPU than its event loops could use.")
         with

@@ -52,7 +52,9 @@ public static class SettingTable
         "Address on which all ports listen. Use 0.0.0.0 for all interfaces.", static text =>
         IPAddress.TryParse(text, out _));
     public static readonly Setting<int> EventLoops = Number(Network, "event-loops", 0, 0, EventLoopsMax,
-        "; 0: one per two CPUs", "Number of threads that serve clients and peers.");
+        "; 0: one per two CPUs",
+        "Number of threads that serve clients and peers. With 0, a node that has two or three CPUs and is started "
+        + "without peers runs two.");
     public static readonly Setting<SwitchChoice> IoUring = Choice(Network, "io-uring", SwitchChoice.On,
         "Whether to use io_uring for sockets, which needs less CPU time. With off, or where the system does not allow "
         + "io_uring, the node uses epoll.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off));
@@ -195,7 +197,7 @@ public static class SettingTable
         "Whether data is stored in log files, or only in memory, where it is lost when the node stops.",
         ("log", StorageChoice.Log), ("memory", StorageChoice.Memory));
     public static readonly Setting<int> Shards = Number(StorageGroup, "shards", 0, 0, ShardsMax,
-        "; 0: one per event loop",
+        "; 0: the value of event-loops, or else one per two CPUs",
         "Number of shards, each with its own lock and log. It is fixed when the data directory is created.")
         with
     { HowToChange = DirectoryMade };

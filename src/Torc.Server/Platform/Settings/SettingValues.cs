@@ -62,8 +62,8 @@ public sealed class SettingValues
     /// <summary>Its place among the first nodes, which is its id when it is one of them; -1 when it is none.</summary>
     public int PlaceAmongFirstNodes => FirstNodes.IndexOf(PeerAddress);
 
-    /// <summary>Threads that serve clients and peers. With one for two processors the others are free for clients, disks and requests over HTTP.</summary>
-    public int EventLoops => Get(SettingTable.EventLoops) is > 0 and int given ? given : Math.Max(1, Environment.ProcessorCount / 2);
+    internal ThreadCounts Threads => ThreadCounts.Choose(
+        Get(SettingTable.EventLoops), Environment.ProcessorCount, hasPeers: FirstNodes.Addresses.Count != 1);
 
     /// <summary>The greatest argument.</summary>
     public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Torc.Protocols.Resp.RespLimits.RefusedBulkBytesMax;

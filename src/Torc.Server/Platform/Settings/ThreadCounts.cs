@@ -1,0 +1,20 @@
+namespace Torc.Server.Platform.Settings;
+
+/// <summary>How many event loops a node runs, and how many shards it creates unless <c>shards</c> is set.</summary>
+/// <remarks>
+/// By default a node uses half of the CPUs for requests, and leaves the rest to the kernel's network stack, the log and
+/// maintenance. With two or three CPUs, that is a single loop, which spends half of its time on sockets and parsing. A
+/// node without peers then gets a second loop to share that work. It keeps a single shard, because transactions across
+/// shards cost more. A node with peers keeps one loop, because two would halve the batches that it sends to them.
+/// </remarks>
+internal readonly record struct ThreadCounts(int EventLoops, int Shards)
+{
+    /// <param name="configuredLoops">The value of <c>event-loops</c>, where 0 means automatic.</param>
+    public static ThreadCounts Choose(int configuredLoops, int cpus, bool hasPeers)
+    {
+        if (configuredLoops > 0)
+            return new ThreadCounts(configuredLoops, configuredLoops);
+        int half = Math.Max(1, cpus / 2);
+        return new ThreadCounts(cpus is 2 or 3 && !hasPeers ? 2 : half, half);
+    }
+}
