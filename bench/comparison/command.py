@@ -65,7 +65,7 @@ SCENARIOS_OF_OPTION = {
     **dict.fromkeys(("load", "entry_nodes"), [scenarios.APPLICATIONS]),
     **dict.fromkeys(("setting", "redis_server"), [scenarios.APPLICATIONS, scenarios.STRINGS]),
     "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS],
-    "garnet_server": [scenarios.STRINGS]}
+    **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
 
 
 def parse(arguments):

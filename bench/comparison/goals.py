@@ -63,6 +63,7 @@ GOALS = {
     "strings: redis": {load: [Goal("rate", 1.3, 2.5)] for load in STRING_LOADS},
     "strings: quorum": {"GET -P 16": [Goal("rate", 0.6, 1)]},
     "strings: garnet": {load: [Goal("rate", 1, 1.5)] for load in STRING_LOADS},
+    "strings: release": {load: [Goal("rate", 1, 1.2)] for load in STRING_LOADS},
     "loops": {load: [Goal("cpu_us", 1.2, 1.05)] for load in STRING_LOADS},
     "startup": {"set": [Goal("rate", 0.6, 0.9)]},
     "nodes": {"10 against 3": [Goal("rate", 2.6, 3.1)]},

@@ -1,7 +1,7 @@
 """The `strings` scenario: SET and GET on one Torc node in memory, against Redis and Garnet in the same run.
 It then compares three nodes with one Redis.
 
-Every round measures all three servers, so both ratios refer to the same samples of Torc. The load generator, the
+Every round measures every server, so all ratios refer to the same samples of Torc. The load generator, the
 warm-up and the tables are those of the `applications` scenario. redis-benchmark is not used because it does work for
 every command and reply, while this generator does work only for every pipeline.
 """
@@ -10,6 +10,7 @@ import os
 from dataclasses import replace
 from typing import Any
 
+from comparison import builds
 from comparison.applications import scenario
 from comparison.applications.catalog import VALUE, Commands
 from comparison.contenders import Garnet, Redis, Torc
@@ -33,6 +34,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("options of the strings scenario")
     group.add_argument("--garnet-server", default=f"{GARNET_DIRECTORY}/garnet-server", metavar="PATH",
                        help=f"the Garnet {GARNET_VERSION} executable (default: %(default)s)")
+    group.add_argument("--release", metavar="BUILD",
+                       help="also measure an earlier Torc: a commit, or its torc.dll, executable or built tree")
 
 
 def measure(options: argparse.Namespace, settings: Settings, quiet: bool) -> dict[str, Any]:
@@ -43,6 +46,10 @@ def measure(options: argparse.Namespace, settings: Settings, quiet: bool) -> dic
         Torc("torc", settings.base_port, settings.torc, torc_options),
         Redis("redis", settings.base_port + scenario.PORTS_EACH, executable=options.redis_server),
         Garnet("garnet", settings.base_port + 2 * scenario.PORTS_EACH, garnet)]
+    if options.release:
+        versions["release"] = options.release
+        port = settings.base_port + 3 * scenario.PORTS_EACH
+        servers.append(Torc("release", port, builds.find_build(options.release), ["--storage=memory"]))
     results = list(scenario.measure_loads(LOADS, servers, options, settings))
     if not quiet:
         for other, version in versions.items():
