@@ -45,7 +45,7 @@ internal sealed class CollectionFamily(string group, string category, string siz
 
     /// <summary>A command over several keys.</summary>
     public CommandSpec Plan(
-        string name, int arity, string since, string syntax, Func<CommandPlan> plan, KeyPositions keys, IReadOnlyList<string> uses, string summary,
+        string name, int arity, string since, string syntax, Func<CommandPlan>? plan, KeyPositions keys, IReadOnlyList<string> uses, string summary,
         bool isWrite = false, bool isFast = false, bool grows = true, IReadOnlyList<string>? tips = null, ArgumentCheck? check = null)
     {
         CommandSpec spec = Make(name, arity, since, syntax, summary, isWrite, isFast);

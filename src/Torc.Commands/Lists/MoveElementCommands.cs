@@ -1,7 +1,6 @@
 using Torc.Commands.Collections;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
-using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
@@ -31,17 +30,30 @@ internal static class MoveElementCommands
             "Moves an element from either end of the source list to either end of the destination, and returns it."),
     ];
 
-    private static CommandSpec Make(string name, int arity, string since, string syntax, ArgumentCheck? check, string summary) => ListCommands.Family.Plan(
-        name, arity, since, syntax, static () => new Plan(), KeyPositions.Two, ["RW access delete", "RW insert"], summary, isWrite: true, check: check) with
-    {
-        KindFor = static arguments => IsRotation(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Plan,
-        OnWrite = OnRotate,
-        IsTransaction = static _ => true,
-    };
+    private static CommandSpec Make(
+        string name, int arity, string since, string syntax, ArgumentCheck? check, string summary) =>
+        MakeMove(name, arity, since, syntax, check, summary) with
+        {
+            KindFor = static arguments => IsRotation(arguments) ? CommandKind.ReadModifyWrite : CommandKind.Plan,
+            OnWrite = OnRotate,
+            IsTransaction = static _ => true,
+        };
 
-    private static CommandSpec MakeBlocking(string name, int arity, string since, string syntax, string summary) => Wait.Of(ListCommands.Family.Plan(
-        name, arity, since, syntax, static () => new Plan(), KeyPositions.Two, ["RW access delete", "RW insert"], summary, isWrite: true,
-        check: static (request, reply) => (request.Arguments.Count == 4 || CheckEnds(request, reply)) && Blocking.CheckSeconds(request.Arguments[^1], reply)));
+    private static CommandSpec MakeBlocking(string name, int arity, string since, string syntax, string summary) =>
+        Wait.Of(MakeMove(name, arity, since, syntax, CheckBlocking, summary));
+
+    private static CommandSpec MakeMove(
+        string name, int arity, string since, string syntax, ArgumentCheck? check, string summary) =>
+        ListCommands.Family.Plan(
+            name, arity, since, syntax, plan: null, KeyPositions.Two, ["RW access delete", "RW insert"], summary,
+            isWrite: true, check: check) with
+        {
+            OnTransaction = OnMove,
+        };
+
+    private static bool CheckBlocking(Request request, ByteWriter reply) =>
+        (request.Arguments.Count == 4 || CheckEnds(request, reply))
+        && Blocking.CheckSeconds(request.Arguments[^1], reply);
 
     private static bool CheckEnds(Request request, ByteWriter reply)
     {
@@ -87,47 +99,29 @@ internal static class MoveElementCommands
         context.Reply.Bulk(element);
     }
 
-    private sealed class Plan : CommandPlan
+    private static void OnMove(in TransactionContext context)
     {
-        private MovedElement? _element; // null for a rotation
-
-        public override void Start(PlanContext context)
+        CommandBuffer arguments = context.Arguments;
+        if (IsRotation(arguments))
         {
-            if (IsRotation(context.Arguments))
-            {
-                IssueRotation(context);
-                return;
-            }
-            _element = new MovedElement(TakesFromHead(context.Arguments) ? "lpop" : "rpop", PutsAtHead(context.Arguments) ? "lpush" : "rpush");
-            _element.Start(context, RowKind.List, default);
+            // A pop followed by a push would delete a list of one element, and lose its expiry time.
+            context.Reply.Write(arguments.Count >= 5 ? context.Run("lmove", 1..5) : context.Run("rpoplpush", 1..3));
+            return;
         }
-
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
-        {
-            if (_element is null)
-            {
-                context.Reply.Write(reply);
-                context.Finish();
-                return;
-            }
-            MoveOutcome outcome = _element.OnReply(context, reply);
-            if (outcome == MoveOutcome.Nothing)
-                context.Reply.Null(context.Call.Protocol);
-            else if (outcome == MoveOutcome.Moved)
-                context.Reply.Bulk(_element.Element);
-            if (outcome != MoveOutcome.Waiting)
-                context.Finish();
-        }
-
-        /// <summary>A pop followed by a push would delete a list of one element, and lose its expiry time.</summary>
-        private static void IssueRotation(PlanContext context)
-        {
-            CommandBuffer arguments = context.Arguments;
-            bool hasEnds = arguments.Count >= 5;
-            Request request = context.NewRequest(hasEnds ? "lmove" : "rpoplpush");
-            for (int i = 1; i < (hasEnds ? 5 : 3); i++)
-                request.Arguments.Add(arguments[i]);
-            context.Issue(request);
-        }
+        if (!ElementMove.CheckDestination(context, RowKind.List, "llen"))
+            return;
+        bool fromHead = TakesFromHead(arguments);
+        int replyStart = context.Reply.Length;
+        context.Reply.Write(context.Run(fromHead ? "lpop" : "rpop", ElementMove.Source));
+        ReadOnlySpan<byte> popped = context.Reply.Written[replyStart..];
+        if (ReplyReader.IsError(popped) || ReplyReader.IsNull(popped))
+            return;
+        string push = PushAt(PutsAtHead(arguments));
+        if (ElementMove.Add(context, ReplyReader.BulkOf(popped), push, PushAt(fromHead)) is not { } error)
+            return;
+        context.Reply.Truncate(replyStart);
+        context.Reply.Write(error);
     }
+
+    private static string PushAt(bool head) => head ? "lpush" : "rpush";
 }

@@ -1,6 +1,6 @@
 using Torc.Commands.Collections;
 using Torc.Core.Cells;
-using Torc.Node.Clients.Plans;
+using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -11,30 +11,32 @@ internal static class MoveMemberCommand
 {
     public static IEnumerable<CommandSpec> Specs =>
     [
-        MemberCommands.Family.Plan("smove", 4, "1.0.0", "source destination member", static () => new Plan(), KeyPositions.Two, ["RW access delete", "RW insert"],
-            "Removes a member from the source set and adds it to the destination.",
-            isWrite: true, isFast: true, grows: false) with { IsTransaction = static _ => true },
+        MemberCommands.Family.Plan(
+            "smove", 4, "1.0.0", "source destination member", plan: null, KeyPositions.Two,
+            ["RW access delete", "RW insert"], "Removes a member from the source set and adds it to the destination.",
+            isWrite: true, isFast: true, grows: false) with
+        {
+            IsTransaction = static _ => true,
+            OnTransaction = OnMove,
+        },
     ];
 
-    private sealed class Plan : CommandPlan
+    private static void OnMove(in TransactionContext context)
     {
-        private readonly MovedElement _member = new("srem", "sadd");
-
-        public override void Start(PlanContext context)
+        ReadOnlySpan<byte> member = context.Arguments[3];
+        if (context.Arguments[ElementMove.Source].SequenceEqual(context.Arguments[ElementMove.Destination]))
         {
-            if (context.Arguments[1].SequenceEqual(context.Arguments[2]))
-                _member.LookOnly(context, "sismember", context.Arguments[3]);
-            else
-                _member.Start(context, RowKind.Set, context.Arguments[3]);
+            context.Reply.Write(context.Run("sismember", ElementMove.Source, member));
+            return;
         }
-
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
-        {
-            MoveOutcome outcome = _member.OnReply(context, reply);
-            if (outcome is MoveOutcome.Nothing or MoveOutcome.Moved)
-                context.Reply.Integer(outcome == MoveOutcome.Moved ? 1 : 0);
-            if (outcome != MoveOutcome.Waiting)
-                context.Finish();
-        }
+        if (!ElementMove.CheckDestination(context, RowKind.Set, "scard"))
+            return;
+        ReadOnlySpan<byte> removed = context.Run("srem", ElementMove.Source, member);
+        if (ReplyReader.IsError(removed) || ElementMove.IsZero(removed))
+            context.Reply.Write(removed);
+        else if (ElementMove.Add(context, member, "sadd", putBack: "sadd") is { } error)
+            context.Reply.Write(error);
+        else
+            context.Reply.Integer(1);
     }
 }

@@ -11,7 +11,7 @@ public sealed class LargeDraft(LargeRow row)
     /// <remarks>Every change searches the runs, so they lie side by side, with all that the search needs.</remarks>
     private struct Run(int offset)
     {
-        public readonly int Offset = offset;
+        public int Offset = offset;
         public readonly List<byte> Added = [];
         public int Removed;
         public int AddedCount;
@@ -23,31 +23,41 @@ public sealed class LargeDraft(LargeRow row)
     private readonly List<Run> _runs = [];
     private readonly Stack<(int Offset, int Added, Range Removed)> _made = new(TypicalChanges);
     private readonly List<byte> _removed = new(TypicalBytes); // the bytes that the ranges of _made refer to
-    private readonly List<byte> _next = new(TypicalBytes); // the difference that was taken last, until it is made
+    private readonly List<(int Offset, int Removed, Range Added)> _pending = []; // of the change that was taken last
+    private readonly List<byte> _added = new(TypicalBytes); // the bytes that the ranges of _pending refer to
+    private bool _hasPending;
     private byte[]? _firstSummary;
     private byte[] _spareSummary = []; // the one before Summary, which the row uses until the next change is made
 
     /// <summary>Of the row with all changes. Later changes reuse the array.</summary>
     public byte[] Summary { get; private set; } = row.Summary.ToArray();
 
+    public RowKind Kind => row.Kind;
+
     /// <summary>The row with all changes so far.</summary>
     public void View(Version version, out RowView view)
     {
-        if (_next.Count > 0)
-            Make(CollectionsMarshal.AsSpan(_next));
-        _next.Clear();
+        if (_hasPending)
+            MakePending();
         row.View(version, out view);
     }
 
     /// <summary>One more change, of what <see cref="View"/> gave last.</summary>
     public void Take(LargeEdit edit)
     {
-        Check.That(_next.Count == 0 && edit.Row == row);
-        _next.AddRange(edit.Difference);
-        var pieces = new LargePieces(edit.Difference, row.Summary);
-        SetSummary(pieces.Summary);
-        for (int gained = 0, next = 0, moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
-            Note(pieces.Offset + moved, pieces.Removed, pieces.Added, ref next, ref gained);
+        Check.That(!_hasPending && edit.Row == row);
+        _hasPending = true;
+        SetSummary(edit.Summary);
+        int position = 0, gained = 0, next = 0, moved = 0;
+        while (edit.TryReadReplacement(ref position, out int offset, out int removed, out ReadOnlySpan<byte> added))
+        {
+            if (removed == 0 && added.IsEmpty)
+                continue;
+            _pending.Add((offset + moved, removed, _added.Count..(_added.Count + added.Length)));
+            _added.AddRange(added);
+            Note(offset + moved, removed, added, ref next, ref gained);
+            moved += added.Length - removed;
+        }
     }
 
     /// <summary>Writes all changes as one <see cref="ValuePatch"/>.</summary>
@@ -80,25 +90,33 @@ public sealed class LargeDraft(LargeRow row)
         Summary = next;
     }
 
-    private void Make(ReadOnlySpan<byte> difference)
+    private void MakePending()
     {
-        var pieces = new LargePieces(difference, row.Summary);
-        for (int moved = 0; pieces.MoveNext(row.Content.Length); moved += pieces.Added.Length - pieces.Removed)
+        foreach ((int offset, int removed, Range range) in CollectionsMarshal.AsSpan(_pending))
         {
-            int offset = pieces.Offset + moved;
-            // A change within the bytes that the previous one added is undone with it, as in a run of pushes.
-            if (_made.TryPeek(out (int Offset, int Added, Range Removed) last)
-                && offset >= last.Offset && offset + pieces.Removed <= last.Offset + last.Added)
-            {
-                _made.Push(_made.Pop() with { Added = last.Added + pieces.Added.Length - pieces.Removed });
-                continue;
-            }
-            Range removed = _removed.Count..(_removed.Count + pieces.Removed);
-            CollectionsMarshal.SetCount(_removed, removed.End.Value);
-            row.Content.CopyTo(pieces.Offset, CollectionsMarshal.AsSpan(_removed)[removed]);
-            _made.Push((offset, pieces.Added.Length, removed));
+            ReadOnlySpan<byte> added = CollectionsMarshal.AsSpan(_added)[range];
+            SaveForUndo(offset, removed, added.Length);
+            row.Content.Replace(offset, removed, added);
         }
-        row.ApplyUnrecorded(difference, Summary);
+        row.Settle(Summary);
+        _pending.Clear();
+        _added.Clear();
+        _hasPending = false;
+    }
+
+    private void SaveForUndo(int offset, int removed, int added)
+    {
+        // A change within the bytes that the previous one added is undone with it, as in a run of pushes.
+        if (_made.TryPeek(out (int Offset, int Added, Range Removed) last)
+            && offset >= last.Offset && offset + removed <= last.Offset + last.Added)
+        {
+            _made.Push(_made.Pop() with { Added = last.Added + added - removed });
+            return;
+        }
+        Range saved = _removed.Count..(_removed.Count + removed);
+        CollectionsMarshal.SetCount(_removed, saved.End.Value);
+        row.Content.CopyTo(offset, CollectionsMarshal.AsSpan(_removed)[saved]);
+        _made.Push((offset, added, saved));
     }
 
     /// <param name="offset">In the row with all that was noted before.</param>
@@ -109,6 +127,14 @@ public sealed class LargeDraft(LargeRow row)
     private void Note(int offset, int removed, ReadOnlySpan<byte> added, ref int next, ref int gained)
     {
         Skip(offset, ref next, ref gained);
+        if (added.IsEmpty && next < _runs.Count && _runs[next].Offset + gained == offset + removed)
+        {
+            // The removed bytes end where a run starts, as in a series of pops from the tail.
+            ref Run following = ref CollectionsMarshal.AsSpan(_runs)[next];
+            following.Offset -= removed;
+            following.Removed += removed;
+            return;
+        }
         if (next == _runs.Count || _runs[next].Offset + gained > offset)
             _runs.Insert(next, new Run(offset - gained));
         ref Run run = ref CollectionsMarshal.AsSpan(_runs)[next];

@@ -57,6 +57,33 @@ public sealed class LargeEdit : LargeValue
         }
     }
 
+    /// <summary>The summary of the row that it makes.</summary>
+    internal ReadOnlySpan<byte> Summary => _summary.Written;
+
+    /// <summary>
+    /// Reads the replacements from <see cref="Replace"/> in order, which is cheaper than encoding and decoding the
+    /// <see cref="Difference"/>. Start with a position of 0.
+    /// </summary>
+    internal bool TryReadReplacement(ref int position, out int offset, out int removed, out ReadOnlySpan<byte> added)
+    {
+        ReadOnlySpan<byte> piece = _pieces.Written[position..];
+        if (piece.IsEmpty)
+        {
+            offset = removed = 0;
+            added = default;
+            return false;
+        }
+        offset = CopyStartOf(piece) + BinaryPrimitives.ReadInt32LittleEndian(piece[sizeof(int)..]);
+        added = piece.Slice(PieceBytes, BinaryPrimitives.ReadInt32LittleEndian(piece[(2 * sizeof(int))..]));
+        ReadOnlySpan<byte> next = piece[(PieceBytes + added.Length)..];
+        removed = (next.IsEmpty ? _end : CopyStartOf(next)) - offset;
+        position += PieceBytes + added.Length;
+        return true;
+    }
+
+    private int CopyStartOf(ReadOnlySpan<byte> piece) =>
+        BinaryPrimitives.ReadInt32LittleEndian(piece) - _row.Summary.Length;
+
     /// <summary>Elements take the place of others, behind those that were replaced before.</summary>
     /// <param name="offset">In the row as it is.</param>
     /// <param name="removed">Bytes of elements that go.</param>

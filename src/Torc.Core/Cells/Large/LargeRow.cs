@@ -343,9 +343,7 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Makes a change that the journal does not get.</summary>
-    /// <param name="difference">The change.</param>
-    /// <param name="summary">The difference's summary, if the caller has a copy that the row may keep.</param>
-    internal void ApplyUnrecorded(ReadOnlySpan<byte> difference, byte[]? summary = null)
+    internal void ApplyUnrecorded(ReadOnlySpan<byte> difference)
     {
         var pieces = new LargePieces(difference, _summary);
         int moved = 0, length = Content.Length;
@@ -360,7 +358,7 @@ public sealed class LargeRow : LargeValue
             moved += pieces.Added.Length - pieces.Removed;
         }
         Check.That(pieces.IsComplete);
-        Settle(summary ?? pieces.Summary.ToArray());
+        Settle(pieces.Summary.ToArray());
     }
 
     /// <summary>The content is changed, and this stands in front of it now.</summary>

@@ -83,9 +83,6 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>The transaction that waits for this <see cref="DatabaseWideCommand"/>, if any.</summary>
     internal Transaction? Enclosing { get; init; }
 
-    /// <summary>The transaction on whose rows the plan's requests run, if any.</summary>
-    internal Transaction? Transaction { private get; init; }
-
     public Session Session { get; } = session;
 
     /// <summary>The client's command, unchanged until <see cref="Finish"/>.</summary>
@@ -131,12 +128,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     public Request NewRequest(string command)
     {
         Request request = Session.RentRequest();
-        request.Spec = Session.Node.Commands.Find(command) ?? throw new InvariantException($"plan uses unknown command {command}");
-        request.Keyspace = Call.Keyspace;
-        request.Protocol = Call.Protocol;
-        request.ReadLevel = Call.ReadLevel;
-        request.WriteLevel = Call.WriteLevel;
-        request.Arguments.Add(request.Spec.NameBytes);
+        request.BeginStepOf(Call, Session.Node.Commands, command);
         return request;
     }
 
@@ -147,13 +139,6 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
         request.RouteByKey(keyAt, Session.View.Map!);
         return Send(request);
     }
-
-    /// <summary>
-    /// Whether a key certainly has a value of this type. False means that only a request can tell, which is always so
-    /// unless the plan runs in a turn of a shard.
-    /// </summary>
-    internal bool IsKnownToHold(ReadOnlySpan<byte> key, RowKind kind) =>
-        Transaction is { IsInTurn: true } && !Transaction.HeaderOf(kind, Call.Keyspace, key).IsEmpty;
 
     /// <summary>Sends an internal request to a partition; returns its part number.</summary>
     public int IssueToPartition(Request request, int partition)

@@ -578,12 +578,7 @@ public sealed class Session
         while (HeadIsAnswered);
     }
 
-    private void LeaveQueue(FreeList<Request>.Local free)
-    {
-        Request request = Broker.OnReplySent(_queue.Dequeue());
-        request.Reset();
-        free.Return(request);
-    }
+    private void LeaveQueue(FreeList<Request>.Local free) => Return(Broker.OnReplySent(_queue.Dequeue()), free);
 
     private void Measure(Request request, ReadOnlySpan<byte> reply)
     {
@@ -603,9 +598,11 @@ public sealed class Session
         CloseAfterOutput = true;
     }
 
-    internal static void Return(Request request)
+    internal static void Return(Request request) => Return(request, FreeList<Request>.OfThread);
+
+    private static void Return(Request request, FreeList<Request>.Local free)
     {
         request.Reset();
-        FreeList<Request>.Return(request);
+        free.Return(request);
     }
 }

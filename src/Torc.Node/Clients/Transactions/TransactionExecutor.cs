@@ -108,14 +108,29 @@ internal sealed class TransactionExecutor(Transaction unit)
         }
     }
 
-    /// <summary>Runs the steps of a command that has a plan.</summary>
+    /// <summary>Runs the steps of a command that has a plan or a <see cref="TransactionHandler"/>.</summary>
     public void RunPlan(Request request, ByteWriter reply)
     {
         Steps steps = FreeList<Steps>.Rent();
+        if (request.Spec.OnTransaction is { } handler)
+        {
+            Request step = Session.RentRequest();
+            step.Call = request;
+            handler(new TransactionContext(this, request, reply, step, steps.StepReply));
+            Session.Return(step);
+        }
+        else
+        {
+            RunSteps(request, reply, steps);
+        }
+        steps.Return();
+    }
+
+    private void RunSteps(Request request, ByteWriter reply, Steps steps)
+    {
         var plan = new PlanContext(Session, request, request.Spec.MakePlan!(), steps)
         {
             IsOwnTransaction = request == unit.Context.Call,
-            Transaction = unit,
             Reply = steps.PlanReply,
         };
         plan.Plan.Start(plan);
@@ -130,7 +145,6 @@ internal sealed class TransactionExecutor(Transaction unit)
         }
         PlanEvents.Publish(plan, unit);
         reply.Write(plan.Reply.Written);
-        steps.Return();
     }
 
     /// <summary>The requests and reply buffers of one run of a plan.</summary>

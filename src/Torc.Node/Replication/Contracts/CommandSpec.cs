@@ -202,6 +202,9 @@ public sealed record CommandSpec
     /// <summary>Its steps. As a unit they run on rows that are held for it.</summary>
     public Func<CommandPlan>? MakePlan { get; init; }
 
+    /// <summary>Replaces <see cref="MakePlan"/> for a command that never runs outside a transaction.</summary>
+    internal TransactionHandler? OnTransaction { get; init; }
+
     /// <summary>
     /// What replicas do for it, when its plan gathers from all partitions (<c>ScatterGatherQuery</c>).
     /// </summary>
@@ -235,6 +238,7 @@ public sealed record CommandSpec
     internal CommandPlan NewPlan(Request call, ClusterMap map) =>
         Blocking is not null && (!Blocking.IsOptional || Blocking.TimeoutMs(call.Arguments) >= 0)
             ? new BlockingPlan(Blocking)
+        : OnTransaction is not null ? new MultiKeyPlan()
         : IsTransaction is not null && IsTransaction(call.Arguments) && map.Level >= ClusterLevel.Collections
             && (!Levels.IsLocal(call.WriteLevel) || map.PolicyAt(map.Places.PlaceOf(call.Keyspace)) == KeyspacePolicy.Siblings) ? new MultiKeyPlan()
         : Has(CommandTraits.AtomicAtQuorum) && IsAtomicAt(call, map) ? new MultiKeyPlan()

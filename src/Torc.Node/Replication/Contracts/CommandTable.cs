@@ -89,7 +89,7 @@ public sealed class CommandTable
             CommandKind.Broker => spec.OnBroker is not null,
             CommandKind.Read => spec.OnRead is not null,
             CommandKind.Write or CommandKind.ReadModifyWrite => spec.OnWrite is not null,
-            CommandKind.Plan => spec.MakePlan is not null,
+            CommandKind.Plan => spec.MakePlan is not null || spec.OnTransaction is not null,
             _ => spec.Has(CommandFlags.Internal),
         };
         if (!handled)

@@ -211,6 +211,17 @@ public sealed class Request
     /// </summary>
     internal bool IsOrdered => !IsPartitionRequest && Kind is not (CommandKind.Lock or CommandKind.Tick or CommandKind.Chunk);
 
+    /// <summary>Makes this empty request a command that runs for a client's call, with that call's settings.</summary>
+    internal void BeginStepOf(Request call, CommandTable commands, string command)
+    {
+        Spec = commands.Find(command) ?? throw new InvariantException($"a step uses the unknown command {command}");
+        Keyspace = call.Keyspace;
+        Protocol = call.Protocol;
+        ReadLevel = call.ReadLevel;
+        WriteLevel = call.WriteLevel;
+        Arguments.Add(Spec.NameBytes);
+    }
+
     /// <summary>Selects the key argument, and computes its hash, slot and partition.</summary>
     public void RouteByKey(int keyIndex, ClusterMap map)
     {

@@ -346,6 +346,9 @@ internal sealed class TransactionRow : ITurnRow
         return (read, IsRemote ? Remote!.Kind ?? read : ValueAt(wallMs).Kind);
     }
 
+    /// <summary>The type of the current value.</summary>
+    public RowKind Kind => _draft?.Kind ?? Head.Kind;
+
     /// <summary>What a value of this kind begins with: at least its header. Empty when the key holds none.</summary>
     public ReadOnlySpan<byte> HeaderOf(RowKind kind) => Head.Kind != kind ? default : _isPatch ? new ValuePatch(Head.Value).Header : Head.Value;
 

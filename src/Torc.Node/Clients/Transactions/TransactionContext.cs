@@ -1,0 +1,59 @@
+using Torc.Core.Cells;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>Implements a command that always runs as a transaction. It may be called again for the same call.</summary>
+internal delegate void TransactionHandler(in TransactionContext context);
+
+/// <summary>
+/// Lets a <see cref="TransactionHandler"/> run other commands on the keys of its call. The transaction has the rows, so
+/// each reply is available at once, and the handler needs none of the state that a <c>CommandPlan</c> keeps.
+/// </summary>
+internal readonly struct TransactionContext(
+    TransactionExecutor executor, Request call, ByteWriter reply, Request step, ByteWriter stepReply)
+{
+    public CommandBuffer Arguments => call.Arguments;
+
+    /// <summary>The call's reply is appended to this buffer.</summary>
+    public ByteWriter Reply => reply;
+
+    /// <summary>Whether a key certainly has a value of this type. If not, only a command can tell.</summary>
+    public bool IsKnownToHold(int keyAt, RowKind kind) =>
+        executor.IsInTurn && executor.Transaction.Find(call.Keyspace, Arguments[keyAt]).Kind == kind;
+
+    /// <summary>Runs a command on one of the call's keys. The reply is valid until the next command runs.</summary>
+    public ReadOnlySpan<byte> Run(string command, int keyAt) => Run(command, keyAt..(keyAt + 1));
+
+    /// <summary>Runs a command with one argument after the key, which may be part of the previous reply.</summary>
+    public ReadOnlySpan<byte> Run(string command, int keyAt, scoped ReadOnlySpan<byte> argument)
+    {
+        BeginStep(command, keyAt..(keyAt + 1));
+        step.Arguments.Add(argument);
+        return RunStep();
+    }
+
+    /// <summary>Runs a command with a range of the call's arguments, of which the first is the key.</summary>
+    public ReadOnlySpan<byte> Run(string command, Range arguments)
+    {
+        BeginStep(command, arguments);
+        return RunStep();
+    }
+
+    private void BeginStep(string command, Range arguments)
+    {
+        step.Arguments.Clear();
+        step.BeginStepOf(call, executor.Session.Node.Commands, command);
+        for (int index = arguments.Start.Value; index < arguments.End.Value; index++)
+            step.Arguments.Add(Arguments[index]);
+    }
+
+    private ReadOnlySpan<byte> RunStep()
+    {
+        step.Kind = step.Spec.KindFor?.Invoke(step.Arguments) ?? step.Spec.Kind;
+        stepReply.Clear();
+        executor.Run(step, stepReply);
+        return stepReply.Written;
+    }
+}

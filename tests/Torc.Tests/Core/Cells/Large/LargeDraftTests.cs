@@ -1,0 +1,76 @@
+using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Tests.Core.Cells.Large;
+
+public sealed class LargeDraftTests
+{
+    private const int Elements = 1_000, Drafts = 100, ChangesMax = 24;
+
+    private static readonly Version Stamp = new(1, 1);
+
+    [Theory]
+    [InlineData(1UL)]
+    [InlineData(2UL)]
+    [InlineData(3UL)]
+    public void A_draft_shows_its_changes_then_undoes_them_and_its_patch_repeats_them(ulong seed)
+    {
+        var random = new SeededRandom(seed);
+        List<byte[]> model = [.. Enumerable.Range(0, Elements).Select(_ => NewElement(random))];
+        RowView.TryDecode(Stamp, Encode(model), out RowView first).ShouldBeTrue();
+        LargeRow.TryMake(first, out LargeRow? row).ShouldBeTrue();
+        for (int round = 0; round < Drafts; round++)
+        {
+            byte[] before = Encode(model);
+            var draft = new LargeDraft(row);
+            for (int left = random.Below(ChangesMax); left >= 0; left--)
+            {
+                draft.View(Stamp, out _);
+                row.Whole.SequenceEqual(Encode(model)).ShouldBeTrue($"the draft of round {round}");
+                draft.Take(Change(row, model, random));
+            }
+            using var patch = new ByteWriter();
+            draft.WritePatch(patch);
+
+            draft.End();
+            row.Whole.SequenceEqual(before).ShouldBeTrue($"the undo of round {round}");
+            row.Apply(row.Patch(Stamp, 0, patch.Written).Difference);
+            row.Whole.SequenceEqual(Encode(model)).ShouldBeTrue($"the patch of round {round}");
+        }
+    }
+
+    /// <summary>Changes stay near the ends, so that they often touch or overlap.</summary>
+    private static LargeEdit Change(LargeRow row, List<byte[]> model, SeededRandom random)
+    {
+        bool atHead = random.Below(2) == 0;
+        if (random.Below(4) == 0)
+        {
+            byte[] rotated = model[atHead ? 0 : ^1];
+            model.RemoveAt(atHead ? 0 : model.Count - 1);
+            model.Insert(atHead ? model.Count : 0, rotated);
+            return row.Rotate(Stamp, 0, atHead, out _);
+        }
+        int removed = random.Below(3), distance = random.Below(8);
+        int rank = atHead ? distance : model.Count - removed - distance;
+        byte[][] added = [.. Enumerable.Range(0, random.Below(3)).Select(_ => NewElement(random))];
+        model.RemoveRange(rank, removed);
+        model.InsertRange(rank, added);
+        using var packed = new ByteWriter();
+        foreach (byte[] element in added)
+            ElementWriter.Bytes(packed, element);
+        return row.Replace(Stamp, 0, rank, removed, packed.Written, added.Length);
+    }
+
+    private static byte[] NewElement(SeededRandom random) => BitConverter.GetBytes(random.Next())[random.Below(8)..];
+
+    private static byte[] Encode(List<byte[]> elements)
+    {
+        using var row = new ByteWriter();
+        RowWriter.BeginValue(row, Stamp, RowKind.List, 0);
+        ElementWriter.Header(row, elements.Count);
+        elements.ForEach(element => ElementWriter.Bytes(row, element));
+        return row.Written.ToArray();
+    }
+}
