@@ -1,4 +1,3 @@
-using System.Runtime.Intrinsics.X86;
 using Torc.Storage.Directory;
 
 namespace Torc.Storage;
@@ -9,8 +8,6 @@ namespace Torc.Storage;
 /// </summary>
 public unsafe struct RecordPrefetch
 {
-    private const int LineBytes = 64;
-
     /// <summary>The record's memory, or null. It may be freed later, so it is only prefetched and never read.</summary>
     internal byte* Record;
 
@@ -37,16 +34,5 @@ public unsafe struct RecordPrefetch
         AwaitsDirectory = false;
         Record = null;
         Way.End();
-    }
-
-    /// <summary>Starts to load the record into the L2 cache, which allows more concurrent loads than L1.</summary>
-    internal readonly void LoadRecord()
-    {
-        if (!Sse.IsSupported || Record == null)
-            return;
-        Sse.Prefetch1(Record);
-        Sse.Prefetch1(Record + LineBytes);
-        if (!IsReplaced)
-            Sse.Prefetch1(Record + (2 * LineBytes));
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Base;
 using Torc.Storage.Large;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
@@ -47,7 +48,7 @@ public ref struct RecordView
     /// <summary>Whether there is a <see cref="Large"/> row. This does not mark it as used.</summary>
     public readonly bool IsLarge => FoundAt.Segment?.Large is not null;
 
-    public readonly UInt128 Version => Record.IsEmpty ? default : RecordCodec.Version(Record);
+    public readonly Unsigned128 Version => Record.IsEmpty ? default : RecordCodec.Version(Record);
 
     public readonly RecordFlags Flags => Record.IsEmpty ? default : RecordCodec.Flags(Record);
 

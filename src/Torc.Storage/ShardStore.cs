@@ -38,6 +38,7 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly ColdPromotion _promotion;
     private readonly StorageOptions _options;
     private readonly EditedRows _edited;
+    private UpcomingRecords _upcoming;
     private ColdRead? _resolved;
     private long _changes = 1; // of what a RecordPlace relies on
     private long _coldReadsTotal, _damagedReadsTotal, _stalledPutsTotal;
@@ -117,6 +118,7 @@ public sealed unsafe class ShardStore : IDisposable
     public FindOutcome Find(scoped in RecordKey key, ColdRead? finished, out RecordView view, out ColdRead? cold)
     {
         cold = null;
+        _upcoming.Advance();
         if (_resolved != finished) // saves a write barrier
             _resolved = finished;
         PartitionState? partition = _partitions.Get(key.Keyspace, key.Partition);
@@ -178,15 +180,13 @@ public sealed unsafe class ShardStore : IDisposable
         approach.AwaitsDirectory = true;
     }
 
-    /// <summary>
-    /// Locates the records of all keys, and then starts to load them. Most of those loads miss the TLB, and the CPU
-    /// overlaps such misses only if few instructions lie between them.
-    /// </summary>
+    /// <summary>Locates the records of all keys, and starts to load them. Look the keys up in the same order.</summary>
     public void FinishPrefetch(Span<RecordPrefetch> approaches)
     {
+        if (approaches.IsEmpty)
+            return; // the records of an earlier batch may still be loading
         LocateRecords(approaches);
-        foreach (ref RecordPrefetch approach in approaches)
-            approach.LoadRecord();
+        _upcoming.Begin(approaches);
     }
 
     /// <summary>Walks the directory for all keys in turn, a step at a time, so that their misses overlap.</summary>
@@ -215,21 +215,21 @@ public sealed unsafe class ShardStore : IDisposable
     }
 
     /// <summary>Inserts or replaces.</summary>
-    public PutOutcome Put(in RecordKey key, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row) =>
+    public PutOutcome Put(in RecordKey key, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row) =>
         Put(key, default, flags, version, row);
 
     /// <summary>Inserts or replaces a small record of the node's own. It may take the disk space that is kept for deletes, and always fits into memory: without such records no space would be freed.</summary>
-    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(key, default, RecordFlags.None, UInt128.One, row, _budget is null ? AppendUse.Delete : AppendUse.Compaction);
+    public PutOutcome PutOwn(in RecordKey key, ReadOnlySpan<byte> row) => Put(key, default, RecordFlags.None, Unsigned128.One, row, _budget is null ? AppendUse.Delete : AppendUse.Compaction);
 
     /// <summary>
     /// Inserts or replaces the record at the place that a Find of the same key gave. A record that other copies have already may take half of the memory that is kept
     /// for deletes. If it were refused here, no quorum could be sure of it.
     /// </summary>
-    public PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, bool isElsewhere = false) =>
+    public PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, bool isElsewhere = false) =>
         Put(key, found, flags, version, row, (flags & RecordFlags.Tombstone) != 0 || (isElsewhere && _budget != null) ? AppendUse.Delete : AppendUse.Put);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, AppendUse use)
+    private PutOutcome Put(in RecordKey key, in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendUse use)
     {
         long size = RecordCodec.SizeOf(key.Key.Length, row.Length);
         if (size > _options.RecordBytesMax || key.Key.Length > RecordCodec.KeyBytesMax)
@@ -245,7 +245,7 @@ public sealed unsafe class ShardStore : IDisposable
         return put;
     }
 
-    private PutOutcome PutAt(in RecordKey key, in RecordPlace old, long size, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> row, AppendUse use)
+    private PutOutcome PutAt(in RecordKey key, in RecordPlace old, long size, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> row, AppendUse use)
     {
         if (old.Segment == null && !(_partitions.HasRoom && (Cache.HasRoomForKey || Space.IsSpending)))
             return PutOutcome.MemoryFull;
@@ -321,7 +321,7 @@ public sealed unsafe class ShardStore : IDisposable
             : null;
 
     /// <summary>Changes the large row at a place by how it differs from what it is.</summary>
-    public PutOutcome Edit(in RecordPlace found, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> difference, bool isElsewhere)
+    public PutOutcome Edit(in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isElsewhere)
     {
         _changes++;
         return Refused(_edited.Large.Edit(_log, found, flags, version, difference, isElsewhere && _budget != null ? AppendUse.Delete : AppendUse.Put));

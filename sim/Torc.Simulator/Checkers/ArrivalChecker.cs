@@ -1,3 +1,5 @@
+using Torc.Base;
+
 namespace Torc.Simulator.Checkers;
 
 /// <summary>
@@ -8,7 +10,7 @@ namespace Torc.Simulator.Checkers;
 public sealed class ArrivalChecker
 {
     /// <summary>The oldest epoch of the partition by which a replica went when the write came to it.</summary>
-    private readonly Dictionary<(UInt128 Version, int Node), ulong> _arrived = [];
+    private readonly Dictionary<(Unsigned128 Version, int Node), ulong> _arrived = [];
 
     private readonly List<Violation> _violations = [];
 
@@ -18,14 +20,14 @@ public sealed class ArrivalChecker
     /// <param name="node">The replica.</param>
     /// <param name="version">Which no other write has.</param>
     /// <param name="epoch">At which the partition last changed, by the replica's map.</param>
-    public void Arrived(int node, UInt128 version, ulong epoch) =>
+    public void Arrived(int node, Unsigned128 version, ulong epoch) =>
         _arrived[(version, node)] = Math.Min(epoch, _arrived.GetValueOrDefault((version, node), ulong.MaxValue));
 
     /// <summary>A write was acknowledged to its client.</summary>
     /// <param name="write">Who counted.</param>
     /// <param name="version">Its version.</param>
     /// <param name="epoch">At which the partition last changed, by the coordinator's map.</param>
-    public void Decided(WriteDecided write, UInt128 version, ulong epoch)
+    public void Decided(WriteDecided write, Unsigned128 version, ulong epoch)
     {
         foreach (int node in write.Counted)
         {

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
@@ -26,7 +27,7 @@ internal interface INodeObserver
     /// <param name="node">Its id.</param>
     /// <param name="version">Of the write.</param>
     /// <param name="epoch">At which the partition last changed, by the node's map.</param>
-    void OnWriteArrived(ushort node, UInt128 version, ulong epoch);
+    void OnWriteArrived(ushort node, Unsigned128 version, ulong epoch);
 
     /// <summary>A voter made its vote durable.</summary>
     void OnVoteDurable(int node, AcceptorState vote);
@@ -68,7 +69,7 @@ internal sealed record ClusterContext(
     public Func<IReadOnlyList<string>> Members { get; init; } = static () => [];
 
     /// <summary>Versions that a defect keeps from being stored (<see cref="Defects.UnfinishedRegisters"/>).</summary>
-    public HashSet<UInt128> UnstoredWrites { get; } = [];
+    public HashSet<Unsigned128> UnstoredWrites { get; } = [];
 
     /// <summary>Null when work takes no time.</summary>
     public ProcessorCosts? Costs { get; init; }

@@ -207,7 +207,7 @@ internal sealed class NodeHost
                 Processor?.ChargeMessage();
             }
             if (CarriedWrite.TryRead(message, out CarriedWrite write))
-                _context.Observer.OnWriteArrived(Node.Identity.Self.Id, write.Version.ToUInt128(), Node.View.Map?.EpochOf(message.Partition) ?? 0);
+                _context.Observer.OnWriteArrived(Node.Identity.Self.Id, write.Version.ToNumber(), Node.View.Map?.EpochOf(message.Partition) ?? 0);
         }
         Check.That(!reader.Failed);
         for (int index = 0; index < _shards.Count && IsRunning; index++)

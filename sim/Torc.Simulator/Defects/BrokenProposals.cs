@@ -77,7 +77,7 @@ internal sealed class BrokenProposals(Defect defect) : FrameTampering
 
     private static void WriteWithNewestBase(ByteWriter to, in PeerMessage message, in WriteMessage write)
     {
-        var basis = new ProposalBase(Version.FromUInt128(write.Delta.MaxVersion.ToUInt128() - 1), false, 0);
+        var basis = new ProposalBase(Version.FromNumber((UInt128)write.Delta.MaxVersion.ToNumber() - 1), false, 0);
         var changed = new PeerBuffer();
         ProposalMessage.WriteTo(
             changed, message.Partition, write.Operation, write.Keyspace, write.Key, write.Delta, basis);

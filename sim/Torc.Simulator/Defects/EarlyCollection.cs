@@ -25,7 +25,7 @@ internal sealed class EarlyCollection(NodeHost host) : IScanVisitor
 
     public void Visit(in RecordView record)
     {
-        if ((record.Flags & RecordFlags.Tombstone) != 0 && Version.FromUInt128(record.Version).WallMs + AgeMs < host.Now.WallMs)
+        if ((record.Flags & RecordFlags.Tombstone) != 0 && Version.FromNumber(record.Version).WallMs + AgeMs < host.Now.WallMs)
             _old.Add(record.Key.ToArray());
     }
 

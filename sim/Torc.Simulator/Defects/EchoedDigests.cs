@@ -27,7 +27,7 @@ internal sealed class EchoedDigests(NodeHost host, PeerMessageKind question) : F
         FindOutcome outcome = host.Shards[shard].Shard.Store.Find(key, null, out RecordView record, out _);
         if (outcome == FindOutcome.NotFound)
             _own[(shard, read.Operation)] = default;
-        else if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row))
+        else if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
             _own[(shard, read.Operation)] = (row.Digest, row.MaxVersion);
     }
 

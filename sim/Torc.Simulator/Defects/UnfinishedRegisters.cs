@@ -12,7 +12,7 @@ namespace Torc.Simulator.Defects;
 /// </summary>
 /// <param name="defect">Which of the two.</param>
 /// <param name="unstored">Those writes, of all nodes.</param>
-internal sealed class UnfinishedRegisters(Defect defect, HashSet<UInt128> unstored) : FrameTampering
+internal sealed class UnfinishedRegisters(Defect defect, HashSet<Unsigned128> unstored) : FrameTampering
 {
     private readonly Dictionary<string, RequestId> _promised = [];
     private readonly HashSet<(ushort Partition, ulong Operation)> _acknowledged = [], _reads = [];
@@ -25,13 +25,13 @@ internal sealed class UnfinishedRegisters(Defect defect, HashSet<UInt128> unstor
             _promised[Encoding.UTF8.GetString(promise.Read.Key)] = promise.Change;
         if (message.Kind != PeerMessageKind.Write || !WriteMessage.TryRead(message.Body, out WriteMessage write) || !IsOfRead(message.Partition, write))
             return;
-        unstored.Add(write.Delta.MaxVersion.ToUInt128());
+        unstored.Add(write.Delta.MaxVersion.ToNumber());
         _acknowledged.Add((message.Partition, write.Operation));
     }
 
     protected override void OnReceived(ushort from, in PeerMessage message, ByteWriter to)
     {
-        if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write) && unstored.Contains(write.Delta.MaxVersion.ToUInt128()))
+        if (message.Kind == PeerMessageKind.Write && WriteMessage.TryRead(message.Body, out WriteMessage write) && unstored.Contains(write.Delta.MaxVersion.ToNumber()))
             WriteNothing(to, message, write);
         else if (message.Kind == PeerMessageKind.WriteReply && WriteReply.TryRead(message.Body, out WriteReply reply) && _acknowledged.Contains((message.Partition, reply.Operation)))
             Write(to, message, reply with { Status = WriteStatus.Applied });

@@ -26,10 +26,10 @@ internal sealed class WritesPastTheTree(NodeHost host) : FrameTampering
         var key = new RecordKey(write.Keyspace, partition, write.Key);
         FindOutcome outcome = store.Find(key, null, out RecordView record, out _);
         if (outcome is FindOutcome.Cold or FindOutcome.Damaged
-            || !RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView current))
+            || !RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView current))
             return;
         using var combined = new ByteWriter();
         if (RowMerge.Merge(current, write.Delta, combined, out Version max) == MergeOutcome.TookRight)
-            store.Put(key, RecordFlags.None, max.ToUInt128(), write.Delta.Encoded);
+            store.Put(key, RecordFlags.None, max.ToNumber(), write.Delta.Encoded);
     }
 }

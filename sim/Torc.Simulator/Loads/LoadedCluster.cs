@@ -130,7 +130,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     void INodeObserver.OnNodeStarted(int node, TorcNode torc) => _prepare?.Invoke(Machines.All[node].Host!);
 
-    void INodeObserver.OnWriteArrived(ushort node, UInt128 version, ulong epoch)
+    void INodeObserver.OnWriteArrived(ushort node, Unsigned128 version, ulong epoch)
     {
     }
 

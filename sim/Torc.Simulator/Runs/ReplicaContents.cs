@@ -33,7 +33,7 @@ internal sealed class ReplicaContents(int node, List<ReplicaRow> into, List<Repl
 
     public void Visit(in RecordView record)
     {
-        bool decodes = RowView.TryDecode(Version.FromUInt128(record.Version), OnRow is null ? record.Row : WholeOf(record), out RowView row);
+        bool decodes = RowView.TryDecode(Version.FromNumber(record.Version), OnRow is null ? record.Row : WholeOf(record), out RowView row);
         string key = $"{_keyspace}:{Encoding.UTF8.GetString(record.Key)}";
         _wasRead &= decodes;
         if (decodes && row.MaxVersion <= _floor)

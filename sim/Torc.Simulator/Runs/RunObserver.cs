@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Node;
@@ -17,7 +18,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     private readonly Dictionary<int, TorcNode> _nodes = [];
     private readonly SortedDictionary<string, long> _counts = new(StringComparer.Ordinal);
     private readonly List<(long AtMicros, int Partition)> _hintedWrites = [];
-    private readonly Dictionary<UInt128, long> _stampedMicros = [];
+    private readonly Dictionary<Unsigned128, long> _stampedMicros = [];
     private readonly SortedSet<int> _damaged = [];
     private CoalescingCounts _tamedBefore;
 
@@ -75,7 +76,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     /// <summary>By the newest map.</summary>
     public bool IsMember(int machine) => Placements.Newest?.Nodes.Any(listed => listed.PeerAddress == SimulatedMachine.AddressOf(machine)) ?? false;
 
-    public void OnWriteArrived(ushort node, UInt128 version, ulong epoch) => Arrivals.Arrived(node, version, epoch);
+    public void OnWriteArrived(ushort node, Unsigned128 version, ulong epoch) => Arrivals.Arrived(node, version, epoch);
 
     public void OnVoteDurable(int node, AcceptorState vote) => Votes.Saved(node, vote);
 
@@ -96,8 +97,8 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
         {
             case NodeEventKind.Stamped:
                 Fences.Acted(queue.NowMicros, node, identity.Incarnation, "stamped a write");
-                _stampedMicros.TryAdd(happened.Version.ToUInt128(), queue.NowMicros);
-                Stamps.Issued(new StampIssued(queue.NowMicros, node, happened.Partition, happened.Version.ToUInt128()));
+                _stampedMicros.TryAdd(happened.Version.ToNumber(), queue.NowMicros);
+                Stamps.Issued(new StampIssued(queue.NowMicros, node, happened.Partition, happened.Version.ToNumber()));
                 break;
             case NodeEventKind.LevelMet:
                 if (happened.Hinted != 0)
@@ -105,7 +106,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
                 Fences.Acted(queue.NowMicros, node, identity.Incarnation, "acknowledged a write");
                 WriteDecided decided = Describe(identity.Self.Id, happened);
                 Quorums.Decided(decided);
-                Arrivals.Decided(decided, happened.Version.ToUInt128(), placements.MapOf(happened.Epoch).EpochOf(happened.Partition));
+                Arrivals.Decided(decided, happened.Version.ToNumber(), placements.MapOf(happened.Epoch).EpochOf(happened.Partition));
                 break;
             case NodeEventKind.DamagedRead:
                 _damaged.Add(node);
@@ -191,7 +192,7 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
                 hinted.Add(member);
         }
         // Whatever counted was asked after the stamp, which lies far back when the coordinator was paused. What was not stamped, a deadline that is taken off, tells its own age.
-        long started = _stampedMicros.GetValueOrDefault(happened.Version.ToUInt128(), queue.NowMicros - Math.Max(happened.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Base.Instant.MicrosPerMs));
+        long started = _stampedMicros.GetValueOrDefault(happened.Version.ToNumber(), queue.NowMicros - Math.Max(happened.AgeMicros, 2L * settings.Node.OperationTimeoutMs * Instant.MicrosPerMs));
         return new WriteDecided(started, queue.NowMicros, node, happened.Partition, happened.Level, counted)
         {
             Sets = sets,

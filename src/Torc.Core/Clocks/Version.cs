@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Torc.Core.Clocks;
 
 /// <summary>
-/// The stamp of one write: totally ordered by (stamp, actor), the same order everywhere, as UInt128 too.
+/// The stamp of one write: totally ordered by (stamp, actor), the same order everywhere, as a number too.
 /// <see cref="None"/> is below every version that was ever issued and stands for "no write".
 /// </summary>
 /// <param name="Stamp">Hybrid logical clock: 48 bits of Unix milliseconds over a 16-bit counter.</param>
@@ -30,17 +30,17 @@ public readonly record struct Version(ulong Stamp, ulong ActorValue) : IComparab
     /// The least version above this one: above what this one is above, and below everything else that was or will be stamped. No clock issues it, because incarnations
     /// are drawn at random; whoever makes it from the same version means the same.
     /// </summary>
-    public Version Next => FromUInt128(ToUInt128() + 1);
+    public Version Next => FromNumber(ToNumber() + 1);
 
     /// <summary>
     /// The version that its own writer gives to what follows on it, without a look at the clock: above <see cref="Next"/>, which anybody may make, and below everything else that was
     /// or will be stamped.
     /// </summary>
-    public Version Following => FromUInt128(ToUInt128() + 2);
+    public Version Following => FromNumber(ToNumber() + 2);
 
-    public UInt128 ToUInt128() => new(Stamp, ActorValue);
+    public Unsigned128 ToNumber() => new(Stamp, ActorValue);
 
-    public static Version FromUInt128(UInt128 value) => new((ulong)(value >> 64), (ulong)value);
+    public static Version FromNumber(Unsigned128 value) => new(value.High, value.Low);
 
     public static Version Max(Version left, Version right) => left < right ? right : left;
 

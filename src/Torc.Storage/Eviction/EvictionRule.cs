@@ -1,3 +1,5 @@
+using Torc.Base;
+
 namespace Torc.Storage.Eviction;
 
 /// <summary>Which keys go first when memory is short.</summary>
@@ -30,7 +32,7 @@ public readonly record struct EvictionRule(EvictionOrder Order, bool NeedsDeadli
 public interface IKeyOwner
 {
     /// <summary>Milliseconds until the key of a record ends, 0 when it has; <see cref="long.MaxValue"/> when the key as a whole has no deadline. Must not call the store.</summary>
-    long MsToLive(UInt128 version, ReadOnlySpan<byte> row);
+    long MsToLive(Unsigned128 version, ReadOnlySpan<byte> row);
 
     /// <summary>Forgets a key, or puts a delete in its place. False: it has to stay for now.</summary>
     bool TryEvict(in RecordKey key);

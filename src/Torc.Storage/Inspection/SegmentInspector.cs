@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Memory;
 using Torc.Storage.Records;
@@ -38,7 +39,7 @@ public readonly ref struct InspectedRecord
 
     public ushort Partition { get; }
 
-    public UInt128 Version { get; }
+    public Unsigned128 Version { get; }
 
     public int RowLength { get; }
 

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Base;
 
 namespace Torc.Storage.Large;
 
@@ -30,7 +31,7 @@ public interface ILargeRow
     void Rest();
 
     /// <summary>Whether a <see cref="Torc.Base.Difference"/> that the log has is one for <see cref="Apply"/>.</summary>
-    bool Fits(UInt128 version, ReadOnlySpan<byte> difference);
+    bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference);
 
     /// <summary>Makes a change that is in the log.</summary>
     void Apply(ReadOnlySpan<byte> difference);
@@ -52,5 +53,5 @@ public interface ILargeRowMaker
     bool IsFor(byte keyspace);
 
     /// <summary>False: the row is none that can be kept so.</summary>
-    bool TryMake(UInt128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large);
+    bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large);
 }

@@ -110,7 +110,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="version">Of the new row.</param>
     /// <param name="difference">Between the rows.</param>
     /// <param name="use">Of the log.</param>
-    public PutOutcome Edit(LogTail log, in RecordPlace place, RecordFlags flags, UInt128 version, ReadOnlySpan<byte> difference, AppendUse use)
+    public PutOutcome Edit(LogTail log, in RecordPlace place, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, AppendUse use)
     {
         LargeRecord record = place.Segment!.Large!;
         ReadOnlySpan<byte> old = record.Bytes(out RecordHeader header);

@@ -190,7 +190,7 @@ internal sealed class LogTail : IDisposable
         if (reserved != PutOutcome.Done)
             return reserved;
         Segment active = Active!; // that the reserve call has chosen
-        Append(new RecordHeader(kind, RecordFlags.None, keyspace, partition, (UInt128)(ulong)active.EndOffset, key.Length, 0), key, default);
+        Append(new RecordHeader(kind, RecordFlags.None, keyspace, partition, (ulong)active.EndOffset, key.Length, 0), key, default);
         active.AddControl(size);
         return PutOutcome.Done;
     }
@@ -346,7 +346,7 @@ internal sealed class LogTail : IDisposable
 
     private void AppendMark(RecordKind kind)
     {
-        var header = new RecordHeader(kind, RecordFlags.None, 0, 0, (UInt128)(ulong)DurableOffset, 0, 0);
+        var header = new RecordHeader(kind, RecordFlags.None, 0, 0, (ulong)DurableOffset, 0, 0);
         Append(header, default, default);
         _namedOffset = DurableOffset;
     }
@@ -374,7 +374,7 @@ internal sealed class LogTail : IDisposable
         if (Active != null)
         {
             int offset = Active.End;
-            var seal = new RecordHeader(RecordKind.Seal, RecordFlags.None, 0, 0, (UInt128)(ulong)DurableOffset, 0, 0);
+            var seal = new RecordHeader(RecordKind.Seal, RecordFlags.None, 0, 0, (ulong)DurableOffset, 0, 0);
             Span<byte> to = Active.Writable(offset, MarkBytes);
             RecordCodec.Write(to, seal, default, default);
             Checksum(to, Active, offset);

@@ -47,7 +47,7 @@ internal sealed class RecordMover(SegmentTable segments, PartitionTable partitio
     /// </summary>
     public bool MoveControl(Segment source, ReadOnlySpan<byte> record, in RecordHeader header)
     {
-        var coversUpTo = (long)(ulong)header.Version;
+        var coversUpTo = (long)header.Version.Low;
         int oldest = segments.Ordered[0] == source ? 1 : 0;
         if (oldest == segments.Ordered.Count || segments.Ordered[oldest].Base >= coversUpTo)
             return true;

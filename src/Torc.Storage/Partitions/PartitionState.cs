@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Storage.Directory;
 
 namespace Torc.Storage.Partitions;
@@ -6,7 +7,7 @@ namespace Torc.Storage.Partitions;
 internal sealed class PartitionState(KeyDirectory directory)
 {
     private long _records, _live, _withDeadline, _bytes;
-    private UInt128 _versionMax;
+    private Unsigned128 _versionMax;
 
     public KeyDirectory Directory { get; } = directory;
 
@@ -14,13 +15,13 @@ internal sealed class PartitionState(KeyDirectory directory)
 
     public long Records => _records;
 
-    public void Add(RecordFlags flags, long size, UInt128 version)
+    public void Add(RecordFlags flags, long size, Unsigned128 version)
     {
         Change(flags, size, 1);
         NoteVersion(version);
     }
 
-    public void NoteVersion(UInt128 version)
+    public void NoteVersion(Unsigned128 version)
     {
         if (version > _versionMax)
             _versionMax = version;

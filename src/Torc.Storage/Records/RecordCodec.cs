@@ -31,7 +31,7 @@ internal enum RecordKind : byte
 
 /// <summary>The fixed part of a record, decoded.</summary>
 internal readonly record struct RecordHeader(
-    RecordKind Kind, RecordFlags Flags, byte Keyspace, ushort Partition, UInt128 Version, int KeyLength, int RowLength)
+    RecordKind Kind, RecordFlags Flags, byte Keyspace, ushort Partition, Unsigned128 Version, int KeyLength, int RowLength)
 {
     /// <summary>Bytes in the log, padding included.</summary>
     public int Size => (int)RecordCodec.SizeOf(KeyLength, RowLength);
@@ -148,8 +148,8 @@ internal static class RecordCodec
         Volatile.Write(ref MemoryMarshal.AsRef<ulong>(start), (ulong)(uint)row.Length << 32 | first); // after what fills the rest of its place
         BinaryPrimitives.WriteUInt64LittleEndian(start[8..], (uint)key.Length | (ulong)header.Kind << 24 | (ulong)header.Flags << 32
             | (ulong)header.Keyspace << 40 | (ulong)header.Partition << 48);
-        BinaryPrimitives.WriteUInt64LittleEndian(start[16..], (ulong)header.Version);
-        BinaryPrimitives.WriteUInt64LittleEndian(start[24..], (ulong)(header.Version >> 64));
+        BinaryPrimitives.WriteUInt64LittleEndian(start[16..], header.Version.Low);
+        BinaryPrimitives.WriteUInt64LittleEndian(start[24..], header.Version.High);
         key.CopyTo(to[HeaderBytes..]);
         row.CopyTo(to[(HeaderBytes + key.Length)..]);
         for (int padding = HeaderBytes + key.Length + row.Length; padding < to.Length; padding++)
@@ -186,7 +186,7 @@ internal static class RecordCodec
         ReadOnlySpan<byte> bytes = record[..HeaderBytes];
         uint keyAndKind = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         return new RecordHeader((RecordKind)(keyAndKind >> 24), (RecordFlags)(bytes[12] & FlagsMask), bytes[13], BinaryPrimitives.ReadUInt16LittleEndian(bytes[14..]),
-            BinaryPrimitives.ReadUInt128LittleEndian(bytes[16..]), (int)(keyAndKind & KeyBytesMax), BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]));
+            Unsigned128.ReadLittleEndian(bytes[16..]), (int)(keyAndKind & KeyBytesMax), BinaryPrimitives.ReadInt32LittleEndian(bytes[4..]));
     }
 
     public static int KeyLength(ReadOnlySpan<byte> record) =>
@@ -197,8 +197,8 @@ internal static class RecordCodec
 
     public static ReadOnlySpan<byte> Key(ReadOnlySpan<byte> record) => record.Slice(HeaderBytes, KeyLength(record));
 
-    public static UInt128 Version(ReadOnlySpan<byte> record) =>
-        BinaryPrimitives.ReadUInt128LittleEndian(record.Slice(16, 16));
+    public static Unsigned128 Version(ReadOnlySpan<byte> record) =>
+        Unsigned128.ReadLittleEndian(record.Slice(16, 16));
 
     public static RecordFlags Flags(ReadOnlySpan<byte> record) => (RecordFlags)(record[12] & FlagsMask);
 

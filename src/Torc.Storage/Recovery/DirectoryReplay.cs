@@ -49,7 +49,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
             if (record.Kind is RecordKind.Forget or RecordKind.Drop)
                 segment.AddControl(record.Size);
             if (record.Kind == RecordKind.Drop)
-                run.DropOffset = Math.Max(run.DropOffset, (long)(ulong)record.Version);
+                run.DropOffset = Math.Max(run.DropOffset, (long)record.Version.Low);
             else
                 run.Records++;
         }
@@ -215,7 +215,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     {
         Segment forgetSegment = segments.At(forget.Address, out int forgetOffset), putSegment = segments.At(put.Address, out int putOffset);
         SegmentIndex index = _sources.Find(source => source.Segment == forgetSegment).Index;
-        var coversUpTo = (long)(ulong)index[index.Find(forgetOffset)].Version;
+        var coversUpTo = (long)index[index.Find(forgetOffset)].Version.Low;
         return putSegment.Base + putOffset < coversUpTo;
     }
 

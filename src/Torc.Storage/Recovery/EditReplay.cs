@@ -154,7 +154,7 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
             Bytes.Write(row);
         }
 
-        public void Enlarge(ILargeRowMaker? maker, UInt128 version)
+        public void Enlarge(ILargeRowMaker? maker, Unsigned128 version)
         {
             if (maker is null || _staysWhole || (Bytes.Length < maker.BytesMin && !maker.IsStub(Bytes.Written)) || !maker.IsFor(Header.Keyspace) || !maker.TryMake(version, Bytes.Written, out ILargeRow? large))
                 return;
@@ -163,7 +163,7 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
         }
 
         /// <summary>False: the row is in one piece, and has to be changed there.</summary>
-        public bool TryEditLarge(UInt128 version, ReadOnlySpan<byte> difference)
+        public bool TryEditLarge(Unsigned128 version, ReadOnlySpan<byte> difference)
         {
             if (Large is null)
                 return false;

@@ -1,3 +1,5 @@
+using Torc.Base;
+
 namespace Torc.Storage.Recovery;
 
 /// <summary>The records of one (keyspace, partition) during recovery.</summary>
@@ -19,5 +21,5 @@ internal sealed class PartitionRun(byte keyspace, ushort partition)
     /// <summary>Where the next one goes; negative while the run is not in the batch.</summary>
     public int Next { get; set; } = -1;
 
-    public UInt128 VersionMax { get; set; }
+    public Unsigned128 VersionMax { get; set; }
 }

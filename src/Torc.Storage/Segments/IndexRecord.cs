@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Base;
 using Torc.Storage.Records;
 
 namespace Torc.Storage.Segments;
@@ -16,7 +17,7 @@ internal readonly struct IndexRecord
     private readonly ushort _partition;
     public readonly int KeyStart;
 
-    public UInt128 Version => new(_versionHigh, _versionLow);
+    public Unsigned128 Version => new(_versionHigh, _versionLow);
 
     public int Offset => (int)_unit * RecordCodec.AlignmentBytes;
 

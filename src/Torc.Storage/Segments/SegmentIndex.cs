@@ -9,7 +9,7 @@ namespace Torc.Storage.Segments;
 
 /// <summary>What recovery needs to know of one put, forget or drop record.</summary>
 internal readonly record struct IndexEntry(
-    ulong Hash, UInt128 Version, int Offset, int KeyLength, int RowLength, RecordKind Kind, RecordFlags Flags, byte Keyspace, ushort Partition, int KeyStart)
+    ulong Hash, Unsigned128 Version, int Offset, int KeyLength, int RowLength, RecordKind Kind, RecordFlags Flags, byte Keyspace, ushort Partition, int KeyStart)
 {
     public int Size => (int)RecordCodec.SizeOf(KeyLength, RowLength);
 }
@@ -61,7 +61,7 @@ internal sealed unsafe class SegmentIndex : IDisposable
             ReadOnlySpan<byte> entry = _file.Span.Slice(HeaderBytes + (index * EntryBytes), EntryBytes);
             uint keyAndKind = BinaryPrimitives.ReadUInt32LittleEndian(entry[32..]);
             return new IndexEntry(
-                BinaryPrimitives.ReadUInt64LittleEndian(entry), BinaryPrimitives.ReadUInt128LittleEndian(entry[8..]), OffsetOf(index),
+                BinaryPrimitives.ReadUInt64LittleEndian(entry), Unsigned128.ReadLittleEndian(entry[8..]), OffsetOf(index),
                 (int)(keyAndKind & RecordCodec.KeyBytesMax), BinaryPrimitives.ReadInt32LittleEndian(entry[28..]), (RecordKind)(keyAndKind >> 24),
                 (RecordFlags)entry[36], entry[37], BinaryPrimitives.ReadUInt16LittleEndian(entry[38..]), BinaryPrimitives.ReadInt32LittleEndian(entry[40..]));
         }

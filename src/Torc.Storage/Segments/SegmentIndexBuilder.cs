@@ -19,13 +19,13 @@ internal sealed class SegmentIndexBuilder(int entries = 1 << 10, int keyBytes = 
     {
         if (RecordCodec.IsMark(header.Kind))
         {
-            _namedOffset = Math.Max(_namedOffset, (long)(ulong)header.Version);
+            _namedOffset = Math.Max(_namedOffset, (long)header.Version.Low);
             return;
         }
         ReadOnlySpan<byte> key = RecordCodec.Key(record);
         Span<byte> entry = _entries.Append(SegmentIndex.EntryBytes);
         BinaryPrimitives.WriteUInt64LittleEndian(entry, StableHash.Hash64(key));
-        BinaryPrimitives.WriteUInt128LittleEndian(entry[8..], header.Version);
+        header.Version.WriteLittleEndian(entry[8..]);
         BinaryPrimitives.WriteInt32LittleEndian(entry[24..], offset / RecordCodec.AlignmentBytes);
         BinaryPrimitives.WriteInt32LittleEndian(entry[28..], header.RowLength);
         BinaryPrimitives.WriteUInt32LittleEndian(entry[32..], (uint)header.KeyLength | ((uint)header.Kind << 24));

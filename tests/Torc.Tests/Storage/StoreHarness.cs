@@ -128,7 +128,7 @@ internal sealed class StoreHarness : IDisposable
             if (outcome == FindOutcome.Found)
             {
                 view.Key.SequenceEqual(key).ShouldBeTrue();
-                row = new Row(view.Flags, view.Version, TextOf(view));
+                row = new Row(view.Flags, (UInt128)view.Version, TextOf(view));
             }
             if (outcome != FindOutcome.Cold)
                 return outcome;
@@ -263,7 +263,7 @@ internal sealed class StoreHarness : IDisposable
         {
             record.Hash.ShouldBe(StableHash.Hash64(record.Key));
             Hashes.Add(record.Hash);
-            Rows.Add(new Name(keyspace, partition, Text(record.Key)), new Row(record.Flags, record.Version, TextOf(record)));
+            Rows.Add(new Name(keyspace, partition, Text(record.Key)), new Row(record.Flags, (UInt128)record.Version, TextOf(record)));
         }
     }
 }

@@ -38,7 +38,7 @@ internal sealed class SavedProposals : IInspectionVisitor
             return;
         foreach ((BatchId batch, byte[] name) in _reused)
         {
-            if (record.Key.SequenceEqual(name) && ProposalIn(Version.FromUInt128(record.Version), batch) is { } found)
+            if (record.Key.SequenceEqual(name) && ProposalIn(Version.FromNumber(record.Version), batch) is { } found)
                 _accepted[batch] = Math.Max(_accepted[batch] ?? 0, found);
         }
     }

@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 namespace Torc.Core.Cells.Chunks;
 
 /// <summary>Names a part by its bytes: the first half of their SHA-256, then their length as u32. Clients choose these bytes, so a weaker hash would let one part pass for another.</summary>
-public readonly record struct ChunkId(UInt128 Hash, int Length)
+public readonly record struct ChunkId(Unsigned128 Hash, int Length)
 {
     public const int Bytes = HashBytes + sizeof(int);
 
@@ -14,14 +14,14 @@ public readonly record struct ChunkId(UInt128 Hash, int Length)
     {
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
         SHA256.HashData(part, hash);
-        return new ChunkId(BinaryPrimitives.ReadUInt128LittleEndian(hash), part.Length);
+        return new ChunkId(Unsigned128.ReadLittleEndian(hash), part.Length);
     }
 
-    public static ChunkId Read(ReadOnlySpan<byte> bytes) => new(BinaryPrimitives.ReadUInt128LittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[HashBytes..]));
+    public static ChunkId Read(ReadOnlySpan<byte> bytes) => new(Unsigned128.ReadLittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[HashBytes..]));
 
     public void Write(Span<byte> to)
     {
-        BinaryPrimitives.WriteUInt128LittleEndian(to, Hash);
+        Hash.WriteLittleEndian(to);
         BinaryPrimitives.WriteInt32LittleEndian(to[HashBytes..], Length);
     }
 

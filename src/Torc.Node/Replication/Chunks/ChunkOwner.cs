@@ -131,7 +131,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
             RecordKey key = KeyOf(part);
             FindOutcome found = shard.Store.Find(key, errand.Finished, out _, out ColdRead? cold);
             wait = new PendingIoWait(cold);
-            if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, UInt128.One, bytes) != PutOutcome.Done)
+            if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, Unsigned128.One, bytes) != PutOutcome.Done)
                 return false;
         }
         Retain(part);

@@ -74,7 +74,7 @@ internal sealed class PreparedLog(Shard shard)
         if (shard.Store.Find(key, read, out _, out cold) == FindOutcome.Cold)
             return ApplyOutcome.Cold;
         shard.Store.Space.IsSpending = true;
-        outcome = shard.Store.Put(key, RecordFlags.None, UInt128.One, _record.Written);
+        outcome = shard.Store.Put(key, RecordFlags.None, Unsigned128.One, _record.Written);
         shard.Store.Space.IsSpending = false;
         slot = outcome == PutOutcome.Done ? _free.Pop() : NoSlot;
         return ApplyOutcomes.Of(outcome);

@@ -41,10 +41,10 @@ public sealed class ShardEviction : IKeyOwner
     /// <summary>What large rows took of that, which are in the runtime's heap. Read from anywhere.</summary>
     public long LargeBytes => Volatile.Read(ref _largeBytes);
 
-    long IKeyOwner.MsToLive(UInt128 version, ReadOnlySpan<byte> row)
+    long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row)
     {
         // Totals of a number do not come along with a new deadline, which another data centre may have given it.
-        if (!RowView.TryDecode(Version.FromUInt128(version), row, out RowView view) || !view.HasDeadline || (_needsDeadline && ExpirySweep.MayHaveTotals(_shard, view)))
+        if (!RowView.TryDecode(Version.FromNumber(version), row, out RowView view) || !view.HasDeadline || (_needsDeadline && ExpirySweep.MayHaveTotals(_shard, view)))
             return long.MaxValue;
         return Math.Max(0, view.DeadlineMs - _shard.Now.WallMs);
     }

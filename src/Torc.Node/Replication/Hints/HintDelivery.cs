@@ -104,7 +104,7 @@ internal sealed class HintDelivery(
             return;
         }
         bool isSame = found == FindOutcome.Found
-            && RowView.TryDecode(Version.FromUInt128(kept.Version), kept.Row, out RowView now) && now.Digest == digest;
+            && RowView.TryDecode(Version.FromNumber(kept.Version), kept.Row, out RowView now) && now.Digest == digest;
         if (isSame && Shard.Store.Forget(key) == PutOutcome.Done)
         {
             Shard.Hints.OnDelivered(target, partition, name, row);

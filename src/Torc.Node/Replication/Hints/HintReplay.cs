@@ -68,7 +68,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
             _cutAt = record.Hash;
             return;
         }
-        Version version = Version.FromUInt128(record.Version);
+        Version version = Version.FromNumber(record.Version);
         if (!RowView.TryDecode(version, record.Row, out RowView row))
             return;
         _bytesLeft -= record.Row.Length;

@@ -261,7 +261,7 @@ internal sealed class PendingBatches(Shard shard)
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
             shard.Store.Space.IsSpending = true;
-            PutOutcome put = shard.Store.Put(KeyOf(slot), RecordFlags.None, UInt128.One, _record.Written);
+            PutOutcome put = shard.Store.Put(KeyOf(slot), RecordFlags.None, Unsigned128.One, _record.Written);
             shard.Store.Space.IsSpending = false;
             if (put != PutOutcome.Done)
                 return ResultOf(ApplyOutcomes.Of(put));

@@ -89,7 +89,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
-        if ((record.Flags & RecordFlags.Tombstone) == 0 || (ulong)(record.Version >> 64) > _watermark)
+        if ((record.Flags & RecordFlags.Tombstone) == 0 || record.Version.High > _watermark)
             return;
         if (_young.Contains(record.Hash))
         {
@@ -101,7 +101,7 @@ internal sealed class TombstoneSweep(Shard shard) : IScanVisitor, IResumable
             _begun.Remove(_partition); // compaction has moved it, so only the next sweep can tell that it is old
             return;
         }
-        if (!RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row)
+        if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row)
             || !LocalRows.IsTombstone(row))
             return;
         shard.Rows.JoinFlushWatermark(_keyspace, _partition, ref row, shard.Outbox);

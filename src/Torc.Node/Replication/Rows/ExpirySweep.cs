@@ -63,7 +63,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         _visited++;
         if ((record.Flags & RecordFlags.HasDeadline) == 0 || (record.Flags & RecordFlags.Tombstone) != 0)
             return;
-        if (!RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row))
+        if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
             return;
         if (Expirations.HaveCome(row, shard.Now.WallMs))
             _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), row.HasEnded(shard.Now.WallMs)));

@@ -63,9 +63,9 @@ internal sealed class FlushSweep(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
-        if (Version.FromUInt128(record.Version) <= _watermark)
+        if (Version.FromNumber(record.Version) <= _watermark)
             _covered.Add(record.Key.ToArray());
-        else if (RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row) && row.BaseVersion < _watermark)
+        else if (RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row) && row.BaseVersion < _watermark)
             _coveredInPart.Add(record.Key.ToArray());
     }
 }

@@ -52,7 +52,7 @@ internal sealed class FlushWatermarks(ShardStore store)
         PartitionCounts counts = store.Counts(keyspace, partition);
         if (counts.Records == 0)
             return;
-        bool allOlder = counts.VersionMax <= version.ToUInt128();
+        bool allOlder = counts.VersionMax <= version.ToNumber();
         if (allOlder && store.DropPartition(keyspace, partition) == PutOutcome.Done)
             return;
         if (!_toSweep.Contains(index))

@@ -41,7 +41,7 @@ internal sealed class LargeCollection(LargeRow row) : ILargeRow
 
     public void Rest() => row.Rest();
 
-    public bool Fits(UInt128 version, ReadOnlySpan<byte> difference) => row.Fits(Version.FromUInt128(version), difference);
+    public bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference) => row.Fits(Version.FromNumber(version), difference);
 
     public void Apply(ReadOnlySpan<byte> difference) => row.Apply(difference);
 }
@@ -66,9 +66,9 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
 
     public bool IsFor(byte keyspace) => keyspace < KeyspaceSettings.UserKeyspacesMax;
 
-    public bool TryMake(UInt128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
+    public bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
     {
-        large = RowView.TryDecode(Version.FromUInt128(version), row, out RowView view) && LargeRow.TryMake(view, out LargeRow? made) ? new LargeCollection(made) : null;
+        large = RowView.TryDecode(Version.FromNumber(version), row, out RowView view) && LargeRow.TryMake(view, out LargeRow? made) ? new LargeCollection(made) : null;
         return large is not null;
     }
 }

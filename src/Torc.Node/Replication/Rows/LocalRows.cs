@@ -121,7 +121,7 @@ internal sealed class LocalRows(
     {
         ReadOnlySpan<byte> bytes = record.Row;
         if (!record.IsLarge && bytes.Length < store.LargeBytesMin && !ChunkManifest.IsStub(bytes))
-            return RowView.TryDecodeStored(Version.FromUInt128(record.Version), bytes, out row);
+            return RowView.TryDecodeStored(Version.FromNumber(record.Version), bytes, out row);
         row = default;
         return false;
     }
@@ -175,8 +175,8 @@ internal sealed class LocalRows(
     public static bool TryDecode(scoped in RecordView record, out RowView row)
     {
         if (record.Large is not LargeCollection large)
-            return RowView.TryDecodeStored(Version.FromUInt128(record.Version), record.Row, out row);
-        large.Row.View(Version.FromUInt128(record.Version), out row);
+            return RowView.TryDecodeStored(Version.FromNumber(record.Version), record.Row, out row);
+        large.Row.View(Version.FromNumber(record.Version), out row);
         return true;
     }
 
@@ -462,7 +462,7 @@ internal sealed class LocalRows(
     /// </summary>
     private Version NewestIn(byte keyspace, ushort partition) =>
         !IsUserDatabase(keyspace) ? Version.None : Version.Max(
-            Version.FromUInt128(store.Counts(keyspace, partition).VersionMax),
+            Version.FromNumber(store.Counts(keyspace, partition).VersionMax),
             Version.Max(promises.Newest, locks.Newest));
 
     /// <summary>Merges a row with its flush watermark. The result may point into a buffer of this object.</summary>
@@ -602,7 +602,7 @@ internal sealed class LocalRows(
     private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row)
     {
         RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
-        return ApplyOutcomes.Of(store.Put(key, place, flags, row.MaxVersion.ToUInt128(), row.Encoded, _isReplicated));
+        return ApplyOutcomes.Of(store.Put(key, place, flags, row.MaxVersion.ToNumber(), row.Encoded, _isReplicated));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -612,7 +612,7 @@ internal sealed class LocalRows(
             return row.Large!.Parts is { } parts && parted.Gather(key, parts) is var lack and not ApplyOutcome.Applied ? lack : Put(key, place, row);
         if (!parted.MayGrow(key.Key, edit))
             return ApplyOutcome.TooLarge;
-        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToUInt128(), edit.Difference, _isReplicated);
+        PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, _isReplicated);
         parted.Maintain(key, edit.Row);
         return put == PutOutcome.TooLarge ? parted.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
     }

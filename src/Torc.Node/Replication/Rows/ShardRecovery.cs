@@ -22,8 +22,8 @@ internal static class ShardRecovery
         for (ushort partition = 0; partition < partitionCount; partition++)
         {
             for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
-                shard.Clock.Observe(Version.FromUInt128(store.Counts(keyspace, partition).VersionMax));
-            shard.Clock.Observe(Version.FromUInt128(store.Counts(KeyspaceSettings.SystemId, partition).VersionMax));
+                shard.Clock.Observe(Version.FromNumber(store.Counts(keyspace, partition).VersionMax));
+            shard.Clock.Observe(Version.FromNumber(store.Counts(KeyspaceSettings.SystemId, partition).VersionMax));
             LoadFlushWatermarks(store, disk, shard, completeness, partition);
         }
     }
@@ -43,7 +43,7 @@ internal static class ShardRecovery
                 completeness.Set(partition, false);
                 shard.GcWatermarks.OnUnknown(partition);
             }
-            if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromUInt128(record.Version), record.Row, out RowView row))
+            if (outcome == FindOutcome.Found && RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
                 shard.FlushWatermarks.Raise(keyspace, partition, row.BaseVersion, record.EndOffset);
         }
     }

@@ -100,7 +100,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
         // A missing key at or below the watermark was written, and has been deleted and collected since.
         return keys.FindAll(key =>
             ShardRecovery.Find(store, disk, key.RecordKey, out RecordView row, out _) == FindOutcome.Found
-                ? Version.FromUInt128(row.Version) < key.Entry.Stamp
+                ? Version.FromNumber(row.Version) < key.Entry.Stamp
                 : watermarks.InEffect(key.Partition) < key.Entry.Stamp.Stamp);
     }
 
@@ -158,7 +158,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
             EntryList.WriteEntry(
                 _record, row.Keyspace, row.Stamp, row.Key, Encode(value, row.Stamp).Encoded, value.Base);
         }
-        if (!TryFindRecord() || shard.Store.Put(Key, RecordFlags.None, UInt128.One, _record.Written) != PutOutcome.Done)
+        if (!TryFindRecord() || shard.Store.Put(Key, RecordFlags.None, Unsigned128.One, _record.Written) != PutOutcome.Done)
             return false;
         _read = null;
         _gateKeys.Clear();

@@ -211,7 +211,7 @@ public sealed class LinearizableTests
     {
         var key = new RecordKey((byte)keyspace, (ushort)_cluster[node].PartitionOf(_key), Encoding.UTF8.GetBytes(_key));
         _cluster[node].Node.Shards[_cluster[node].ShardOf(_key)].Store.Find(key, null, out RecordView record, out _).ShouldBe(FindOutcome.Found);
-        return record.Version;
+        return (UInt128)record.Version;
     }
 
     private string[] Words(string command) => [.. command.Split(' ').Select(word => word == "k" ? _key : word)];

@@ -22,15 +22,15 @@ internal sealed record RowModel(
     private bool HasItem => Greatest.Kind == RowKind.Counter;
 
     private (Version Version, RowKind Kind) Greatest => Bases.Count == 0 ? default
-        : Bases.MaxBy(one => (one.Version.ToUInt128(), one.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)one.Kind }));
+        : Bases.MaxBy(one => (one.Version.ToNumber(), one.Kind switch { RowKind.None => 100, RowKind.Counter => 1.5, _ => (int)one.Kind }));
 
     public (Version Version, long DeadlineMs) Expiry =>
-        Expiries.Where(one => Survives(one.Version)).OrderBy(one => (one.Version.ToUInt128(), one.DeadlineMs)).LastOrDefault();
+        Expiries.Where(one => Survives(one.Version)).OrderBy(one => (one.Version.ToNumber(), one.DeadlineMs)).LastOrDefault();
 
     public List<CellModel> Surviving =>
         [.. Cells.Where(cell => Survives(cell.Version))
             .GroupBy(cell => (cell.Kind, cell.SubKey))
-            .Select(place => place.OrderBy(cell => (cell.Version.ToUInt128(), cell.Value is null)).ThenBy(cell => cell.Value, StringComparer.Ordinal).Last())
+            .Select(place => place.OrderBy(cell => (cell.Version.ToNumber(), cell.Value is null)).ThenBy(cell => cell.Value, StringComparer.Ordinal).Last())
             .OrderBy(cell => cell.Kind).ThenBy(cell => cell.SubKey, StringComparer.Ordinal)];
 
     public List<Version> Versions =>

@@ -14,20 +14,20 @@ public sealed class VersionTests
         {
             var left = new Version(random.Next() >> random.Below(64), random.Next() >> random.Below(64));
             var right = random.Chance(0.3) ? left with { ActorValue = random.Next() } : new Version(random.Next() >> random.Below(64), random.Next());
-            int order = left.ToUInt128().CompareTo(right.ToUInt128());
+            int order = left.ToNumber().CompareTo(right.ToNumber());
             Math.Sign(left.CompareTo(right)).ShouldBe(Math.Sign(order));
             (left < right).ShouldBe(order < 0);
             (left > right).ShouldBe(order > 0);
             (left <= right).ShouldBe(order <= 0);
             (left >= right).ShouldBe(order >= 0);
             Version.Max(left, right).ShouldBe(order < 0 ? right : left);
-            Version.FromUInt128(left.ToUInt128()).ShouldBe(left);
+            Version.FromNumber(left.ToNumber()).ShouldBe(left);
         }
     }
 
     [Fact]
     public void The_stamp_is_the_high_half() =>
-        new Version(1, 2).ToUInt128().ShouldBe(((UInt128)1 << 64) | 2);
+        new Version(1, 2).ToNumber().ShouldBe(((UInt128)1 << 64) | 2);
 
     [Fact]
     public void An_actor_is_a_node_and_an_incarnation()

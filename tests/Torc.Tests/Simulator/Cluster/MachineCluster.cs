@@ -81,7 +81,7 @@ internal sealed class MachineCluster : INodeObserver
     {
     }
 
-    void INodeObserver.OnWriteArrived(ushort node, UInt128 version, ulong epoch)
+    void INodeObserver.OnWriteArrived(ushort node, Unsigned128 version, ulong epoch)
     {
     }
 

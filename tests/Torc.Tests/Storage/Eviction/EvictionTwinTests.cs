@@ -43,7 +43,7 @@ public sealed class EvictionTwinTests : IKeyOwner
         harness.ScanAll(Keyspaces, Partitions, 50).ShouldBe(_twin);
     }
 
-    long IKeyOwner.MsToLive(UInt128 version, ReadOnlySpan<byte> row) => 1 + (long)(version % 1_000);
+    long IKeyOwner.MsToLive(Unsigned128 version, ReadOnlySpan<byte> row) => 1 + (long)(version.Low % 1_000);
 
     /// <summary>Some keys have to stay, and some leave a delete.</summary>
     bool IKeyOwner.TryEvict(in RecordKey key)

@@ -24,7 +24,7 @@ internal sealed class LargeText(byte[] bytes) : ILargeRow
         // It keeps nothing for readers.
     }
 
-    public bool Fits(UInt128 version, ReadOnlySpan<byte> difference) => TryMake(difference, out _);
+    public bool Fits(Unsigned128 version, ReadOnlySpan<byte> difference) => TryMake(difference, out _);
 
     public void Apply(ReadOnlySpan<byte> difference)
     {
@@ -46,7 +46,7 @@ internal sealed class LargeText(byte[] bytes) : ILargeRow
 
         public bool IsFor(byte keyspace) => true;
 
-        public bool TryMake(UInt128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
+        public bool TryMake(Unsigned128 version, ReadOnlySpan<byte> row, [NotNullWhen(true)] out ILargeRow? large)
         {
             large = new LargeText(row.ToArray());
             return true;

@@ -217,7 +217,7 @@ public sealed class ReplicatedEvictionTests
         public void Visit(in RecordView record)
         {
             if ((record.Flags & RecordFlags.Tombstone) == 0)
-                Versions.Add((record.Hash, record.Version));
+                Versions.Add((record.Hash, (UInt128)record.Version));
         }
     }
 }

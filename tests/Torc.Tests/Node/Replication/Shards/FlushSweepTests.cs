@@ -59,7 +59,7 @@ public sealed class FlushSweepTests
     [Fact]
     public void A_row_that_a_floor_covers_in_part_is_stored_as_the_delete_that_it_is()
     {
-        Version old = Version.FromUInt128((UInt128)1 << 64), floor = Version.FromUInt128((UInt128)2 << 64), newer = Version.FromUInt128((UInt128)3 << 64);
+        Version old = Version.FromNumber((UInt128)1 << 64), floor = Version.FromNumber((UInt128)2 << 64), newer = Version.FromNumber((UInt128)3 << 64);
         ShardStore store = _onDisk.OpenStore();
         using var row = new ByteWriter();
         RowWriter.StringCell(row, newer, old, "older and newer"u8);
@@ -101,10 +101,10 @@ public sealed class FlushSweepTests
     {
         ShardStore store = _onDisk.OpenStore();
         for (int key = 0; key < Covered; key++)
-            Put(store, 0, "covered" + key, Version.FromUInt128((UInt128)1 << 64));
-        Version floor = Version.FromUInt128((UInt128)2 << 64);
+            Put(store, 0, "covered" + key, Version.FromNumber((UInt128)1 << 64));
+        Version floor = Version.FromNumber((UInt128)2 << 64);
         Put(store, KeyspaceSettings.SystemId, "\0", floor);
-        Put(store, 0, "newer", Version.FromUInt128((UInt128)3 << 64));
+        Put(store, 0, "newer", Version.FromNumber((UInt128)3 << 64));
         _onDisk.Stop(store);
     }
 
@@ -115,6 +115,6 @@ public sealed class FlushSweepTests
     {
         var key = new RecordKey(keyspace, 0, Encoding.Latin1.GetBytes(name));
         store.Find(key, null, out _, out _).ShouldBe(FindOutcome.NotFound);
-        store.Put(key, flags, version.ToUInt128(), row).ShouldBe(PutOutcome.Done);
+        store.Put(key, flags, version.ToNumber(), row).ShouldBe(PutOutcome.Done);
     }
 }
