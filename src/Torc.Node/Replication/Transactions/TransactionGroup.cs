@@ -16,6 +16,9 @@ internal sealed class TransactionGroup(Workspace workspace)
 
     public int Size { get; private set; }
 
+    /// <summary>The rows of the first transaction are those with a number below this one.</summary>
+    public int RowsOfFirst { get; private set; }
+
     public int SizeMax { get; set; } = int.MaxValue;
 
     public bool IsFull => _isSpoiled || Size >= SizeMax || workspace.IsFull;
@@ -90,7 +93,8 @@ internal sealed class TransactionGroup(Workspace workspace)
         if (workspace.Obstacle == Obstacle.None && series.TryRun(index, workspace)
             && workspace.Obstacle == Obstacle.None)
         {
-            Size++;
+            if (Size++ == 0)
+                RowsOfFirst = workspace.Rows.Count;
             return Obstacle.None;
         }
         _isSpoiled = workspace.HasChangedSharedRow;

@@ -260,12 +260,38 @@ internal sealed class TransactionGroups
         }
         BatchKey[] keys = [.. _workspace.Rows.Select(row => row.ToBatchKey(_shard.Now.WallMs, _shard.Delta))];
         Fetched.Use(keys);
-        _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, result => OnEnded(members, keys, result))
+        BatchKey[] ofFirst = [.. keys.Where((_, index) => _workspace.Rows[index].Number < _group.RowsOfFirst)];
+        _shard.Commits.Commit(new BatchProposal(keys, ConsistencyLevel.Quorum, OnResult)
         {
             Priority = _workspace.Priority,
             Attempt = aborts,
             SlowAttempts = slowAborts,
         });
+
+        void OnResult(BatchResult result)
+        {
+            AdaptGroupSize(result, ofFirst);
+            OnEnded(members, keys, result);
+        }
+    }
+
+    /// <summary>
+    /// One conflict aborts the whole group, so groups shrink until most of them commit. That cannot help if the first
+    /// transaction alone would have met the conflict, as on a queue that all of them use. Smaller groups would only
+    /// need more handovers between the nodes, which cause more conflicts.
+    /// </summary>
+    private void AdaptGroupSize(BatchResult result, BatchKey[] keysOfFirst)
+    {
+        if (result.Outcome == BatchOutcome.Committed)
+        {
+            _sizeMax = Math.Min(GroupSizeMax, _sizeMax + (_sizeMax / 8) + 1);
+        }
+        else if (result.Outcome == BatchOutcome.Conflict)
+        {
+            IEnumerable<ulong> refused = result.Refusals.Select(static refusal => refusal.Key.GateKey);
+            if (!refused.Intersect(keysOfFirst.Select(static key => key.GateKey)).Any())
+                _sizeMax = Math.Max(1, _sizeMax / 2);
+        }
     }
 
     private void OnEnded((Waiter Waiter, int Count)[] members, BatchKey[] keys, BatchResult result)
@@ -273,14 +299,8 @@ internal sealed class TransactionGroups
         bool isWide = keys.Length >= WideKeysMin * members.Sum(static member => member.Count);
         Fetched.Release(keys);
         Rescan();
-        if (result.Outcome == BatchOutcome.Committed)
+        if (result.Outcome == BatchOutcome.Conflict)
         {
-            _sizeMax = Math.Min(GroupSizeMax, _sizeMax + (_sizeMax / 8) + 1);
-        }
-        else if (result.Outcome == BatchOutcome.Conflict)
-        {
-            // One conflict aborts the whole group, so groups shrink until most of them commit.
-            _sizeMax = Math.Max(1, _sizeMax / 2);
             IEnumerable<BatchKey> refused = isWide ? keys : result.Refusals.Select(static refusal => refusal.Key);
             List<ClaimedKey> claimed = [.. refused.Select(static key => new ClaimedKey(key.Partition, key.GateKey))];
             Claim(members[0].Waiter, claimed, isShared: true);

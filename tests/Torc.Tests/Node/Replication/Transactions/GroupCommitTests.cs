@@ -79,6 +79,27 @@ public sealed class GroupCommitTests
     }
 
     [Fact]
+    public void Repeated_conflicts_on_a_key_that_all_transactions_use_do_not_shrink_the_groups()
+    {
+        const int nodes = 3, pipeline = 100, bursts = 30;
+        LoopCluster cluster = Open(nodes, shards: 1);
+        int[] exchanges = new int[bursts];
+        for (int burst = 0; burst < bursts; burst++)
+        {
+            for (int node = 0; node < nodes; node++)
+                Send(cluster[node], Enumerable.Repeat($"{Increment} hot", pipeline));
+            while (Enumerable.Range(0, nodes).Any(node => !cluster[node].IsAtRest) && ++exchanges[burst] < 10_000)
+            {
+                if (!cluster.RunOnce())
+                    cluster.Elapse(20);
+            }
+        }
+
+        exchanges.Max().ShouldBeLessThanOrEqualTo(2 * exchanges[0], string.Join(' ', exchanges));
+        Run(cluster, 0, ["GET hot"]).ShouldEndWith($"$4 {nodes * pipeline * bursts}");
+    }
+
+    [Fact]
     public void Commit_records_are_reused()
     {
         var cluster = new LoopCluster(3, shards: 1);
