@@ -57,6 +57,11 @@ public sealed class LargeEdit : LargeValue
         }
     }
 
+    /// <summary>Whether the <see cref="Difference"/> has at most so many bytes. This rarely has to encode it.</summary>
+    public bool IsAtMost(int bytes) =>
+        (_difference.Length == 0 && HeaderBytes + (2 * PieceBytes) + _summary.Length + _pieces.Length <= bytes)
+        || Difference.Length <= bytes;
+
     /// <summary>The summary of the row that it makes.</summary>
     internal ReadOnlySpan<byte> Summary => _summary.Written;
 

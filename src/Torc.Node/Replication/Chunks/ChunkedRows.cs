@@ -71,7 +71,8 @@ internal sealed class ChunkedRows(Shard shard)
     /// </summary>
     public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
         (edit.Parts is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
-        || (edit.Difference.Length + key.Length <= shard.RecordBytesMax / 2 && edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key));
+        || (edit.IsAtMost((shard.RecordBytesMax / 2) - key.Length)
+            && edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key));
 
     /// <summary>Whether the log takes an edit now. Stalled: a checkpoint has to shorten its record first.</summary>
     public ApplyOutcome Admit(in RecordKey key, LargeEdit edit)
