@@ -1,10 +1,11 @@
+using System.Globalization;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Consistency;
 
-/// <summary>Event loops compete for the shards, which a small machine does not do by default.</summary>
+/// <summary>Event loops compete for the shards, and release each other's turns.</summary>
 public sealed class SeveralLoopsTests
 {
     private const int Clients = 9;
@@ -26,6 +27,34 @@ public sealed class SeveralLoopsTests
         using RespClient client = cluster[0].Connect();
         client.Text("GET", "shared").ShouldBe($"{Clients * Rounds}");
         client.Text("INFO", "commandstats")!.ShouldContain($"cmdstat_append:calls={Clients / nodes * Rounds * Keys},");
+    }
+
+    /// <summary>The length that each push returns shows how many pushes ran before it.</summary>
+    [SystemTheory]
+    [InlineData("always")]
+    [InlineData("everysec")]
+    public async Task Notifications_of_one_key_arrive_in_the_order_of_its_writes(string durability)
+    {
+        const int writes = 300;
+        using TorcCluster cluster = TorcCluster.Start(1, $"--durability={durability}", "--event-loops=3", "--shards=1");
+        using RespClient subscriber = cluster[0].Connect();
+        subscriber.Text("CONFIG", "SET", "notify-keyspace-events", "Kl").ShouldBe("OK");
+        subscriber.Append("SUBSCRIBE", "__keyspace@0__:list");
+        subscriber.Flush();
+        subscriber.ReadReply();
+        string?[] executed = new string[Clients * writes];
+
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(number => Task.Factory.StartNew(
+            () => Push(number % 2 == 0 ? "lpush" : "rpush"), TaskCreationOptions.LongRunning)));
+
+        executed.Select(_ => subscriber.ReadReply().Items[2].Text).ToArray().ShouldBe(executed);
+
+        void Push(string command)
+        {
+            using RespClient client = cluster[0].Connect();
+            for (int write = 0; write < writes; write++)
+                executed[int.Parse(client.Text(command, "list", "x")!, CultureInfo.InvariantCulture) - 1] = command;
+        }
     }
 
     private static void RunClient(TorcNode node, int number)

@@ -41,7 +41,7 @@ public readonly record struct HeldTurn(Outbox Outbox, object? State);
 /// <see cref="Operations.RequestReplies"/> puts the reply into the outbox, and the host passes that outbox here.
 /// </summary>
 /// <remarks>
-/// Held turns leave in the order in which they came, and gated frames never overtake older gated frames.
+/// Held turns leave in order, and neither gated frames nor keyspace notifications overtake them.
 /// The gate takes no lock, so that a turn never waits for a thread that is sending. Instead, the host calls
 /// <see cref="Decide"/> and <see cref="Hold"/> from one thread at a time, <see cref="TryRelease"/> from one thread at
 /// a time, and <see cref="Advance"/> under the shard's lock. These three groups may run concurrently.
@@ -84,7 +84,7 @@ public sealed class DurabilityGate(GateMode mode, bool repliesMayOvertake, Actio
             return GateDecision.Hold;
         if (!HoldsAny)
             return GateDecision.Release;
-        if (!repliesMayOvertake)
+        if (!repliesMayOvertake || outbox.KeyEvents.Length > 0)
             return GateDecision.Hold;
         return outbox.GatedNodes.Count == 0 ? GateDecision.Release : GateDecision.ReleaseReplies;
     }

@@ -61,7 +61,7 @@ internal sealed class ShardCommitter
         _parts = parts;
         _writes = storage.Mode == StorageMode.Log;
         _syncsFirst = storage.Durability == Durability.Always;
-        _gate = new DurabilityGate(DurabilityGate.ModeFor(storage), repliesMayOvertake: true, parts.Links.SendGated);
+        _gate = new DurabilityGate(DurabilityGate.ModeFor(storage), repliesMayOvertake: true, host.SendInOrder);
         NoteOpen();
         _threads = _syncsFirst ? [MakeThread(Run, "commit")] : [MakeThread(Run, "write"), MakeThread(RunSyncs, "sync")];
     }

@@ -213,12 +213,21 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
             Committer.ReleaseHeld();
     }
 
+    /// <summary>
+    /// Sends the effects that must leave in the order of their turns: gated frames and keyspace notifications. Replies
+    /// may go back to different event loops, which would reorder these.
+    /// </summary>
+    internal void SendInOrder(Outbox outbox)
+    {
+        _parts.Links.SendGated(outbox);
+        if (outbox.KeyEvents.Length > 0)
+            _parts.PublishKeyEvents!(outbox.KeyEvents.Written.ToArray());
+    }
+
     /// <summary>Hands replies to their connections and takes the outbox back.</summary>
     internal void Deliver(Outbox outbox)
     {
         _parts.Clients.Deliver(outbox, outbox.Replies);
-        if (outbox.KeyEvents.Length > 0)
-            _parts.PublishKeyEvents!(outbox.KeyEvents.Written.ToArray());
         _parts.Outboxes.Return(outbox);
     }
 
@@ -452,7 +461,7 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
                 _parts.Outboxes.Return(outbox);
                 break;
             case GateDecision.Release:
-                _parts.Links.SendGated(outbox);
+                SendInOrder(outbox);
                 Deliver(outbox);
                 break;
             case GateDecision.ReleaseReplies:
