@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Core.Cells;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
@@ -29,15 +30,18 @@ internal static class ElementMove
 
     /// <summary>
     /// Adds a removed element to the destination. If the destination has reached its size limit, this puts the element
-    /// back and returns the error.
+    /// back and returns the error. A source that was deleted with its last element also gets its expiry time back.
     /// </summary>
-    public static byte[]? Add(in TransactionContext context, ReadOnlySpan<byte> element, string add, string putBack)
+    public static byte[]? Add(
+        in TransactionContext context, ReadOnlySpan<byte> element, string add, string putBack, long sourceDeadlineMs)
     {
         ReadOnlySpan<byte> added = context.Run(add, Destination, element);
         if (!ReplyReader.IsError(added))
             return null;
         byte[] error = added.ToArray();
         context.Run(putBack, Source, element);
+        if (sourceDeadlineMs != 0 && context.DeadlineMsOf(Source) == 0)
+            context.Run("pexpireat", Source, Encoding.ASCII.GetBytes($"{sourceDeadlineMs}"));
         return error;
     }
 

@@ -111,13 +111,14 @@ internal static class MoveElementCommands
         if (!ElementMove.CheckDestination(context, RowKind.List, "llen"))
             return;
         bool fromHead = TakesFromHead(arguments);
+        long deadlineMs = context.DeadlineMsOf(ElementMove.Source);
         int replyStart = context.Reply.Length;
         context.Reply.Write(context.Run(fromHead ? "lpop" : "rpop", ElementMove.Source));
         ReadOnlySpan<byte> popped = context.Reply.Written[replyStart..];
         if (ReplyReader.IsError(popped) || ReplyReader.IsNull(popped))
             return;
         string push = PushAt(PutsAtHead(arguments));
-        if (ElementMove.Add(context, ReplyReader.BulkOf(popped), push, PushAt(fromHead)) is not { } error)
+        if (ElementMove.Add(context, ReplyReader.BulkOf(popped), push, PushAt(fromHead), deadlineMs) is not { } error)
             return;
         context.Reply.Truncate(replyStart);
         context.Reply.Write(error);

@@ -1,4 +1,3 @@
-using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Clients.Transactions;

@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Transactions;
@@ -20,8 +21,10 @@ internal readonly struct TransactionContext(
     public ByteWriter Reply => reply;
 
     /// <summary>Whether a key certainly has a value of this type. If not, only a command can tell.</summary>
-    public bool IsKnownToHold(int keyAt, RowKind kind) =>
-        executor.IsInTurn && executor.Transaction.Find(call.Keyspace, Arguments[keyAt]).Kind == kind;
+    public bool IsKnownToHold(int keyAt, RowKind kind) => executor.IsInTurn && RowOf(keyAt).Kind == kind;
+
+    /// <summary>See <see cref="TransactionRow.DeadlineMs"/>.</summary>
+    public long DeadlineMsOf(int keyAt) => RowOf(keyAt).DeadlineMs;
 
     /// <summary>Runs a command on one of the call's keys. The reply is valid until the next command runs.</summary>
     public ReadOnlySpan<byte> Run(string command, int keyAt) => Run(command, keyAt..(keyAt + 1));
@@ -40,6 +43,8 @@ internal readonly struct TransactionContext(
         BeginStep(command, arguments);
         return RunStep();
     }
+
+    private TransactionRow RowOf(int keyAt) => executor.Transaction.Find(call.Keyspace, Arguments[keyAt]);
 
     private void BeginStep(string command, Range arguments)
     {

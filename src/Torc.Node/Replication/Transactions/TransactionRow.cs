@@ -346,6 +346,9 @@ internal sealed class TransactionRow : ITurnRow
         return (read, IsRemote ? Remote!.Kind ?? read : ValueAt(wallMs).Kind);
     }
 
+    /// <summary>The current expiry time, or 0 if there is none or only the coordinator knows it.</summary>
+    public long DeadlineMs => IsRemote ? 0 : Head.DeadlineMs;
+
     /// <summary>The type of the current value.</summary>
     public RowKind Kind => _draft?.Kind ?? Head.Kind;
 

@@ -24,14 +24,16 @@ public sealed class FullDestinationTests
     }
 
     [Fact]
-    public void A_set_keeps_the_member_that_could_not_be_moved()
+    public void A_set_keeps_its_only_member_and_its_expiry_time()
     {
         LoopCluster cluster = WithFull(1, "SADD");
         cluster.Ask(0, "SADD", "source", $"moved{Element}").ShouldBe(":1");
+        cluster.Ask(0, "PEXPIREAT", "source", "1900000000000").ShouldBe(":1");
 
         cluster.Ask(0, "SMOVE", "source", "full", $"moved{Element}").ShouldStartWith(TooLarge);
 
         cluster.Ask(0, "SISMEMBER", "source", $"moved{Element}").ShouldBe(":1");
+        cluster.Ask(0, "PEXPIRETIME", "source").ShouldBe(":1900000000000");
     }
 
     private static LoopCluster WithFull(int nodes, string add)
