@@ -73,11 +73,7 @@ internal static class ServerProcess
         var http = new HttpConnections(shares.Http, loggers.CreateLogger("Http"));
         var report = new NodeReport(settings, listener, tls, exposure);
         using var survey = new ClusterStatusCollector(tls.MakeHttpHandler());
-        int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
-        using var transport =
-            new LoopTransport(settings.Threads.EventLoops, static () => HostClock.Now, ringBuffers, fate.Fail);
-        if (ringBuffers > 0 && !transport.UsesRing)
-            log.NoRing();
+        using LoopTransport transport = StartEventLoops(settings, home, fate, log);
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { UnauthenticatedPeersMax = Math.Min(shares.Peers / 2, UnauthenticatedPeersMax), Tls = tls };
         NodeMonitor monitor = StartMonitoring(host, home, loggers);
         using var users = new UsersHost(host.Parts.Node, live, log);
@@ -96,6 +92,19 @@ internal static class ServerProcess
         // The last connection ends on an event loop, which must not run what follows: it waits for the loops to stop.
         await Task.Yield();
         return ExitCode.Done;
+    }
+
+    private static LoopTransport StartEventLoops(
+        SettingValues settings, NodeStorage home, FatalErrorHandler fate, ILogger log)
+    {
+        bool hasPeers = settings.FirstNodes.Addresses.Count != 1 || home.Map?.Nodes.Count > 1;
+        int loops = settings.Threads.EventLoops(hasPeers);
+        RoundPolicy rounds = loops > 1 && home.Identity.ShardCount == 1 ? RoundPolicy.SharedShard : RoundPolicy.Default;
+        int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
+        var transport = new LoopTransport(loops, static () => HostClock.Now, ringBuffers, fate.Fail, rounds);
+        if (ringBuffers > 0 && !transport.UsesRing)
+            log.NoRing();
+        return transport;
     }
 
     /// <summary>Runs the health monitor and the autoscaler's measurements on the node's timer.</summary>

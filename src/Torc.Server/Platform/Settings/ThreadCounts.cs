@@ -7,14 +7,10 @@ namespace Torc.Server.Platform.Settings;
 /// node without peers then gets a second loop to share that work. It keeps a single shard, because transactions across
 /// shards cost more. A node with peers keeps one loop, because two would halve the batches that it sends to them.
 /// </remarks>
-internal readonly record struct ThreadCounts(int EventLoops, int Shards)
+/// <param name="ConfiguredLoops">The value of <c>event-loops</c>, where 0 means automatic.</param>
+internal readonly record struct ThreadCounts(int ConfiguredLoops, int Cpus)
 {
-    /// <param name="configuredLoops">The value of <c>event-loops</c>, where 0 means automatic.</param>
-    public static ThreadCounts Choose(int configuredLoops, int cpus, bool hasPeers)
-    {
-        if (configuredLoops > 0)
-            return new ThreadCounts(configuredLoops, configuredLoops);
-        int half = Math.Max(1, cpus / 2);
-        return new ThreadCounts(cpus is 2 or 3 && !hasPeers ? 2 : half, half);
-    }
+    public int Shards => ConfiguredLoops > 0 ? ConfiguredLoops : Math.Max(1, Cpus / 2);
+
+    public int EventLoops(bool hasPeers) => ConfiguredLoops == 0 && Cpus is 2 or 3 && !hasPeers ? 2 : Shards;
 }

@@ -52,6 +52,10 @@ internal sealed unsafe class EpollQueue : ISocketQueue
     /// <summary>Nothing is saved by sending later.</summary>
     public bool TrySend(LoopSocket socket, ReadOnlySpan<byte> bytes) => false;
 
+    public void Submit()
+    {
+    }
+
     public void AwaitWritable(LoopSocket socket) => Want(socket, Epoll.Writable);
 
     public void Forget(LoopSocket socket)

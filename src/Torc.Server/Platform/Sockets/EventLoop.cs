@@ -27,9 +27,6 @@ internal interface IStagedWork : IRoundWork
 /// </remarks>
 internal sealed class EventLoop : IDisposable
 {
-    /// <summary>With so many commands together the round is cut short: their clients have the replies sooner.</summary>
-    private const int CommandsPerRoundMax = 256;
-
     /// <summary>At this many commands per shard, the shards run while the requests are still cached.</summary>
     private const int CommandsPerTurnMax = 64;
 
@@ -38,9 +35,6 @@ internal sealed class EventLoop : IDisposable
     /// the sockets have brought meanwhile.
     /// </summary>
     private const long RoundMicrosMax = 1_000;
-
-    /// <summary>How long a loop waits for blocked work before it sends its output: about one turn.</summary>
-    private const long BlockedMicrosMax = 50;
 
     /// <summary>Bounds the search for repeated posts, because a round may have thousands of posts.</summary>
     private const int RepeatsComparedMax = 16;
@@ -85,6 +79,8 @@ internal sealed class EventLoop : IDisposable
 
     /// <summary>On an event loop, the time at which its round began; on any other thread, the current time.</summary>
     internal static Instant RoundNow => Current?.Now ?? HostClock.Now;
+
+    internal RoundPolicy Rounds { private get; init; } = RoundPolicy.Default;
 
     /// <summary>When the round began.</summary>
     internal Instant Now { get; private set; }
@@ -158,14 +154,14 @@ internal sealed class EventLoop : IDisposable
     /// <summary>From its queue, after each socket: runs what came so far when that is much. True: clients were written to.</summary>
     internal bool CutRound()
     {
-        if (_commands < CommandsPerRoundMax)
+        if (_commands < Rounds.CommandsMax)
         {
             if (_commandsOfTurn >= CommandsPerTurnMax * Math.Max(_staged.Count, 1))
                 RunTurns();
             return false;
         }
         RunUnblocked();
-        if (_staged.Count > 0 && _commands < 2 * CommandsPerRoundMax)
+        if (_staged.Count > 0 && _commands < 2 * Rounds.CommandsMax)
             return false; // reading the next socket is better than waiting for a busy shard
         RunDeferred();
         return true;
@@ -220,7 +216,8 @@ internal sealed class EventLoop : IDisposable
         foreach (IRoundWork work in _taken)
         {
             work.RunInRound();
-            CutRound();
+            if (CutRound())
+                Queue.Submit();
         }
         _taken.Clear();
     }
@@ -291,7 +288,12 @@ internal sealed class EventLoop : IDisposable
     {
         if (_staged.Count == 0)
             return;
-        long deadline = _clock().MonotonicMicros + BlockedMicrosMax;
+        if (Rounds.SendsBeforeWaiting && _flushes.Count > 0)
+        {
+            RunAll(ref _flushes);
+            Queue.Submit();
+        }
+        long deadline = _clock().MonotonicMicros + Rounds.BlockedMicrosMax;
         do
         {
             Thread.SpinWait(1);

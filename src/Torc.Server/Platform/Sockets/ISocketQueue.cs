@@ -17,6 +17,9 @@ internal interface ISocketQueue : IDisposable
     /// </summary>
     bool TrySend(LoopSocket socket, ReadOnlySpan<byte> bytes);
 
+    /// <summary>Starts the sends from <see cref="TrySend"/> now, instead of at the next wait.</summary>
+    void Submit();
+
     /// <summary>Calls <see cref="LoopWriter.OnWritable"/> when the network takes more.</summary>
     void AwaitWritable(LoopSocket socket);
 

@@ -28,12 +28,13 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
     private readonly EventLoop[] _loops;
     private int _next;
 
-    internal LoopTransport(int loops, Func<Instant> clock, int ringBuffers, Action<Exception> fail)
+    internal LoopTransport(
+        int loops, Func<Instant> clock, int ringBuffers, Action<Exception> fail, RoundPolicy? rounds = null)
     {
         _loops = new EventLoop[loops];
         for (int i = 0; i < loops; i++)
         {
-            _loops[i] = new EventLoop(i, clock, ringBuffers, fail);
+            _loops[i] = new EventLoop(i, clock, ringBuffers, fail) { Rounds = rounds ?? RoundPolicy.Default };
             _loops[i].Start();
         }
     }

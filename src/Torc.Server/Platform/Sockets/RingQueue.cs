@@ -85,6 +85,8 @@ internal sealed unsafe class RingQueue : ISocketQueue
         return true;
     }
 
+    public void Submit() => _ring.Submit();
+
     public void AwaitWritable(LoopSocket socket) => _ring.Poll(socket.Descriptor, Epoll.Writable, DataOf(Kind.Writable, _waiting.Add(socket)));
 
     /// <summary>

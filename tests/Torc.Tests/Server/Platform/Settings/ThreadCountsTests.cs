@@ -13,6 +13,10 @@ public sealed class ThreadCountsTests
     [InlineData(1, 2, false, 1, 1)]
     [InlineData(3, 2, true, 3, 3)]
     public void Only_a_small_node_without_peers_has_more_loops_than_shards(
-        int configured, int cpus, bool hasPeers, int loops, int shards) =>
-        ThreadCounts.Choose(configured, cpus, hasPeers).ShouldBe(new ThreadCounts(loops, shards));
+        int configured, int cpus, bool hasPeers, int loops, int shards)
+    {
+        var counts = new ThreadCounts(configured, cpus);
+
+        (counts.EventLoops(hasPeers), counts.Shards).ShouldBe((loops, shards));
+    }
 }
