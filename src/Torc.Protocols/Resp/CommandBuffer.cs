@@ -25,7 +25,7 @@ public sealed class CommandBuffer : IDisposable
     /// <summary>Larger arrays are given up by <see cref="Clear"/>: idle connections hold little.</summary>
     public const int RetainedBytesMax = 4 * 1024;
 
-    private const int InlineBytesMax = 96, InlineArgumentsMax = 6;
+    private const int InlineBytesMax = 128, InlineArgumentsMax = 6;
 
     private byte[] _bytes = [];
     private int[] _ends = [];
