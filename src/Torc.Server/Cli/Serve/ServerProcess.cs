@@ -97,8 +97,8 @@ internal static class ServerProcess
     private static LoopTransport StartEventLoops(
         SettingValues settings, NodeStorage home, FatalErrorHandler fate, ILogger log)
     {
-        bool hasPeers = settings.FirstNodes.Addresses.Count != 1 || home.Map?.Nodes.Count > 1;
-        int loops = settings.Threads.EventLoops(hasPeers);
+        bool hasPeers = settings.FirstNodes.Addresses.Count != 1;
+        int loops = settings.Threads.EventLoops(hasPeers || home.Directory is not null);
         RoundPolicy rounds = loops > 1 && home.Identity.ShardCount == 1 ? RoundPolicy.SharedShard : RoundPolicy.Default;
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
         var transport = new LoopTransport(loops, static () => HostClock.Now, ringBuffers, fate.Fail, rounds);

@@ -53,8 +53,8 @@ public static class SettingTable
         IPAddress.TryParse(text, out _));
     public static readonly Setting<int> EventLoops = Number(Network, "event-loops", 0, 0, EventLoopsMax,
         "; 0: one per two CPUs",
-        "Number of threads that serve clients and peers. With 0, a node that has two or three CPUs and is started "
-        + "without peers runs two.");
+        "Number of threads that serve clients and peers. With 0, a node with two or three CPUs runs two if it "
+        + "starts without peers and with storage = memory.");
     public static readonly Setting<SwitchChoice> IoUring = Choice(Network, "io-uring", SwitchChoice.On,
         "Whether to use io_uring for sockets, which needs less CPU time. With off, or where the system does not allow "
         + "io_uring, the node uses epoll.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off));

@@ -12,11 +12,11 @@ public sealed class ThreadCountsTests
     [InlineData(0, 16, false, 8, 8)]
     [InlineData(1, 2, false, 1, 1)]
     [InlineData(3, 2, true, 3, 3)]
-    public void Only_a_small_node_without_peers_has_more_loops_than_shards(
-        int configured, int cpus, bool hasPeers, int loops, int shards)
+    public void Only_a_small_node_without_peers_or_a_log_has_more_loops_than_shards(
+        int configured, int cpus, bool hasPeersOrLog, int loops, int shards)
     {
         var counts = new ThreadCounts(configured, cpus);
 
-        (counts.EventLoops(hasPeers), counts.Shards).ShouldBe((loops, shards));
+        (counts.EventLoops(hasPeersOrLog), counts.Shards).ShouldBe((loops, shards));
     }
 }
