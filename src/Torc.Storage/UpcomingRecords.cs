@@ -9,8 +9,8 @@ namespace Torc.Storage;
 /// </summary>
 /// <remarks>
 /// The first step overlaps the TLB misses, which the CPU does only if few instructions lie between them. Requesting all
-/// lines in that step is slower, because it exceeds the number of loads that the CPU can have in flight. A record may be
-/// freed in the meantime, so its address is only prefetched and never read.
+/// lines in that step is slower, because it exceeds the number of loads that the CPU can have in flight. A record may
+/// be freed in the meantime, so its address is only prefetched and never read.
 /// </remarks>
 internal unsafe struct UpcomingRecords
 {
