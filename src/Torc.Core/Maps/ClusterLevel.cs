@@ -101,5 +101,8 @@ public static class ClusterLevel
     /// <summary>A cluster that is formed at this level or later places replicas on neighbors in a ring.</summary>
     public const byte RingPlacement = 7;
 
+    /// <summary>From this level on nodes know the commands, options and data types added for Redis 8.</summary>
+    public const byte Redis8 = 7;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }
