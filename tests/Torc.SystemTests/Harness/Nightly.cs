@@ -15,4 +15,7 @@ internal static class Nightly
 
     /// <summary>Tests of third-party frameworks on top of a Redis or PostgreSQL client.</summary>
     internal const string Frameworks = "frameworks";
+
+    /// <summary>Tests of moving data and clients from Redis or Valkey, and back.</summary>
+    internal const string Migration = "migration";
 }
