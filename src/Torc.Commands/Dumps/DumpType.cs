@@ -12,6 +12,7 @@ internal enum DumpType : byte
     Hash = 4,
     SortedSet = 5,
     Module = 7,
+    ZipMap = 9,
     ZipList = 10,
     IntegerSet = 11,
     ZipListSortedSet = 12,
@@ -30,6 +31,15 @@ internal enum DumpType : byte
 
     /// <summary>It also tells when consumers last got something.</summary>
     StreamWithActivity = 21,
+
+    /// <summary>A hash with field TTLs, as Valkey 9 writes it.</summary>
+    ValkeyHashWithDeadlines = 22,
     HashWithDeadlines = 24,
     ListPackHashWithDeadlines = 25,
+
+    /// <summary>Redis 8.6: also has the idempotency IDs of producers.</summary>
+    StreamWithProducers = 26,
+
+    /// <summary>Redis 8.8: also has the pending entries that XNACK released.</summary>
+    StreamWithReleased = 27,
 }
