@@ -112,6 +112,12 @@ class Redis(Contender):
 class Torc(Contender):
     """Torc nodes that form a cluster of their own."""
 
+    def start(self) -> None:
+        super().start()
+        if len(self.processes) > 1:
+            self.wait_until_writable()
+            ask(self.ports[0], "DEL ready")
+
     def wait_until_writable(self) -> None:
         """A new node can answer DBSIZE while it still refuses writes for lack of a quorum."""
         for process in self.processes:

@@ -11,7 +11,7 @@ from dataclasses import asdict, dataclass, fields
 from comparison import goals, machine, report
 from comparison.applications import clients, scenario
 from comparison.applications.catalog import MANY_KEYS, VALUE, Commands
-from comparison.contenders import Torc
+from comparison.contenders import Contender, Torc
 from comparison.contests import Settings, tell
 from comparison.processes import Trouble
 from comparison.scenarios import STARTUP
@@ -19,6 +19,7 @@ from comparison.scenarios import STARTUP
 NODES = 3
 LOAD = Commands("set", (f"SET key:<n> {VALUE}",), MANY_KEYS)
 FIRST_S = 3
+WARM_UP_MIN_S = 12  # The JIT compiler also pauses before it reaches the methods that run once per batch.
 WARM_UP_MAX_S = 60
 MEGABYTE = 1 << 20
 
@@ -51,7 +52,7 @@ def measure_round(settings: Settings) -> Round:
     cluster = Torc("torc", settings.base_port, settings.torc, ["--durability=everysec"], NODES)
     try:
         began = time.monotonic()
-        cluster.start()
+        Contender.start(cluster)  # returns with the first reply
         first_reply_s = time.monotonic() - began
         cluster.wait_until_writable()
         first_write_s = time.monotonic() - began
@@ -59,6 +60,7 @@ def measure_round(settings: Settings) -> Round:
         with clients.open_client(LOAD, cluster.ports, is_redis=False) as client:
             first_rate, first_cpu_us = take_sample(cluster, client)
             warm_up = scenario.Result(STARTUP)
+            scenario.note_errors(cluster, client(WARM_UP_MIN_S), warm_up)
             is_warm = scenario.warm_up(cluster, client, WARM_UP_MAX_S, warm_up)
             if warm_up.failure or not is_warm:
                 raise Trouble(warm_up.failure or f"the JIT compiler was still busy after {WARM_UP_MAX_S} s")

@@ -55,7 +55,6 @@ class Recorder:
         for process in cluster.processes:
             self.instrument(process)
         cluster.start()
-        cluster.wait_until_writable()
 
     def stop(self, cluster: contenders.Torc) -> None:
         for process in cluster.processes:

@@ -131,8 +131,6 @@ def measure_loads(loads: Sequence[Load], servers: list[Contender], options: argp
     try:
         for server in servers:
             server.start()
-            if isinstance(server, Torc):
-                server.wait_until_writable()
         for load in loads:
             result = Result(load.name)
             try:
