@@ -343,7 +343,7 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>Makes a change that the journal does not get.</summary>
-    internal void ApplyUnrecorded(ReadOnlySpan<byte> difference)
+    private void ApplyUnrecorded(ReadOnlySpan<byte> difference)
     {
         var pieces = new LargePieces(difference, _summary);
         int moved = 0, length = Content.Length;
