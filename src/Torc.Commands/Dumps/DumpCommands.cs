@@ -15,25 +15,36 @@ internal static class DumpCommands
             Name = "dump", Arity = 2, Kind = CommandKind.Read, OnRead = OnDump, Flags = CommandFlags.ReadOnly, Keys = KeyPositions.One, KeyUses = ["RO access"],
             Categories = CategoryNames.KeyspaceReadSlow, Since = "2.6.0", Syntax = "key",
             Complexity = "O(N) in the size of the value", Tips = CommandTips.Changing, Level = ClusterLevel.Collections,
-            Summary = "Serializes a key's value, without its TTL, for RESTORE in Torc or Redis. Only Torc can restore "
-                + "a time series.",
+            Summary = "Serializes a key's value, without its TTL, for RESTORE in Torc or Redis.",
         },
-        new()
-        {
-            Name = "restore", Arity = -4, Kind = CommandKind.ReadModifyWrite, OnWrite = OnRestore, Check = Check, Level = ClusterLevel.Collections,
-            Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = KeyPositions.One, KeyUses = ["OW update"], Categories = CategoryNames.Flush,
-            Since = "2.6.0", Syntax = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-            Complexity = "O(N) in the size of the value",
-            Summary = "Creates a key from a DUMP payload of Torc or of Redis 2.6 to 7.4. Newer formats may be refused, "
-                + "as streams from Redis 8.8 are. The ttl is in milliseconds, and 0 means no expiry. IDLETIME and FREQ "
-                + "are accepted and ignored.",
-        },
+        MakeRestore("restore", "2.6.0", "Creates a key from a DUMP payload of Torc, Redis 2.6 to 8.8 or Valkey 9. The "
+            + "ttl is in milliseconds, and 0 means no expiry. IDLETIME and FREQ are accepted and ignored."),
+        MakeRestore("restore-asking", "3.0.0", "The same as RESTORE. MIGRATE sends it from a Redis Cluster."),
     ];
 
     private struct Options
     {
         public bool Replaces, IsAbsolute;
     }
+
+    private static CommandSpec MakeRestore(string name, string since, string summary) => new()
+    {
+        Name = name,
+        Arity = -4,
+        Kind = CommandKind.ReadModifyWrite,
+        OnWrite = OnRestore,
+        Check = Check,
+        Event = "restore",
+        Level = name == "restore" ? ClusterLevel.Collections : ClusterLevel.Redis8,
+        Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory,
+        Keys = KeyPositions.One,
+        KeyUses = ["OW update"],
+        Categories = CategoryNames.Flush,
+        Since = since,
+        Syntax = "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+        Complexity = "O(N) in the size of the value",
+        Summary = summary,
+    };
 
     private static void OnDump(in ReadContext context)
     {

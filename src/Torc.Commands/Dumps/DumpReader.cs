@@ -12,13 +12,14 @@ internal ref struct DumpReader
 {
     public const byte FourBytes = 0x80, EightBytes = 0x81;
 
-    private const byte OneByteInteger = 0xC0, TwoByteInteger = 0xC1, FourByteInteger = 0xC2, Compressed = 0xC3;
-    private const int FooterBytes = 10;
+    public const byte OneByteInteger = 0xC0, TwoByteInteger = 0xC1, FourByteInteger = 0xC2, Compressed = 0xC3;
+    public const int FooterBytes = 10;
 
     private ByteReader _parts;
     private long _expandedBytesMax;
 
-    private DumpReader(ReadOnlySpan<byte> contents, long expandedBytesMax)
+    /// <summary>Reads contents that have no version and checksum after them.</summary>
+    public DumpReader(ReadOnlySpan<byte> contents, long expandedBytesMax)
     {
         _parts = new ByteReader(contents);
         _expandedBytesMax = expandedBytesMax;

@@ -28,6 +28,20 @@ internal static class ElementDump
         }
     }
 
+    /// <summary>Writes the type and a hash in which an expiry time, or -1, follows each field's value.</summary>
+    public static void WriteValkeyHash(ByteWriter to, ReadOnlySpan<byte> packed)
+    {
+        var fields = new ElementReader(RowKind.Hash, packed, wallMs: 0);
+        to.WriteByte((byte)DumpType.ValkeyHashWithDeadlines);
+        DumpWriter.Number(to, (ulong)fields.Count());
+        while (fields.MoveNext())
+        {
+            DumpWriter.Text(to, fields.Name);
+            DumpWriter.Text(to, fields.Value);
+            to.WriteInt64(fields.DeadlineMs == 0 ? -1 : fields.DeadlineMs);
+        }
+    }
+
     /// <summary>The earliest deadline of a field; 0 without any.</summary>
     public static long LeastDeadline(ElementReader fields)
     {
@@ -44,7 +58,8 @@ internal static class ElementDump
     public static bool TryRead(ref DumpReader parts, DumpType type, RowKind kind, ByteWriter value)
     {
         var elements = new ElementTable(kind, default, 0);
-        bool isRead = type is DumpType.List or DumpType.Set or DumpType.Hash or DumpType.HashWithDeadlines or DumpType.SortedSet or DumpType.OldSortedSet
+        bool isRead = type is DumpType.List or DumpType.Set or DumpType.Hash or DumpType.HashWithDeadlines
+            or DumpType.ValkeyHashWithDeadlines or DumpType.SortedSet or DumpType.OldSortedSet
             ? TryReadPlain(ref parts, type, kind, ref elements)
             : TryReadPacked(ref parts, type, kind, ref elements);
         isRead &= elements.Count > 0 && parts.IsComplete;
@@ -63,7 +78,10 @@ internal static class ElementDump
             ulong afterLeast = hasDeadlines ? parts.Number() : 0;
             byte[] name = parts.Text(), fieldValue = kind == RowKind.Hash ? parts.Text() : [];
             double score = kind != RowKind.SortedSet ? 0 : type == DumpType.SortedSet ? BitConverter.UInt64BitsToDouble(parts.FixedNumber()) : ReadScore(ref parts);
-            isNew = TryAdd(ref elements, kind, name, fieldValue, score, afterLeast == 0 ? 0 : unchecked((long)(leastMs + afterLeast - 1)));
+            long deadlineMs = afterLeast == 0 ? 0 : unchecked((long)(leastMs + afterLeast - 1));
+            if (type == DumpType.ValkeyHashWithDeadlines && (long)parts.FixedNumber() is not -1 and long expiryMs)
+                deadlineMs = Math.Max(expiryMs, 1);
+            isNew = TryAdd(ref elements, kind, name, fieldValue, score, deadlineMs);
         }
         return isNew;
     }
@@ -89,6 +107,8 @@ internal static class ElementDump
 
     private static bool TryReadItems(ref DumpReader parts, DumpType type, List<byte[]> items)
     {
+        if (type == DumpType.ZipMap)
+            return PackedItems.TryReadZipMap(parts.Text(), items);
         if (type == DumpType.IntegerSet)
             return PackedItems.TryReadIntegers(parts.Text(), items);
         if (type is DumpType.ZipList or DumpType.ZipListHash or DumpType.ZipListSortedSet)

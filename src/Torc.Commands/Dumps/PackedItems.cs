@@ -7,6 +7,7 @@ namespace Torc.Commands.Dumps;
 ///  listpack   length u32 | items u16           | each: kind and length, contents, length backwards | 0xFF      since 7.0, and in streams
 ///  ziplist    length u32 | last u32 | items u16 | each: length of the one before, kind and length, contents | 0xFF
 ///  intset     bytes of an integer u32 | items u32 | each
+///  zipmap     fields u8 | each: length, field, length, unused bytes u8, value, those unused bytes | 0xFF
 /// </code>
 /// </summary>
 internal static class PackedItems
@@ -24,7 +25,11 @@ internal static class PackedItems
             if (first == End || parts.Failed)
                 return parts.Complete;
             items.Add(ReadListPackItem(first, ref parts));
-            parts.Take((before - parts.Remaining) switch { < 1 << 7 => 1, < 1 << 14 => 2, < 1 << 21 => 3, < 1 << 28 => 4, _ => 5 });
+            int length = before - parts.Remaining;
+            int lengthBytes = length switch { < 1 << 7 => 1, < 1 << 14 => 2, < 1 << 21 => 3, < 1 << 28 => 4, _ => 5 };
+            // Some servers write the largest length of each size, such as 16,383, with a leading zero byte.
+            if (parts.Take(lengthBytes) is [0, _, ..])
+                parts.ReadByte();
         }
     }
 
@@ -41,6 +46,19 @@ internal static class PackedItems
                 parts.Take(4);
             items.Add(ReadZipListItem(parts.ReadByte(), ref parts));
         }
+    }
+
+    public static bool TryReadZipMap(ReadOnlySpan<byte> packed, List<byte[]> items)
+    {
+        var parts = new ByteReader(packed[Math.Min(1, packed.Length)..]);
+        for (bool isValue = false; parts.ReadByte() is not End and byte first && !parts.Failed; isValue = !isValue)
+        {
+            int length = first == 0xFE ? (int)parts.ReadUInt32() : first;
+            int unused = isValue ? parts.ReadByte() : 0;
+            items.Add(parts.Take(length).ToArray());
+            parts.Take(unused);
+        }
+        return parts.Complete;
     }
 
     public static bool TryReadIntegers(ReadOnlySpan<byte> packed, List<byte[]> items)

@@ -10,7 +10,7 @@ namespace Torc.Commands.Hashes;
 internal sealed class HashType() : CollectionType(RowKind.Hash, "hash",
 [
     DumpType.Hash, DumpType.ZipListHash, DumpType.ListPackHash, DumpType.HashWithDeadlines,
-    DumpType.ListPackHashWithDeadlines,
+    DumpType.ListPackHashWithDeadlines, DumpType.ZipMap, DumpType.ValkeyHashWithDeadlines,
 ])
 {
     /// <summary>The RDB version of Redis 7.4, which introduced field expiry.</summary>

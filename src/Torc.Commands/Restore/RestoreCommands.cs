@@ -148,15 +148,23 @@ internal static class RestoreCommands
             ("level", map.Level), ("nodes", map.Nodes.Count), ("partitions", map.PartitionCount), ("copies", map.ReplicasPerPartition), ("time", context.Now.WallMs),
             ("argument-bytes", Math.Min(node.ShortCommandBytes - ChunkedRows.HeadBytes, node.Limits.BulkBytesMax)), ("on-cluster-port", context.Session.IsClusterClient ? 1 : 0),
             ("record-bytes", node.Shards[0].RecordBytesMax), ("parted-bytes", node.Shards[0].Chunks.BytesMaxOf(default)), ("command-bytes", node.Limits.CommandBytesMax),
+            ("cluster", (long)(map.ClusterId >> 1)),
             ("nodes-down", map.Nodes.Count(member => !node.View.IsUp(member.Id))),
             ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];
         ByteWriter reply = context.Reply;
-        reply.MapHeader(figures.Length + 3, context.Request.Protocol);
+        reply.MapHeader(figures.Length + 4, context.Request.Protocol);
         foreach ((string name, long value) in figures)
         {
             reply.Bulk(name);
             reply.Integer(value);
+        }
+        reply.Bulk("addresses"u8);
+        reply.ArrayHeader(2 * map.Nodes.Count);
+        foreach (NodeInfo member in map.Nodes)
+        {
+            reply.Bulk(member.Host);
+            reply.Integer(member.RespPort);
         }
         reply.Bulk("levels"u8);
         reply.ArrayHeader(map.Keyspaces.Count);

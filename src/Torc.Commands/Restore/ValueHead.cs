@@ -77,5 +77,6 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
 
     private static bool HasSeveral(scoped in RowView row) => row.Kind == RowKind.String && !row.SiblingsVersion.IsNone && SiblingSet.Of(row, isLive: true).Values.Count > 1;
 
-    private bool HasFieldDeadlines(ReadOnlySpan<byte> value) => Kind == RowKind.Hash && ElementReader.HasDeadlines(value);
+    public bool HasFieldDeadlines(ReadOnlySpan<byte> value) =>
+        Kind == RowKind.Hash && ElementReader.HasDeadlines(value);
 }
