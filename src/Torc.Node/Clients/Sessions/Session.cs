@@ -437,6 +437,9 @@ public sealed class Session
         return request;
     }
 
+    /// <summary>Finds the commands that this connection's port offers.</summary>
+    internal CommandLookup Lookup => _search;
+
     internal CommandSpec? FindCommand(ReadOnlySpan<byte> name) => _search.Find(name);
 
     /// <summary>
