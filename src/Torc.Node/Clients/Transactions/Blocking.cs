@@ -28,11 +28,14 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     /// <summary>Whether the wait ends when a key is gone, which then is an error: XREADGROUP. It is noticed within two seconds.</summary>
     public bool EndsWithKey { get; init; }
 
+    /// <summary>The interval at which a call runs again although its keys are unchanged; null for never.</summary>
+    public Func<CommandBuffer, int?>? RetryMs { get; init; }
+
     /// <summary>Redis takes more, and then waits for as long as anybody.</summary>
     private const double SecondsMax = long.MaxValue / 1000;
 
     /// <summary>The description of a command that waits in this way.</summary>
-    public CommandSpec Of(CommandSpec spec, CommandFlags flags = CommandFlags.NoScript) => spec with
+    public CommandSpec Of(CommandSpec spec, CommandFlags flags = CommandFlags.None) => spec with
     {
         Blocking = this,
         Flags = spec.Flags | CommandFlags.Blocking | flags,

@@ -32,12 +32,14 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     }
 
     private Dictionary<int, Awaited>? _waits; // by the number of the request
+    private List<Awaited>? _keys;
     private PlanContext _context = null!;
     private CommandBuffer? _fixed; // what is run later, where that is not what came
     private Request? _narrowed;
     private Transaction? _transaction;
     private long _sinceMs, _startedMicros;
     private double _timeoutMs;
+    private int? _retryMs;
     private bool _isUnblocked, _unblockedWithError;
 
     /// <summary>Nothing is there for the client, who may be told so early.</summary>
@@ -48,7 +50,10 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
     private bool FoundNothing => ReplyReader.IsNull(_context.Reply.Written);
 
     /// <summary>The distinct keys to wait for. A call that finds data at once never needs them.</summary>
-    private List<Awaited> Keys => field ??= FindKeys();
+    private List<Awaited> Keys => _keys ??= FindKeys();
+
+    /// <summary>The keys that the client waits for. Any thread may read them.</summary>
+    public IEnumerable<byte[]> AwaitedKeys => Volatile.Read(ref _keys)?.Select(static key => key.Key) ?? [];
 
     public override void Start(PlanContext context)
     {
@@ -101,7 +106,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         else if (_context.IsMappingStale)
             WaitAfterSwap();
         else
-            Wait(awaited);
+            Renew(awaited);
     }
 
     public override void OnClosed(PlanContext context)
@@ -165,6 +170,7 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
         _transaction = null;
         _context.Reply.Clear();
         _timeoutMs = blocking.TimeoutMs(_context.Arguments);
+        _retryMs = blocking.RetryMs?.Invoke(_context.Arguments);
         if (_isUnblocked)
             EndUnblocked();
         else
@@ -181,9 +187,18 @@ internal sealed class BlockingPlan(Blocking blocking) : CommandPlan, ITransactio
 
     private double LeftMs => _timeoutMs - (_context.Session.Now.MonotonicMicros - _startedMicros) / (double)Instant.MicrosPerMs;
 
+    private void Renew(Awaited awaited)
+    {
+        // Every key is retried, because a run on one key restarts the waits for the others.
+        if (_retryMs is not null)
+            Keys.ForEach(static key => key.Seen = Version.None);
+        Wait(awaited);
+    }
+
     private void Wait(Awaited awaited)
     {
-        int forMs = _timeoutMs == 0 ? WaitMsMax : (int)Math.Clamp(Math.Ceiling(LeftMs), 1, WaitMsMax);
+        int limitMs = Math.Min(_retryMs ?? WaitMsMax, WaitMsMax);
+        int forMs = _timeoutMs == 0 ? limitMs : (int)Math.Clamp(Math.Ceiling(LeftMs), 1, limitMs);
         awaited.Hold = _context.Session.NextLockId();
         Request request = LockCommands.NewRequest(_context, LockCommands.Lock, _context.Call.Keyspace, awaited.Key, awaited.Hold);
         new AwaitedRow(blocking.Kind, awaited.Seen, _sinceMs, forMs, blocking.EndsWithKey).AddTo(request.Arguments);
