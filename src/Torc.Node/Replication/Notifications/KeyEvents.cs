@@ -104,6 +104,9 @@ internal static class KeyEvents
         (KeyEventKinds.Module, "ts.createrule:dest"),
         (KeyEventKinds.Module, "ts.deleterule:src"),
         (KeyEventKinds.Module, "ts.deleterule:dest"),
+        (KeyEventKinds.Module, "bf.reserve"),
+        (KeyEventKinds.Module, "bf.add"),
+        (KeyEventKinds.Module, "bf.loadchunk"),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];
