@@ -22,20 +22,18 @@ internal static class ElementScan
         public int Count;
     }
 
-    /// <param name="request">Of the command.</param>
-    /// <param name="reply">For the error.</param>
-    /// <param name="hasValues">It knows NOVALUES.</param>
-    public static bool Check(Request request, ByteWriter reply, bool hasValues = false)
+    public static bool Check(Request request, ByteWriter reply, RowKind kind)
     {
-        ReadOnlySpan<byte> error = TryParse(request.Arguments, hasValues, out Options options);
+        ReadOnlySpan<byte> error = TryParse(request.Arguments, kind, out Options options);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty && GlobPattern.Check(options.Pattern, reply);
+        return error.IsEmpty && GlobPattern.Check(options.Pattern, reply)
+            && (kind != RowKind.SortedSet || !options.LeavesValues || Redis8Options.Check(request, "NOSCORES", reply));
     }
 
     public static void Answer(in ReadContext context, RowKind kind)
     {
-        TryParse(context.Arguments, hasValues: true, out Options options);
+        TryParse(context.Arguments, kind, out Options options);
         if (context.IsLive && context.Row.Kind == kind && context.Row.Large is LargeRow large)
         {
             using var some = new ByteWriter();
@@ -59,6 +57,7 @@ internal static class ElementScan
         cursor.TryFormat(text, out int length, default, CultureInfo.InvariantCulture);
         context.Reply.Bulk(text[..length]);
         context.Reply.ArrayHeader(hasPairs ? found * 2 : found);
+        int start = context.Reply.Length;
         while (elements.MoveNext())
         {
             if (!Wants(pattern, elements))
@@ -69,18 +68,25 @@ internal static class ElementScan
             else if (hasPairs)
                 context.Reply.Double(elements.Score, RespProtocol.Resp2); // text in both protocols, as in Redis
         }
+        if (kind == RowKind.Set)
+            IntegerOrder.Sort(context.Reply, start, found);
     }
 
     private static bool Wants(GlobPattern? pattern, in ElementReader elements) => pattern?.Matches(elements.Name) ?? true;
 
-    private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool hasValues, out Options options)
+    private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, RowKind kind, out Options options)
     {
         options = new Options { Count = CountDefault };
         if (!ulong.TryParse(arguments[2], NumberStyles.None, CultureInfo.InvariantCulture, out _))
             return "ERR invalid cursor"u8;
         for (int i = 3; i < arguments.Count; i++)
         {
-            if (hasValues && arguments[i].Is("NOVALUES"u8))
+            bool isNoValues = arguments[i].Is("NOVALUES"u8), isNoScores = arguments[i].Is("NOSCORES"u8);
+            if (isNoValues && kind != RowKind.Hash)
+                return "ERR NOVALUES option can only be used in HSCAN"u8;
+            if (isNoScores && kind != RowKind.SortedSet)
+                return "ERR NOSCORES option can only be used in ZSCAN"u8;
+            if (isNoValues || isNoScores)
             {
                 options.LeavesValues = true;
                 continue;

@@ -78,6 +78,7 @@ internal static class RandomElements
         int[]? chosen = asked < 0 ? null : Choose(random, elements.Count, count);
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(withValues && !isNested ? count * 2 : count);
+        int firstMember = context.Reply.Length;
         for (int i = 0; i < count && !ReplyLimit.IsOver(context.Reply, start); i++)
         {
             int place = elements.At(chosen is null ? random.Below(elements.Count) : chosen[i]);
@@ -89,6 +90,8 @@ internal static class RandomElements
             else if (withValues)
                 context.Reply.Bulk(elements.Value(place));
         }
+        if (kind == RowKind.Set && asked >= elements.Count && !ReplyReader.IsError(context.Reply.Written[start..]))
+            IntegerOrder.Sort(context.Reply, firstMember, count);
         if (chosen is not null)
             ArrayPool<int>.Shared.Return(chosen);
     }

@@ -11,6 +11,10 @@ namespace Torc.Commands.Dumps;
 ///  entries | last id | since 7.0: first id | greatest removed id | entries ever added
 ///  groups: how many | each: name | last id | since 7.0: entries read | pending: how many | each: id, 16 bytes | delivered ms u64 | deliveries
 ///     | consumers: how many | each: name | seen ms u64 | since 7.2: active ms u64 | pending: how many | each: id, 16 bytes
+///     | since 8.8: released entries: how many | each: id, 16 bytes
+///  since 8.6: idempotency duration | IDs per producer
+///     | producers: how many | each: name | how many | each: idempotency ID | entry id
+///     | IDs ever added | duplicates
 /// </code>
 /// The items of a listpack: entries | removed ones | names: how many | each | 0 |
 /// for each entry: flags | milliseconds and number since the first id | names: how many, and each before its value, unless it has the shared ones | values | items of this entry
@@ -20,9 +24,12 @@ internal static class StreamDump
     private const int IdBytes = 16, EntriesMax = 100;
     private const int RemovedFlag = 1, SharedNamesFlag = 2;
 
-    public static void Write(ByteWriter to, ReadOnlySpan<byte> packed)
+    /// <summary>Writes a stream in the oldest type, from Redis 7.0 on, that can hold it. Returns that type.</summary>
+    public static DumpType Write(ByteWriter to, ReadOnlySpan<byte> packed, long wallMs)
     {
         var stream = new StreamView(packed);
+        DumpType type = TypeOf(stream, wallMs);
+        to.WriteByte((byte)type);
         DumpWriter.Number(to, (ulong)((stream.Count + EntriesMax - 1) / EntriesMax));
         StreamEntries entries = stream.Entries(StreamId.Zero, StreamId.Max);
         using var list = new ListPackWriter();
@@ -39,8 +46,11 @@ internal static class StreamDump
         {
             using StreamGroup group = groups.Open();
             DumpWriter.Text(to, groups.Name);
-            WriteGroup(to, group);
+            WriteGroup(to, group, type);
         }
+        if (type >= DumpType.StreamWithProducers)
+            WriteProducers(to, stream.Producers(wallMs));
+        return type;
     }
 
     public static bool TryRead(ref DumpReader parts, DumpType type, ByteWriter value)
@@ -61,12 +71,79 @@ internal static class StreamDump
         using var withoutGroups = new ByteWriter();
         stream.Pack(withoutGroups, lastId, removedId, (long)added);
         var progress = new StreamProgress(new StreamView(withoutGroups.Written));
+        bool hasReleased = false;
         for (int left = parts.Count(); left > 0 && isRight && !parts.Failed; left--)
-            isRight = stream.TryAddGroup(parts.Text(), ReadGroup(ref parts, type, progress));
-        isRight &= parts.IsComplete && count == (ulong)stream.Count && stream.LastId <= lastId && added <= long.MaxValue;
-        if (isRight)
-            stream.Pack(value, lastId, removedId, (long)added);
-        return isRight;
+        {
+            byte[] name = parts.Text();
+            StreamGroup group = ReadGroup(ref parts, type, progress);
+            hasReleased |= group.ReleasedEntries().Length > 0;
+            isRight = stream.TryAddGroup(name, group);
+        }
+        using var producers = new ByteWriter();
+        IdempotencyHeader header =
+            type >= DumpType.StreamWithProducers ? ReadProducers(ref parts, producers) : IdempotencyHeader.Default;
+        isRight &= count == (ulong)stream.Count && stream.LastId <= lastId && added <= long.MaxValue;
+        if (!isRight || !parts.IsComplete || !header.IsValid)
+            return false;
+        stream.Pack(value, lastId, removedId, (long)added);
+        if (hasReleased || producers.Length > 0 || header != IdempotencyHeader.Default)
+            header.Write(value);
+        value.Write(producers.Written);
+        return true;
+    }
+
+    /// <summary>The idempotency counters are only statistics, so they alone do not call for a newer type.</summary>
+    private static DumpType TypeOf(in StreamView stream, long wallMs)
+    {
+        for (StreamGroups groups = stream.GroupList; groups.MoveNext();)
+        {
+            using StreamGroup group = groups.Open();
+            if (group.ReleasedEntries().Length > 0)
+                return DumpType.StreamWithReleased;
+        }
+        StreamProducers producers = stream.Producers(wallMs);
+        bool isPlain = producers.Header.HasDefaultSettings && !producers.MoveNext();
+        return isPlain ? DumpType.Stream : DumpType.StreamWithProducers;
+    }
+
+    private static void WriteProducers(ByteWriter to, StreamProducers producers)
+    {
+        DumpWriter.Number(to, (ulong)producers.Header.DurationSeconds);
+        DumpWriter.Number(to, (ulong)producers.Header.IdsMax);
+        DumpWriter.Number(to, (ulong)producers.Count().Producers);
+        while (producers.MoveNext())
+        {
+            DumpWriter.Text(to, producers.Name);
+            DumpWriter.Number(to, (ulong)producers.Records.Count());
+            for (ProducerRecords records = producers.Records; records.MoveNext();)
+            {
+                DumpWriter.Text(to, records.IdempotencyId);
+                WriteId(to, records.EntryId);
+            }
+        }
+        DumpWriter.Number(to, (ulong)producers.Header.Added);
+        DumpWriter.Number(to, (ulong)producers.Header.Duplicates);
+    }
+
+    private static IdempotencyHeader ReadProducers(ref DumpReader parts, ByteWriter producers)
+    {
+        long durationSeconds = (long)parts.Number();
+        long idsMax = (long)parts.Number();
+        using var records = new ByteWriter();
+        byte[] previous = [];
+        for (int left = parts.Count(); left > 0 && !parts.Failed; left--)
+        {
+            byte[] name = parts.Text();
+            if (name.AsSpan().SequenceCompareTo(previous) <= 0)
+                parts.Fail();
+            previous = name;
+            records.Clear();
+            for (int ids = parts.Count(); ids > 0 && !parts.Failed; ids--)
+                ProducerRecords.Write(records, parts.Text(), ReadId(ref parts));
+            if (records.Length > 0)
+                StreamProducers.WriteProducer(producers, name, records.Written);
+        }
+        return new IdempotencyHeader(durationSeconds, idsMax, (long)parts.Number(), (long)parts.Number());
     }
 
     private static void WriteEntries(ByteWriter to, ListPackWriter list, ref StreamEntries entries, int count)
@@ -119,7 +196,7 @@ internal static class StreamDump
             var id = new StreamId(unchecked(first.Ms + (ulong)Next(items, ref at)), unchecked(first.Number + (ulong)Next(items, ref at)));
             bool hasShared = (flags & SharedNamesFlag) != 0;
             long count = hasShared ? shared : Next(items, ref at);
-            if (count < 0 || count * (hasShared ? 1 : 2) >= items.Count - at)
+            if (count < 0 || count > items.Count || count * (hasShared ? 1 : 2) >= items.Count - at)
                 return false;
             fields.Begin((int)count);
             for (int index = 0; index < count; index++)
@@ -137,7 +214,7 @@ internal static class StreamDump
     /// <summary>A number among the items; -1 when there is none.</summary>
     private static long Next(List<byte[]> items, ref int at) => at < items.Count && ArgumentText.TryInteger(items[at++], out long number) ? number : -1;
 
-    private static void WriteGroup(ByteWriter to, StreamGroup group)
+    private static void WriteGroup(ByteWriter to, StreamGroup group, DumpType type)
     {
         WriteId(to, group.LastId);
         DumpWriter.Number(to, unchecked((ulong)group.EntriesRead));
@@ -153,6 +230,8 @@ internal static class StreamDump
         {
             DumpWriter.Text(to, group.NameOf(consumer));
             to.WriteInt64(group.Consumers[consumer].SeenMs);
+            if (type >= DumpType.StreamWithActivity)
+                to.WriteInt64(group.Consumers[consumer].ActiveMs);
             DumpWriter.Number(to, (ulong)group.Consumers[consumer].Pending);
             foreach (ref readonly PendingEntry pending in group.Pending)
             {
@@ -160,6 +239,12 @@ internal static class StreamDump
                     WriteRawId(to, pending.Id);
             }
         }
+        if (type < DumpType.StreamWithReleased)
+            return;
+        PendingEntry[] released = group.ReleasedEntries();
+        DumpWriter.Number(to, (ulong)released.Length);
+        foreach (PendingEntry pending in released)
+            WriteRawId(to, pending.Id);
     }
 
     private static StreamGroup ReadGroup(ref DumpReader parts, DumpType type, in StreamProgress progress)
@@ -177,7 +262,8 @@ internal static class StreamDump
         for (int left = parts.Count(); left > 0 && !parts.Failed; left--)
         {
             byte[] name = parts.Text();
-            long seenMs = (long)parts.FixedNumber(), activeMs = type == DumpType.StreamWithActivity ? (long)parts.FixedNumber() : seenMs;
+            long seenMs = (long)parts.FixedNumber();
+            long activeMs = type >= DumpType.StreamWithActivity ? (long)parts.FixedNumber() : seenMs;
             if (group.FindConsumer(name) >= 0)
                 parts.Fail();
             int consumer = group.AddConsumer(name, seenMs);
@@ -191,6 +277,16 @@ internal static class StreamDump
                     parts.Fail();
             }
         }
+        for (int left = type >= DumpType.StreamWithReleased ? parts.Count() : 0; left > 0 && !parts.Failed; left--)
+        {
+            StreamId id = IdOf(parts.Take(IdBytes));
+            if (deliveries.Remove(id, out (long Ms, long Count) delivery))
+                group.Release(id, delivery.Count);
+            else
+                parts.Fail();
+        }
+        if (deliveries.Count > 0)
+            parts.Fail(); // A pending entry is neither owned nor released.
         return group;
     }
 

@@ -59,14 +59,7 @@ internal static class GeoArguments
         ReadOnlySpan<byte> text = digits[..length].TrimEnd((byte)'0').TrimEnd((byte)'.');
         if (text.SequenceEqual("-0"u8))
             text = "0"u8;
-        if (protocol == RespProtocol.Resp2)
-        {
-            reply.Bulk(text);
-            return;
-        }
-        reply.WriteByte((byte)',');
-        reply.Write(text);
-        reply.Write("\r\n"u8);
+        reply.FormattedDouble(text, protocol);
     }
 
     private static string Text(double value) => double.IsFinite(value) ? value.ToString("F6", CultureInfo.InvariantCulture) : value > 0 ? "inf" : "-inf";

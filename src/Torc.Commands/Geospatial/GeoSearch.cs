@@ -20,7 +20,7 @@ internal static class GeoSearch
     /// <summary>Null when the member that is to be the middle is not there.</summary>
     public static List<Found>? Find(ElementReader members, CommandBuffer arguments, in GeoSearchOptions options)
     {
-        GeoPoint center = options.Center ?? default;
+        GeoPoint center = options.Center ?? options.Polygon?.Centroid() ?? default;
         if (options.MemberAt > 0)
         {
             ElementReader one = members;

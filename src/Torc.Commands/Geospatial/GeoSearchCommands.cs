@@ -10,7 +10,9 @@ namespace Torc.Commands.Geospatial;
 internal static class GeoSearchCommands
 {
     private const string Unit = " <M | KM | FT | MI>", Number = " [COUNT count [ANY]]", Order = " [ASC | DESC]", Parts = " [WITHCOORD] [WITHDIST] [WITHHASH]";
-    private const string Around = " <FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius" + Unit + " | BYBOX width height" + Unit + ">" + Order + Number;
+    private const string Around = " [FROMMEMBER member | FROMLONLAT longitude latitude] <BYRADIUS radius" + Unit
+        + " | BYBOX width height" + Unit + " | BYPOLYGON num-vertices longitude latitude [longitude latitude ...]>"
+        + Order + Number;
     private const string Point = "key longitude latitude radius" + Unit + Parts + Number + Order, Member = "key member radius" + Unit + Parts + Number + Order;
     private const string Kept = " [STORE key | STOREDIST key]";
 
@@ -19,10 +21,10 @@ internal static class GeoSearchCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         Reading("geosearch", -7, "6.2.0", "key" + Around + Parts, GeoSearchForm.Search,
-            "Finds the members that lie within a circle or rectangle."),
+            "Finds the members that lie within a circle, rectangle or polygon. Only a polygon needs no center."),
         GeoCommands.Family.Plan("geosearchstore", -8, "6.2.0", "destination source" + Around + " [STOREDIST]", static () => new Plan(GeoSearchForm.Store, sourceAt: 2), KeyPositions.Two,
             ["OW update", "RO access"],
-                "Finds the members that lie within a circle or rectangle, and stores them at the destination key.",
+                "Like GEOSEARCH, but stores the members at the destination key.",
                 isWrite: true,
             check: static (request, reply) => Check(request, GeoSearchForm.Store, mayStore: true, reply)) with { EventsOfPlan = EventsOf, IsTransaction = static _ => true },
         Storing("georadius", -6, Point + Kept, GeoSearchForm.Radius,
@@ -75,10 +77,10 @@ internal static class GeoSearchCommands
 
     private static bool Check(Request request, GeoSearchForm form, bool mayStore, ByteWriter reply)
     {
-        string? error = GeoSearchOptions.TryParse(request.Arguments, form, mayStore, out _);
+        string? error = GeoSearchOptions.TryParse(request.Arguments, form, mayStore, out GeoSearchOptions options);
         if (error is not null)
             reply.Error(error);
-        return error is null;
+        return error is null && (options.Polygon is null || Redis8Options.Check(request, "BYPOLYGON", reply));
     }
 
     private static void OnRead(in ReadContext context, GeoSearchForm form, bool mayStore)

@@ -55,7 +55,10 @@ internal struct GeoSearchOptions
     /// <summary>What is kept are distances, not places.</summary>
     public bool StoresDistance { readonly get; private set; }
 
-    public readonly GeoShape Shape(in GeoPoint center) => new(center, _isBox, _width * Unit, _height * Unit);
+    public GeoPolygon? Polygon { readonly get; private set; }
+
+    public readonly GeoShape Shape(in GeoPoint center) =>
+        new(center, _isBox, _width * Unit, _height * Unit) { Polygon = Polygon };
 
     /// <summary>Null when the arguments are right, else what is wrong.</summary>
     public static string? TryParse(CommandBuffer arguments, GeoSearchForm form, bool mayStore, out GeoSearchOptions options)
@@ -134,6 +137,10 @@ internal struct GeoSearchOptions
             StoresDistance = true;
             return 1;
         }
+        if (Polygon is not null)
+            return 0;
+        if (word.Is("BYPOLYGON"u8) && left >= 2 && !_hasShape && Center is null && MemberAt == 0)
+            return 1 + TakePolygon(arguments, at + 1, ref error);
         if (word.Is("FROMMEMBER"u8) && left >= 1 && Center is null)
         {
             MemberAt = at + 1;
@@ -153,6 +160,21 @@ internal struct GeoSearchOptions
             return 0;
         TakeBox(arguments, at + 1, ref error);
         return 4;
+    }
+
+    private int TakePolygon(CommandBuffer arguments, int at, ref string? error)
+    {
+        if (!ArgumentText.TryInteger(arguments[at], out long count))
+            error = "ERR invalid number of vertices";
+        else if (count < GeoPolygon.VerticesMin || count > (arguments.Count - at - 1) / 2)
+            error = "ERR GEOSEARCH BYPOLYGON must have at least 3 vertices";
+        var vertices = new GeoPoint[error is null ? count : 0];
+        for (int i = 0; i < vertices.Length && error is null; i++)
+            vertices[i] = GeoArguments.PointAt(arguments, at + 1 + (2 * i), ref error) ?? default;
+        Polygon = new GeoPolygon(vertices);
+        Unit = 1;
+        _hasShape = true;
+        return 1 + (2 * vertices.Length);
     }
 
     private void TakeRadius(CommandBuffer arguments, int at, ref string? error)
@@ -184,7 +206,7 @@ internal struct GeoSearchOptions
     {
         if (StoreAt > 0 && (WithDistance || WithHash || WithPoint))
             return $"ERR {(form == GeoSearchForm.Store ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")} is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
-        if (Center is null && MemberAt == 0)
+        if (Center is null && MemberAt == 0 && Polygon is null)
             return $"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {arguments[0].Text()}";
         if (!_hasShape)
             return $"ERR exactly one of BYRADIUS and BYBOX can be specified for {arguments[0].Text()}";

@@ -1,6 +1,6 @@
 namespace Torc.Commands.Geospatial;
 
-/// <summary>A circle or a rectangle around a point.</summary>
+/// <summary>A circle, a rectangle or a polygon around a point.</summary>
 /// <param name="Width">In metres; of a circle twice its radius.</param>
 /// <param name="Height">The same for a circle.</param>
 internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Width, double Height)
@@ -8,21 +8,17 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
     /// <summary>Half the way around the earth on the map that fields divide.</summary>
     private const double MapMetresMax = 20037726.37;
 
+    /// <summary>If set, the polygon takes the place of the width and height.</summary>
+    public GeoPolygon? Polygon { get; init; }
+
     /// <summary>The fields to look in, in the order in which their members are answered. Together they cover the shape.</summary>
     /// <param name="cells">Room for nine.</param>
     /// <returns>How many there are.</returns>
     public int Cover(Span<GeoCell> cells)
     {
-        double reach = IsBox ? Math.Sqrt(Width / 2 * (Width / 2) + Height / 2 * (Height / 2)) : Width / 2;
-        double high = GeoPoint.ToDegrees(Height / 2 / GeoPoint.EarthRadiusMetres), north = Center.Latitude + high, south = Center.Latitude - high;
-        // The edge that is further from the equator spans more degrees; Redis takes the northern one there, too.
-        double wide = GeoPoint.ToDegrees(Width / 2 / GeoPoint.EarthRadiusMetres / Math.Cos(GeoPoint.ToRadians(Center.Latitude < 0 ? south : north)));
-        double east = Center.Longitude + wide, west = Center.Longitude - wide;
-
-        var own = GeoCell.At(Center, StepsFor(reach));
-        bool isTooSmall = own.Beside(0, 1).North < north || own.Beside(0, -1).South > south || own.Beside(1, 0).East < east || own.Beside(-1, 0).West > west;
-        if (own.Steps > 1 && isTooSmall)
-            own = GeoCell.At(Center, own.Steps - 1);
+        GeoBounds bounds = Polygon?.Bounds() ?? BoundsAroundCenter();
+        (double west, double east, double south, double north) = bounds;
+        GeoCell own = Polygon is null ? CenterCell(bounds) : CenterCellOfPolygon(bounds);
         bool mayLeaveOut = own.Steps >= 2;
         bool withSouth = !mayLeaveOut || own.South >= south, withNorth = !mayLeaveOut || own.North <= north;
         bool withWest = !mayLeaveOut || own.West >= west, withEast = !mayLeaveOut || own.East <= east;
@@ -46,7 +42,36 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
         if (IsBox && (point.DistanceNorth(Center) > Height / 2 || point.DistanceTo(Center with { Latitude = point.Latitude }) > Width / 2))
             return false;
         distance = Center.DistanceTo(point);
-        return IsBox || distance <= Width / 2;
+        return Polygon?.Contains(point) ?? (IsBox || distance <= Width / 2);
+    }
+
+    private GeoBounds BoundsAroundCenter()
+    {
+        double high = GeoPoint.ToDegrees(Height / 2 / GeoPoint.EarthRadiusMetres);
+        double north = Center.Latitude + high, south = Center.Latitude - high;
+        // The edge that is farther from the equator spans more degrees.
+        double farEdge = GeoPoint.ToRadians(Center.Latitude < 0 ? south : north);
+        double wide = GeoPoint.ToDegrees(Width / 2 / GeoPoint.EarthRadiusMetres / Math.Cos(farEdge));
+        return new GeoBounds(Center.Longitude - wide, Center.Longitude + wide, south, north);
+    }
+
+    private GeoCell CenterCell(in GeoBounds bounds)
+    {
+        double reach = IsBox ? Math.Sqrt(Width / 2 * (Width / 2) + Height / 2 * (Height / 2)) : Width / 2;
+        var cell = GeoCell.At(Center, StepsFor(reach));
+        return cell.Steps > 1 && bounds.Exceeds(cell) ? GeoCell.At(Center, cell.Steps - 1) : cell;
+    }
+
+    /// <summary>The centroid of a wide polygon can lie outside its bounds, and even off the map.</summary>
+    private GeoCell CenterCellOfPolygon(in GeoBounds bounds)
+    {
+        for (int steps = StepsFor(bounds.ReachFrom(Center)); steps > 1 && Center.IsOnMap; steps--)
+        {
+            var cell = GeoCell.At(Center, steps);
+            if (!bounds.Exceeds(cell))
+                return cell;
+        }
+        return new GeoCell(Column: 0, Row: 0, Steps: 1); // With its neighbors, this cell covers the whole map.
     }
 
     /// <summary>So many steps that a field and those around it reach far enough, more or less: fields near the poles are narrow.</summary>

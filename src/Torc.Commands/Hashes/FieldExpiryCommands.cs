@@ -2,6 +2,7 @@ using Torc.Commands.Keys;
 using Torc.Commands.Strings;
 using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Hashes;
@@ -13,6 +14,8 @@ namespace Torc.Commands.Hashes;
 internal static class FieldExpiryCommands
 {
     private const long NoField = -2, NoDeadline = -1, Refused = 0, Done = 1, Ended = 2;
+
+    private static readonly byte Deleted = KeyEvents.Find("hdel");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -30,51 +33,40 @@ internal static class FieldExpiryCommands
             "Reports how many seconds remain until each given field expires."),
         Ask("hpttl", static (deadline, now) => deadline - now,
             "Reports how many milliseconds remain until each given field expires."),
-        Ask("hexpiretime", static (deadline, _) => deadline / 1000,
+        Ask("hexpiretime", static (deadline, _) => ((deadline - 1) / 1000) + 1,
             "Reports when each given field expires, in Unix seconds."),
         Ask("hpexpiretime", static (deadline, _) => deadline,
             "Reports when each given field expires, in Unix milliseconds."),
         HashCommands.Family.Change("hpersist", -5, "7.4.0", "key FIELDS numfields field [field ...]", OnPersist, "RW update",
             "Clears the TTL of hash fields, so that they no longer expire.", grows: false,
-            check: static (request, reply) => FieldList.Check(request, 2, 1, reply)),
+            check: FieldList.Check),
     ];
 
     private static CommandSpec Expire(string name, ExpiryUnit unit, string amount, string summary) => HashCommands.Family.Change(
         name, -6, "7.4.0", $"key {amount} [NX | XX | GT | LT] FIELDS numfields field [field ...]", (ref WriteContext context) => OnExpire(ref context, unit), "RW update", summary,
-        check: (request, reply) => CheckExpire(request, unit, reply));
+        check: (request, reply) => FieldOptions.Check(request, reply, FieldCommand.Expire, unit));
 
     private static CommandSpec Ask(string name, Func<long, long, long> tell, string summary) => HashCommands.Family.Read(
         name, -5, "7.4.0", "key FIELDS numfields field [field ...]", (in ReadContext context) => OnAsk(context, tell), summary, isFast: true, uses: "RO access",
-        tips: name is "httl" or "hpttl" ? CommandTips.Changing : [], check: static (request, reply) => FieldList.Check(request, 2, 1, reply));
-
-    private static bool CheckExpire(Request request, ExpiryUnit unit, ByteWriter reply)
-    {
-        if (!ArgumentText.TryInteger(request.Arguments[2], out long amount))
-            reply.Error(CommandErrors.NotInteger);
-        else if (amount < 0 || !ExpiryOption.TryMilliseconds(amount, unit, out _))
-            reply.Error(CommandErrors.InvalidExpiry(request.Spec));
-        else
-            return FieldList.Check(request, FieldsAt(request.Arguments), 1, reply);
-        return false;
-    }
-
-    private static int FieldsAt(CommandBuffer arguments) => ExpiryCondition.Of(arguments[3]) == ExpiryConditions.None ? 3 : 4;
+        tips: name is "httl" or "hpttl" ? CommandTips.Changing : [], check: FieldList.Check);
 
     private static void OnExpire(ref WriteContext context, ExpiryUnit unit)
     {
         if (!context.TryElements(RowKind.Hash, out ElementTable fields))
             return;
         CommandBuffer arguments = context.Arguments;
-        long deadline = ExpiryOption.DeadlineOf(arguments, 2, unit, context.Now);
-        ExpiryConditions conditions = ExpiryCondition.Of(arguments[3]);
-        var list = FieldList.At(arguments, FieldsAt(arguments));
+        var options = FieldOptions.Of(context.Request, FieldCommand.Expire, unit);
+        long deadline = options.ExpiryTime(context.Now)!.Value;
+        if (deadline <= context.Now.WallMs)
+            context.Event = Deleted;
+        FieldList list = options.Fields;
         bool changed = false;
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {
             int place = fields.Find(arguments[list.First + i]);
             long outcome = place < 0 ? NoField
-                : !ExpiryCondition.Applies(conditions, fields.DeadlineMs(place), deadline) ? Refused
+                : !ExpiryCondition.Applies(options.Conditions, fields.DeadlineMs(place), deadline) ? Refused
                 : deadline <= context.Now.WallMs ? Ended
                 : Done;
             if (outcome == Ended)
@@ -91,7 +83,7 @@ internal static class FieldExpiryCommands
     {
         if (!context.TryElements(RowKind.Hash, out ElementTable fields))
             return;
-        var list = FieldList.At(context.Arguments, 2);
+        var list = FieldList.Of(context.Arguments);
         bool changed = false;
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
@@ -110,7 +102,7 @@ internal static class FieldExpiryCommands
     {
         if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
             return;
-        var list = FieldList.At(context.Arguments, 2);
+        var list = FieldList.Of(context.Arguments);
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {

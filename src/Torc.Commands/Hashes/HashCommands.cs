@@ -58,7 +58,8 @@ internal static class HashCommands
             tips: CommandTips.Changing, check: CheckRandom),
         Family.Read("hscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", static (in ReadContext context) => ElementScan.Answer(context, RowKind.Hash),
             "Reads a hash in batches, using a cursor.",
-            tips: CommandTips.Changing, check: static (request, reply) => ElementScan.Check(request, reply, hasValues: true)),
+            tips: CommandTips.Changing,
+            check: static (request, reply) => ElementScan.Check(request, reply, RowKind.Hash)),
     ];
 
     private static bool CheckPairs(Request request, ByteWriter reply)

@@ -13,6 +13,8 @@ internal static class MoveCommand
         {
             Name = "move", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), IsTransaction = static _ => true, Check = Check,
             Flags = CommandFlags.Write | CommandFlags.Fast, Keys = KeyPositions.One, KeyUses = ["RW access update"], Categories = CategoryNames.KeyspaceWrite,
+            EventsOfPlan = static call =>
+                [new("move_from", KeyAt: 1), new("move_to", KeyAt: 1, (byte)ArgumentText.Integer(call.Arguments[2]))],
             Since = "1.0.0", Syntax = "key db",
             Summary = "Transfers a key to another database, unless that database already has a key with the same name.",
         },

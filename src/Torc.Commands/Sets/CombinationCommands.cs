@@ -105,11 +105,13 @@ internal static class CombinationCommands
                 return;
             }
             context.Reply.SetHeader(result.Count, context.Call.Protocol);
+            int start = context.Reply.Length;
             for (int place = 0; place < result.Places; place++)
             {
                 if (result.IsLive(place))
                     context.Reply.Bulk(result.Name(place));
             }
+            IntegerOrder.Sort(context.Reply, start, result.Count);
             context.Finish();
         }
     }

@@ -37,7 +37,8 @@ internal static class MemberCommands
             tips: CommandTips.Changing, check: CheckRandom),
         Family.Read("sscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count]", static (in ReadContext context) => ElementScan.Answer(context, RowKind.Set),
             "Reads a set in batches, using a cursor.",
-            tips: CommandTips.Changing, check: static (request, reply) => ElementScan.Check(request, reply)),
+            tips: CommandTips.Changing,
+            check: static (request, reply) => ElementScan.Check(request, reply, RowKind.Set)),
     ];
 
     private static void OnAdd(ref WriteContext context)
@@ -67,12 +68,15 @@ internal static class MemberCommands
             context.Reply.SetHeader(count, context.Request.Protocol);
         else if (count == 0)
             context.Reply.Null(context.Request.Protocol);
+        int start = context.Reply.Length;
         foreach (int rank in chosen.AsSpan(0, count))
         {
             int place = members.At(rank);
             context.Reply.Bulk(members.Name(place));
             members.Remove(place);
         }
+        if (members.Count == 0)
+            IntegerOrder.Sort(context.Reply, start, count);
         ArrayPool<int>.Shared.Return(chosen);
         context.StoreIf(count > 0, RowKind.Set, ref members);
     }
@@ -104,8 +108,10 @@ internal static class MemberCommands
         if (!context.TryElements(RowKind.Set, out ElementReader members))
             return;
         context.Reply.SetHeader(members.Left, context.Request.Protocol);
+        int start = context.Reply.Length, count = members.Left;
         while (members.MoveNext())
             context.Reply.Bulk(members.Name);
+        IntegerOrder.Sort(context.Reply, start, count);
     }
 
     private static bool CheckRandom(Request request, ByteWriter reply)

@@ -1,3 +1,4 @@
+using Torc.Commands.Collections;
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
@@ -9,8 +10,6 @@ namespace Torc.Commands.Sets;
 internal sealed class SetType()
     : CollectionType(RowKind.Set, "set", [DumpType.Set, DumpType.IntegerSet, DumpType.ListPackSet])
 {
-    private const int IntsetElementsMax = 512;
-
     public override MappedKind? Mapped => MappedKind.Set;
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) =>
@@ -19,7 +18,7 @@ internal sealed class SetType()
     private static bool FitsIntset(scoped in RowView row)
     {
         var members = new ElementReader(row, 0);
-        if (members.Left > IntsetElementsMax)
+        if (members.Left > IntegerOrder.MembersMax)
             return false;
         while (members.MoveNext())
         {

@@ -9,7 +9,8 @@ namespace Torc.Commands.SortedSets;
 /// <summary>Union, intersection and difference of sorted sets. Members of plain sets count as having score 1.</summary>
 internal static class MergeCommands
 {
-    private const string Keys = "numkeys key [key ...]", Weights = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]", Scores = " [WITHSCORES]";
+    private const string Keys = "numkeys key [key ...]", Scores = " [WITHSCORES]";
+    private const string Weights = " [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]";
 
     private static readonly KeyPositions Counted = new(0, 0, 0, CountAt: 1), Stored = new(1, 1, 1, CountAt: 2);
 
@@ -114,15 +115,16 @@ internal static class MergeCommands
         {
             RowKind kind = row?.Kind ?? RowKind.Set;
             ReadOnlySpan<byte> packed = row is null ? default : row.Value;
+            bool usesScores = kind != RowKind.Set && options.Aggregate != Aggregate.Count;
             if (number > 0 && combination == Combination.Intersection)
             {
-                Intersect(ref result, new ElementTable(kind, packed, 0), kind, weight, options);
+                Intersect(ref result, new ElementTable(kind, packed, 0), usesScores, weight, options);
                 return;
             }
             var members = new ElementReader(kind, packed, 0);
             while (members.MoveNext())
             {
-                double score = (kind == RowKind.Set ? 1 : members.Score) * weight;
+                double score = (usesScores ? members.Score : 1) * weight;
                 score = double.IsNaN(score) ? 0 : score; // nothing of what is infinite
                 int place = number == 0 ? -1 : result.Find(members.Name);
                 if (combination == Combination.Difference && number > 0)
@@ -141,17 +143,19 @@ internal static class MergeCommands
             }
         }
 
-        private static void Intersect(ref ElementTable result, ElementTable others, RowKind kind, double weight, in MergeOptions options)
+        private static void Intersect(
+            ref ElementTable result, ElementTable others, bool usesScores, double weight, in MergeOptions options)
         {
             for (int place = 0; place < result.Places; place++)
             {
                 if (!result.IsLive(place))
                     continue;
                 int other = others.Find(result.Name(place));
+                double score = other >= 0 && usesScores ? others.Score(other) : 1;
                 if (other < 0)
                     result.Remove(place);
                 else
-                    result.SetScore(place, options.Join(result.Score(place), (kind == RowKind.Set ? 1 : others.Score(other)) * weight));
+                    result.SetScore(place, options.Join(result.Score(place), score * weight));
             }
             others.Dispose();
         }

@@ -10,6 +10,9 @@ internal enum Aggregate
     Sum,
     Least,
     Greatest,
+
+    /// <summary>The sum of the weights of the sets that contain the member.</summary>
+    Count,
 }
 
 /// <summary>The arguments of ZUNION and its kin, from the number of keys on.</summary>
@@ -106,6 +109,8 @@ internal struct MergeOptions
             return Aggregate.Sum;
         if (word.Is("MIN"u8))
             return Aggregate.Least;
+        if (word.Is("COUNT"u8))
+            return Aggregate.Count;
         return word.Is("MAX"u8) ? Aggregate.Greatest : null;
     }
 }

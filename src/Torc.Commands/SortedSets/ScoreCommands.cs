@@ -39,9 +39,11 @@ internal static class ScoreCommands
             "Picks set members at random. A positive count picks distinct members, and a negative count allows "
                 + "repeats.",
             tips: CommandTips.Changing, check: CheckRandom),
-        Family.Read("zscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count]", static (in ReadContext context) => ElementScan.Answer(context, RowKind.SortedSet),
+        Family.Read("zscan", -3, "2.8.0", "key cursor [MATCH pattern] [COUNT count] [NOSCORES]",
+            static (in ReadContext context) => ElementScan.Answer(context, RowKind.SortedSet),
             "Reads a sorted set in batches, using a cursor.",
-            tips: CommandTips.Changing, check: static (request, reply) => ElementScan.Check(request, reply)),
+            tips: CommandTips.Changing,
+            check: static (request, reply) => ElementScan.Check(request, reply, RowKind.SortedSet)),
     ];
 
     private static CommandSpec Pop(string name, bool fromEnd, string summary) => Family.Change(

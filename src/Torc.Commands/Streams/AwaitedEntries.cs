@@ -11,6 +11,8 @@ namespace Torc.Commands.Streams;
 /// <summary>How XREAD and XREADGROUP wait for entries.</summary>
 internal static class AwaitedEntries
 {
+    private const int ChecksPerIdleTime = 10, RetryMsMin = 25, RetryMsMax = 1_000;
+
     /// <param name="wordFrom">Where the word STREAMS may stand at the earliest.</param>
     public static Blocking Of(int wordFrom) =>
         new(RowKind.Stream, KeyPositions.Behind("STREAMS", wordFrom), TimeoutMs, Narrow)
@@ -18,12 +20,22 @@ internal static class AwaitedEntries
             IsOptional = true,
             Fix = wordFrom == 1 ? FixIds : null,
             EndsWithKey = wordFrom != 1,
+            RetryMs = wordFrom == 1 ? null : RetryMs,
         };
 
     private static double TimeoutMs(CommandBuffer arguments)
     {
         ReadOptions.TryParse(arguments, out ReadOptions options);
         return options.BlockMs ?? -1;
+    }
+
+    /// <summary>With CLAIM, a pending entry becomes available by growing older, which no write announces.</summary>
+    private static int? RetryMs(CommandBuffer arguments)
+    {
+        ReadOptions.TryParse(arguments, out ReadOptions options);
+        return options.ClaimIdleMs is > 0 and long idleMs
+            ? (int)Math.Clamp(idleMs / ChecksPerIdleTime, RetryMsMin, RetryMsMax)
+            : null;
     }
 
     private static void Narrow(CommandBuffer arguments, int key, CommandBuffer one)

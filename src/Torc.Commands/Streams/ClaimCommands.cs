@@ -126,11 +126,12 @@ internal static class ClaimCommands
                     group.RemovePending(place);
                 continue;
             }
-            bool isClaimed = place < 0 ? options.Forces : options.IdleMs <= 0 || nowMs - group.Pending[place].DeliveredMs >= options.IdleMs;
+            bool isClaimed = place < 0 ? options.Forces : group.Pending[place].IsIdleFor(options.IdleMs, nowMs);
             if (!isClaimed)
                 continue;
-            long deliveries = place < 0 ? 1 : group.Pending[place].Deliveries;
-            group.Give(id, consumer, deliveredMs, options.Deliveries >= 0 ? options.Deliveries : options.GivesIds ? deliveries : deliveries + 1);
+            PendingEntry entry = place < 0 ? new PendingEntry { Deliveries = 1 } : group.Pending[place];
+            long deliveries = options.GivesIds ? entry.Deliveries : entry.NextDeliveries;
+            group.Give(id, consumer, deliveredMs, options.Deliveries >= 0 ? options.Deliveries : deliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(id);
         }
@@ -226,9 +227,9 @@ internal static class ClaimCommands
                 group.RemovePending(place);
                 continue;
             }
-            if (options.IdleMs > 0 && nowMs - entry.DeliveredMs < options.IdleMs)
+            if (!entry.IsIdleFor(options.IdleMs, nowMs))
                 continue;
-            group.Give(entry.Id, consumer, nowMs, options.GivesIds ? entry.Deliveries : entry.Deliveries + 1);
+            group.Give(entry.Id, consumer, nowMs, options.GivesIds ? entry.Deliveries : entry.NextDeliveries);
             group.Consumers[consumer].ActiveMs = nowMs;
             claimed.Add(entry.Id);
         }

@@ -1,6 +1,7 @@
 using Torc.Commands.Collections;
 using Torc.Core.Cells.Streams;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Streams;
@@ -13,14 +14,21 @@ internal static class EntryCommands
     public static readonly CollectionFamily Family = new("stream", "stream");
 
     private const string Trimming = "<MAXLEN | MINID> [= | ~] threshold [LIMIT count]";
+    private const string Idempotency = "[IDMPAUTO producer | IDMP producer idempotency-id]";
+
+    private static readonly byte Trimmed = KeyEvents.Find("xtrim");
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        Family.Change("xadd", -5, "5.0.0", $"key [NOMKSTREAM] [{Trimming}] <* | id> field value [field value ...]", OnAdd, "RW update",
+        Family.Change("xadd", -5, "5.0.0",
+            $"key [REPLAY] [NOMKSTREAM] {DeletionCommands.Policies} {Idempotency} [{Trimming}] <* | id> "
+                + "field value [field value ...]",
+            OnAdd, "RW update",
             "Adds an entry to a stream and returns its ID. A generated ID comes from the clock of the node that runs "
-                + "the command, and is greater than every ID that the stream has had.",
+                + "the command, and is greater than every ID that the stream has had. IDMP and IDMPAUTO discard a "
+                + "repeated entry. REPLAY is for `torc import`.",
             tips: CommandTips.Changing, check: CheckAdd),
-        Family.Change("xtrim", -4, "5.0.0", "key " + Trimming, OnTrim, "RW delete",
+        Family.Change("xtrim", -4, "5.0.0", $"key [REPLAY] {Trimming} {DeletionCommands.Policies}", OnTrim, "RW delete",
             "Removes a stream's oldest entries, down to a maximum length or up to a minimum ID.",
             isFast: false, grows: false, tips: CommandTips.Changing, check: CheckTrim),
         Family.Change("xdel", -3, "5.0.0", "key id [id ...]", OnDelete, "RW delete",
@@ -28,6 +36,8 @@ internal static class EntryCommands
         Family.Change("xsetid", -3, "5.0.0", "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", OnSetId, "RW update",
             "Sets a stream's last ID, which the next entry's ID must exceed.", check: CheckSetId),
         Family.Read("xlen", 2, "5.0.0", "key", OnLength, "Counts a stream's entries.", isFast: true, uses: "RO"),
+        .. DeletionCommands.Specs,
+        .. IdempotencyCommands.Specs,
     ];
 
     private static bool CheckAdd(Request request, ByteWriter reply)
@@ -42,9 +52,13 @@ internal static class EntryCommands
         else if (NewStreamId.TryParse(arguments[options.IdAt], out NewStreamId id) && id is { HasNumber: true, Given: { } given } && given == StreamId.Zero)
             reply.Error("ERR The ID specified in XADD must be greater than 0-0"u8);
         else
-            return true;
+            return CheckLevel(request, options, reply);
         return false;
     }
+
+    private static bool CheckLevel(Request request, in TrimOptions options, ByteWriter reply) =>
+        options.Redis8OptionAt == 0
+        || Redis8Options.Check(request, request.Arguments[options.Redis8OptionAt].Text(), reply);
 
     private static void OnAdd(ref WriteContext context)
     {
@@ -53,6 +67,8 @@ internal static class EntryCommands
         CommandBuffer arguments = context.Arguments;
         TrimOptions.TryParse(arguments, isAdd: true, out TrimOptions options);
         Check.That(NewStreamId.TryParse(arguments[options.IdAt], out NewStreamId wanted));
+        if (options.ProducerAt > 0 && IdempotencyCommands.TryAnswerDuplicate(ref context, stream, options))
+            return;
         if (!context.IsLive && options.KeepsAbsent)
             context.Reply.Null(context.Request.Protocol);
         else if (stream.LastId == StreamId.Max)
@@ -71,21 +87,26 @@ internal static class EntryCommands
         fields.Begin((arguments.Count - first) / 2);
         for (int i = first; i < arguments.Count; i += 2)
             fields.Add(arguments[i], arguments[i + 1]);
-        var edit = new StreamEdit(stream);
+        GroupReferences? references = options.OpenReferences(stream);
+        ByteWriter? producers =
+            options.ProducerAt > 0 ? IdempotencyCommands.WithEntry(context, stream, options, id) : null;
+        var edit = new StreamEdit(stream) { References = references, Producers = producers };
         edit.Add(id, fields);
-        if (options.Trim is { } trim)
-            edit.Trim(trim);
+        if (options.Trim is { } trim && edit.Trim(trim) > 0)
+            context.NextEvent = Trimmed;
         context.Store(edit);
+        references?.Dispose();
+        producers?.Dispose();
         FreeList<NewStreamFields>.Return(fields);
         context.Reply.Id(id);
     }
 
     private static bool CheckTrim(Request request, ByteWriter reply)
     {
-        ReadOnlySpan<byte> error = TrimOptions.TryParse(request.Arguments, isAdd: false, out _);
+        ReadOnlySpan<byte> error = TrimOptions.TryParse(request.Arguments, isAdd: false, out TrimOptions options);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty;
+        return error.IsEmpty && CheckLevel(request, options, reply);
     }
 
     private static void OnTrim(ref WriteContext context)
@@ -93,7 +114,8 @@ internal static class EntryCommands
         if (!context.TryStream(out StreamView stream))
             return;
         TrimOptions.TryParse(context.Arguments, isAdd: false, out TrimOptions options);
-        var edit = new StreamEdit(stream);
+        using GroupReferences? references = options.OpenReferences(stream);
+        var edit = new StreamEdit(stream) { References = references };
         int removed = edit.Trim(options.Trim!.Value);
         if (removed > 0)
             context.Store(edit);

@@ -18,16 +18,19 @@ internal static class FullStreamReply
             return;
         reply.Bulk("groups"u8);
         var progress = new StreamProgress(stream);
+        bool hasRedis8Fields = stream.Producers(nowMs: 0).IsStored;
         StreamGroups groups = stream.GroupList;
         reply.ArrayHeader(groups.Count);
         while (groups.MoveNext())
         {
             using StreamGroup group = groups.Open();
-            reply.MapHeader(7, protocol);
+            reply.MapHeader(hasRedis8Fields ? 8 : 7, protocol);
             reply.Bulk("name"u8);
             reply.Bulk(groups.Name);
             InfoCommands.Progress(reply, group, progress, protocol);
             InfoCommands.Pair(reply, "pel-count"u8, group.PendingCount);
+            if (hasRedis8Fields)
+                InfoCommands.Pair(reply, "nacked-count"u8, group.ReleasedEntries().Length);
             Pending(reply, group, consumer: -1, countMax);
             Consumers(reply, group, countMax, protocol);
         }
@@ -66,7 +69,7 @@ internal static class FullStreamReply
             reply.ArrayHeader(isOfAll ? 4 : 3);
             reply.Id(entry.Id);
             if (isOfAll)
-                reply.Bulk(group.NameOf(entry.Consumer));
+                reply.Bulk(group.OwnerOf(entry));
             reply.Integer(entry.DeliveredMs);
             reply.Integer(entry.Deliveries);
         }

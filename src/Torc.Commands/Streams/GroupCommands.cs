@@ -129,7 +129,7 @@ internal static class GroupCommands
             context.Reply.Error("BUSYGROUP Consumer Group name already exists"u8);
             return;
         }
-        using StreamGroup group = StreamGroup.Create(last, options.EntriesRead);
+        using StreamGroup group = StreamGroup.Create(last, Math.Min(options.EntriesRead, stream.Added));
         GroupAccess.Store(ref context, stream, name, group);
         context.Reply.Ok();
     }
@@ -145,7 +145,7 @@ internal static class GroupCommands
         if (isEnd || TryParseLast(text, stream.LastId, context.Reply, out last))
         {
             group.LastId = last;
-            group.EntriesRead = options.EntriesRead;
+            group.EntriesRead = Math.Min(options.EntriesRead, stream.Added);
             GroupAccess.Store(ref context, stream, context.Arguments[GroupAt], group);
             context.Reply.Ok();
         }

@@ -59,7 +59,10 @@ internal static class GroupReading
     /// <returns>Whether anything was given; null: the reply became too long, and is an error.</returns>
     private static bool? GiveNew(Request request, ByteWriter reply, in StreamView stream, StreamGroup group, int consumer, in ReadOptions options, long nowMs)
     {
-        if (!stream.HasAfter(group.LastId))
+        int countMax = StreamReplies.LimitOf(options.Count);
+        PendingEntry[] idle = options.ClaimIdleMs is { } idleMs ? FindIdle(stream, group, idleMs, countMax, nowMs) : [];
+        bool hasNew = stream.HasAfter(group.LastId);
+        if (!hasNew && idle.Length == 0)
         {
             reply.NullArray(request.Protocol);
             return false;
@@ -67,14 +70,27 @@ internal static class GroupReading
         int start = reply.Length;
         ReadCommands.BeginAnswer(request, reply, options);
         StreamEntries entries = stream.Entries(group.LastId.Next, StreamId.Max);
-        int count = entries.CountUpTo(StreamReplies.LimitOf(options.Count));
+        int count = hasNew ? entries.CountUpTo(countMax - idle.Length) : 0;
         if (!options.IsAcknowledged)
             MakeRoom(group, entries, count);
         var progress = new StreamProgress(stream);
-        reply.ArrayHeader(count);
+        reply.ArrayHeader(idle.Length + count);
+        foreach (PendingEntry pending in idle)
+        {
+            StreamEntries entry = stream.Entries(pending.Id, pending.Id);
+            entry.MoveNext();
+            reply.Entry(entry.Id, entry.Fields, Math.Max(nowMs - pending.DeliveredMs, 0), pending.Deliveries);
+            if (ReplyLimit.IsOver(reply, start))
+                return null;
+            group.Give(pending.Id, consumer, nowMs, pending.NextDeliveries);
+            group.Consumers[consumer].ActiveMs = nowMs;
+        }
         while (count-- > 0 && entries.MoveNext())
         {
-            reply.Entry(entries.Id, entries.Fields);
+            if (options.ClaimIdleMs is null)
+                reply.Entry(entries.Id, entries.Fields);
+            else
+                reply.Entry(entries.Id, entries.Fields, idleMs: 0, deliveries: 0);
             if (ReplyLimit.IsOver(reply, start))
                 return null;
             progress.Advance(group, entries.Id);
@@ -84,6 +100,26 @@ internal static class GroupReading
             group.Consumers[consumer].ActiveMs = nowMs;
         }
         return true;
+    }
+
+    /// <summary>The entries that CLAIM takes over: released ones first, then those that were idle longest.</summary>
+    private static PendingEntry[] FindIdle(
+        in StreamView stream, StreamGroup group, long idleMs, int countMax, long nowMs)
+    {
+        var candidates = new PriorityQueue<PendingEntry, (long DeliveredMs, long ReleaseOrder, StreamId Id)>();
+        foreach (ref readonly PendingEntry entry in group.Pending)
+        {
+            if (entry.IsIdleFor(idleMs, nowMs))
+                candidates.Enqueue(entry, (entry.IsReleased ? -1 : entry.DeliveredMs, entry.ReleaseOrder, entry.Id));
+        }
+        var finder = new StreamFinder(stream);
+        List<PendingEntry> found = [];
+        while (found.Count < countMax && candidates.TryDequeue(out PendingEntry next, out _))
+        {
+            if (finder.TryFind(next.Id, out _))
+                found.Add(next);
+        }
+        return [.. found];
     }
 
     /// <summary>Nearly always all pending entries are before the new ones. Not so when the group was set back.</summary>
@@ -119,7 +155,7 @@ internal static class GroupReading
             {
                 reply.Entry(found.Id, found.Fields);
                 entry.DeliveredMs = nowMs;
-                entry.Deliveries++;
+                entry.Deliveries = entry.NextDeliveries;
                 isChanged = true;
                 if (ReplyLimit.IsOver(reply, start))
                     return null;

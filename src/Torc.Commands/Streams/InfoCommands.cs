@@ -79,7 +79,8 @@ internal static class InfoCommands
     private static void AnswerStream(in ReadContext context, in StreamView stream, bool isFull)
     {
         int blocks = stream.BlockCount;
-        context.Reply.MapHeader(isFull ? 9 : 10, context.Request.Protocol);
+        StreamProducers producers = stream.Producers(context.Now.WallMs);
+        context.Reply.MapHeader((isFull ? 9 : 10) + (producers.IsStored ? 6 : 0), context.Request.Protocol);
         Pair(context.Reply, "length"u8, stream.Count);
         Pair(context.Reply, "radix-tree-keys"u8, blocks);
         Pair(context.Reply, "radix-tree-nodes"u8, blocks + 1);
@@ -87,6 +88,16 @@ internal static class InfoCommands
         Pair(context.Reply, "max-deleted-entry-id"u8, stream.RemovedId);
         Pair(context.Reply, "entries-added"u8, stream.Added);
         Pair(context.Reply, "recorded-first-entry-id"u8, stream.FirstId);
+        // Clients for Redis 7 may reject unknown fields, so only streams that use features of Redis 8 have the rest.
+        if (!producers.IsStored)
+            return;
+        (int producerCount, int idCount) = producers.Count();
+        Pair(context.Reply, "idmp-duration"u8, producers.Header.DurationSeconds);
+        Pair(context.Reply, "idmp-maxsize"u8, producers.Header.IdsMax);
+        Pair(context.Reply, "pids-tracked"u8, producerCount);
+        Pair(context.Reply, "iids-tracked"u8, idCount);
+        Pair(context.Reply, "iids-added"u8, producers.Header.Added);
+        Pair(context.Reply, "iids-duplicates"u8, producers.Header.Duplicates);
     }
 
     private static void AnswerEnds(in ReadContext context, in StreamView stream)

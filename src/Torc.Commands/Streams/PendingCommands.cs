@@ -14,6 +14,7 @@ internal static class PendingCommands
         EntryCommands.Family.Read("xpending", -3, "5.0.0", "key group [[IDLE min-idle-time] start end count [consumer]]", OnPending,
             "Summarizes or lists the entries that a group has delivered but that are not yet acknowledged.",
             tips: CommandTips.Changing, check: Check),
+        ReleaseCommand.Spec,
     ];
 
     private struct Options
@@ -135,7 +136,8 @@ internal static class PendingCommands
         Span<PendingEntry> pending = group.Pending;
         for (int place = group.PendingFrom(options.From); place < pending.Length && pending[place].Id <= options.To && found.Count < options.Count; place++)
         {
-            bool isWanted = (!isOfOne || pending[place].Consumer == consumer) && (options.IdleMs == 0 || context.Now.WallMs - pending[place].DeliveredMs >= options.IdleMs);
+            bool isWanted = (!isOfOne || pending[place].Consumer == consumer)
+                && pending[place].IsIdleFor(options.IdleMs, context.Now.WallMs);
             if (isWanted)
                 found.Add(place);
         }
@@ -144,8 +146,8 @@ internal static class PendingCommands
         {
             context.Reply.ArrayHeader(4);
             context.Reply.Id(pending[place].Id);
-            context.Reply.Bulk(group.NameOf(pending[place].Consumer));
-            context.Reply.Integer(Math.Max(context.Now.WallMs - pending[place].DeliveredMs, 0));
+            context.Reply.Bulk(group.OwnerOf(pending[place]));
+            context.Reply.Integer(pending[place].IdleMs(context.Now.WallMs));
             context.Reply.Integer(pending[place].Deliveries);
         }
     }

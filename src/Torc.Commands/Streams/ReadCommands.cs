@@ -27,9 +27,12 @@ internal static class ReadCommands
             KindFor = static arguments => KindOf(arguments, 1, CommandKind.Read),
             OnRead = OnRead,
         },
-        EntryCommands.Family.Plan("xreadgroup", -7, "5.0.0", $"GROUP group consumer {Streams} [NOACK] {Keys}", static () => new ReadPlan(), KeyPositions.Behind("STREAMS", 4), ["RO access"],
+        EntryCommands.Family.Plan("xreadgroup", -7, "5.0.0",
+            $"GROUP group consumer {Streams} [CLAIM min-idle-time] [NOACK] {Keys}",
+            static () => new ReadPlan(), KeyPositions.Behind("STREAMS", 4), ["RO access"],
             "Delivers new entries to a consumer in a group, or rereads that consumer's pending entries. Each new entry "
-                + "goes to only one consumer, even if consumers use different nodes.",
+                + "goes to only one consumer, even if consumers use different nodes. CLAIM first takes over idle "
+                + "pending entries.",
             check: Check) with
         {
             Flags = CommandFlags.Write | CommandFlags.Blocking | CommandFlags.MovableKeys,
@@ -52,10 +55,10 @@ internal static class ReadCommands
 
     private static bool Check(Request request, ByteWriter reply)
     {
-        ReadOnlySpan<byte> error = ReadOptions.TryParse(request.Arguments, out _);
+        ReadOnlySpan<byte> error = ReadOptions.TryParse(request.Arguments, out ReadOptions options);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty;
+        return error.IsEmpty && (options.ClaimIdleMs is null || Redis8Options.Check(request, "CLAIM", reply));
     }
 
     private static void OnRead(in ReadContext context)
@@ -87,7 +90,9 @@ internal static class ReadCommands
             return default;
         if (text.SequenceEqual("+"u8))
         {
-            after = after == StreamId.Zero ? after : after.Previous;
+            StreamEntriesBackwards last = stream.Backwards(StreamId.Zero, StreamId.Max);
+            if (last.MoveNext())
+                after = last.Id.Previous;
             return default;
         }
         if (text.SequenceEqual(">"u8))

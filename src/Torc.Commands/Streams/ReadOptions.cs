@@ -20,6 +20,9 @@ internal struct ReadOptions
     /// <summary>What is given counts as acknowledged.</summary>
     public bool IsAcknowledged { readonly get; private set; }
 
+    /// <summary>CLAIM: also deliver pending entries that have been idle for this long.</summary>
+    public long? ClaimIdleMs { readonly get; private set; }
+
     public int KeysAt { readonly get; private set; }
 
     public int KeyCount { readonly get; private set; }
@@ -41,6 +44,8 @@ internal struct ReadOptions
                 (options.KeysAt, options.KeyCount) = (at + 1, more / 2);
             else if ((more > 1 && word.Is("GROUP"u8)) || word.Is("NOACK"u8))
                 error = options.TakeOfGroup(isOfGroup, ref at, word.Is("GROUP"u8));
+            else if (more > 0 && word.Is("CLAIM"u8))
+                error = options.TryParseClaim(arguments[++at], isOfGroup);
             else
                 error = CommandErrors.Syntax;
             if (!error.IsEmpty)
@@ -61,6 +66,16 @@ internal struct ReadOptions
             return "ERR timeout is not an integer or out of range"u8;
         BlockMs = blockMs;
         return blockMs < 0 ? "ERR timeout is negative"u8 : default;
+    }
+
+    private ReadOnlySpan<byte> TryParseClaim(ReadOnlySpan<byte> text, bool isOfGroup)
+    {
+        if (!isOfGroup)
+            return "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead."u8;
+        if (!ArgumentText.TryInteger(text, out long idleMs))
+            return "ERR min-idle-time is not an integer or out of range"u8;
+        ClaimIdleMs = idleMs;
+        return idleMs < 0 ? "ERR min-idle-time must be a positive integer"u8 : default;
     }
 
     private ReadOnlySpan<byte> TryParseCount(ReadOnlySpan<byte> text)

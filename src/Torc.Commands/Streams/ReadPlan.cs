@@ -56,6 +56,11 @@ internal sealed class ReadPlan : PartsPlan
         }
         if (_options.IsAcknowledged)
             request.Arguments.Add("NOACK"u8);
+        if (_options.ClaimIdleMs is { } idleMs)
+        {
+            request.Arguments.Add("CLAIM"u8);
+            request.Arguments.Add(Encoding.ASCII.GetBytes(idleMs.ToString(CultureInfo.InvariantCulture)));
+        }
         request.Arguments.Add("COUNT"u8);
         request.Arguments.Add(Encoding.ASCII.GetBytes(_options.Count.ToString(CultureInfo.InvariantCulture)));
         request.Arguments.Add("STREAMS"u8);

@@ -56,6 +56,20 @@ internal static class StreamIdText
         return true;
     }
 
+    /// <summary>Parses consecutive arguments. Returns null and writes an error if one of them is not an ID.</summary>
+    public static StreamId[]? ParseAll(CommandBuffer arguments, int first, int count, ByteWriter reply)
+    {
+        var ids = new StreamId[count];
+        for (int i = 0; i < count; i++)
+        {
+            if (TryParse(arguments[first + i], 0, out ids[i]))
+                continue;
+            reply.Error(Invalid);
+            return null;
+        }
+        return ids;
+    }
+
     /// <summary>The id in an argument that was accepted before.</summary>
     public static StreamId Parse(ReadOnlySpan<byte> text)
     {

@@ -13,6 +13,20 @@ internal static class StreamReplies
     public static void Entry(this ByteWriter reply, StreamId id, StreamFields fields)
     {
         reply.ArrayHeader(2);
+        reply.IdAndFields(id, fields);
+    }
+
+    /// <summary>An entry as XREADGROUP CLAIM returns it, with its idle time and its earlier deliveries.</summary>
+    public static void Entry(this ByteWriter reply, StreamId id, StreamFields fields, long idleMs, long deliveries)
+    {
+        reply.ArrayHeader(4);
+        reply.IdAndFields(id, fields);
+        reply.Integer(idleMs);
+        reply.Integer(deliveries);
+    }
+
+    private static void IdAndFields(this ByteWriter reply, StreamId id, StreamFields fields)
+    {
         reply.Id(id);
         reply.ArrayHeader(fields.Left * 2);
         while (fields.MoveNext())

@@ -6,20 +6,24 @@ namespace Torc.Commands.Streams;
 
 internal sealed class StreamType() : DataType(RowKind.Stream, "stream")
 {
-    /// <summary>The RDB version of Redis 7.0.</summary>
-    private const ushort StreamDumpVersion = 10;
+    /// <summary>The RDB versions of Redis 7.0, 8.6 and 8.8.</summary>
+    private const ushort StreamDumpVersion = 10, ProducersDumpVersion = 13, ReleasedDumpVersion = 14;
 
     public override IReadOnlyList<DumpType> DumpTypes { get; } =
-        [DumpType.Stream, DumpType.OldStream, DumpType.StreamWithActivity];
+    [
+        DumpType.Stream, DumpType.OldStream, DumpType.StreamWithActivity, DumpType.StreamWithProducers,
+        DumpType.StreamWithReleased,
+    ];
 
     public override ReadOnlySpan<byte> EncodingOf(scoped in RowView row, long wallMs) => "stream"u8;
 
-    public override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs)
-    {
-        to.WriteByte((byte)DumpType.Stream);
-        StreamDump.Write(to, value);
-        return StreamDumpVersion;
-    }
+    public override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs) =>
+        StreamDump.Write(to, value, wallMs) switch
+        {
+            DumpType.StreamWithReleased => ReleasedDumpVersion,
+            DumpType.StreamWithProducers => ProducersDumpVersion,
+            _ => StreamDumpVersion,
+        };
 
     public override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>
         StreamDump.TryRead(ref dump, type, value);

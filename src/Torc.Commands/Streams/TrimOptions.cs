@@ -21,6 +21,21 @@ internal struct TrimOptions
 
     public int IdAt { readonly get; private set; }
 
+    /// <summary>Null unless KEEPREF, DELREF or ACKED is given.</summary>
+    public ReferencePolicy? Policy { readonly get; private set; }
+
+    /// <summary>The index of the producer ID of IDMP or IDMPAUTO, or 0.</summary>
+    public int ProducerAt { readonly get; private set; }
+
+    /// <summary>IDMPAUTO: the idempotency ID is a hash of the fields.</summary>
+    public bool HashesFields { readonly get; private set; }
+
+    /// <summary>REPLAY: the command comes from a replication stream, in a form that clients may not send.</summary>
+    public bool IsReplay { readonly get; private set; }
+
+    /// <summary>The index of an option that needs cluster level 7, or 0.</summary>
+    public int Redis8OptionAt { readonly get; private set; }
+
     /// <returns>The error; empty without one.</returns>
     public static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, bool isAdd, out TrimOptions options)
     {
@@ -39,10 +54,10 @@ internal struct TrimOptions
                 error = options.TryParseLimit(arguments[++at]);
             else if (isAdd && word.Is("NOMKSTREAM"u8))
                 options.KeepsAbsent = true;
-            else if (isAdd)
+            else if (isAdd && word is [<= (byte)'9', ..])
                 break;
-            else
-                error = CommandErrors.Syntax;
+            else if (!options.TryTakeRedis8Option(arguments, ref at, isAdd, out error))
+                return isAdd ? StreamIdText.Invalid : CommandErrors.Syntax;
             if (!error.IsEmpty)
                 return error;
         }
@@ -50,7 +65,44 @@ internal struct TrimOptions
         // An id that is none is told before options that do not fit each other.
         if (isAdd && at < arguments.Count && !NewStreamId.TryParse(arguments[at], out _))
             return StreamIdText.Invalid;
+        if (options is { ProducerAt: > 0, IsReplay: false } && at < arguments.Count && !arguments[at].Is("*"u8))
+            return "ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs"u8;
         return options.Complete(isAdd);
+    }
+
+    /// <summary>Opens the stream's groups if trimming has to consult them.</summary>
+    public readonly GroupReferences? OpenReferences(scoped in StreamView stream) =>
+        Policy is { } policy and not ReferencePolicy.Keep && Trim is not null ? new(stream, policy) : null;
+
+    private bool TryTakeRedis8Option(
+        CommandBuffer arguments, scoped ref int at, bool isAdd, out ReadOnlySpan<byte> error)
+    {
+        ReadOnlySpan<byte> word = arguments[at];
+        int left = arguments.Count - at - 1;
+        error = default;
+        Redis8OptionAt = at;
+        if (Policy is null && DeletionCommands.PolicyOf(word) is { } policy)
+            Policy = policy;
+        else if (isAdd && ((left >= 1 && word.Is("IDMPAUTO"u8)) || (left >= 2 && word.Is("IDMP"u8))))
+            error = TryParseProducer(arguments, ref at);
+        else if (word.Is("REPLAY"u8))
+            IsReplay = true;
+        else
+            return false;
+        return true;
+    }
+
+    private ReadOnlySpan<byte> TryParseProducer(CommandBuffer arguments, scoped ref int at)
+    {
+        if (ProducerAt > 0)
+            return "ERR syntax error, IDMP/IDMPAUTO specified multiple times"u8;
+        HashesFields = arguments[at].Is("IDMPAUTO"u8);
+        ProducerAt = ++at;
+        if (HashesFields)
+            return arguments[at].IsEmpty ? "ERR syntax error, IDMPAUTO requires a non-empty producer ID"u8 : default;
+        if (arguments[at].IsEmpty)
+            return "ERR syntax error, IDMP requires a non-empty producer ID"u8;
+        return arguments[++at].IsEmpty ? "ERR syntax error, IDMP requires a non-empty idempotent ID"u8 : default;
     }
 
     private ReadOnlySpan<byte> TryParseTrim(CommandBuffer arguments, scoped ref int at, bool byId)
@@ -90,7 +142,7 @@ internal struct TrimOptions
             return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"u8;
         if (!isAdd && Trim is null)
             return "ERR syntax error, XTRIM must be called with a trimming strategy"u8;
-        if (_limit is not null && !_isRough)
+        if (_limit is not null && !_isRough && !IsReplay)
             return "ERR syntax error, LIMIT cannot be used without the special ~ option"u8;
         Trim = Trim is { } trim ? trim with { RemovedMax = _isRough ? _limit ?? RemovedDefaultMax : 0 } : null;
         return default;

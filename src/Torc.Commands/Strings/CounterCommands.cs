@@ -16,6 +16,7 @@ internal static class CounterCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         SumSpec,
+        BoundedIncrementCommand.Spec,
         Counter("incr", 2, "1.0.0", "key", OnIncrement, null,
             "Adds 1 to a counter and returns the result. A missing key counts as 0.")
             with { Event = "incrby", IncrementSign = 1 },

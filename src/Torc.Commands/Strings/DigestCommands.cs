@@ -6,7 +6,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Strings;
 
 /// <summary>
-/// DIGEST, which hashes a value, and DELEX, which deletes a key only if a condition on its value holds.
+/// DIGEST, which hashes a value, and DELEX and DELIFEQ, which delete a key only if a condition on its value holds.
 /// </summary>
 internal static class DigestCommands
 {
@@ -34,7 +34,25 @@ internal static class DigestCommands
             Summary = "Deletes a key, optionally only if its string value or digest equals, or differs from, the one "
                 + "that you give.",
         },
+        new()
+        {
+            Name = "delifeq", Arity = 3, Kind = CommandKind.ReadModifyWrite, OnWrite = OnDeleteIfEqual, Event = "del",
+            Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.Fast,
+            Keys = KeyPositions.One, KeyUses = ["RW access delete"], Categories = CategoryNames.StringWrite,
+            Group = "string", Since = "9.0.0", Syntax = "key value", Complexity = "O(N) in the size of the value",
+            Summary = "Deletes a key if it holds the given string. This is Valkey's form of DELEX IFEQ.",
+        },
     ];
+
+    private static void OnDeleteIfEqual(ref WriteContext context)
+    {
+        if (!StringRow.TryValue(context.Row, context.IsLive, context.Reply, out ReadOnlySpan<byte> value))
+            return;
+        bool isEqual = context.IsLive && value.SequenceEqual(context.Arguments[2]);
+        if (isEqual)
+            context.Delete();
+        context.Reply.Integer(isEqual ? 1 : 0);
+    }
 
     private static void OnDigest(in ReadContext context)
     {

@@ -1,11 +1,25 @@
 namespace Torc.Core.Cells;
 
+/// <summary>The parts of a row that have expired.</summary>
+/// <param name="Fields">The number of expired hash fields; 0 if the key's own TTL has passed.</param>
+/// <param name="EndsKey">Nothing is left of the key.</param>
+public readonly record struct ExpiredParts(int Fields, bool EndsKey);
+
 /// <summary>What of a row has reached its deadline and is still stored: the key, or fields of a hash.</summary>
 public static class Expirations
 {
     public static bool MayCome(in RowView row) => row.HasDeadline || row.HasFieldDeadlines;
 
     public static bool HaveCome(in RowView row, long wallMs) => row.IsExpired(wallMs) || HasEndedFields(row, wallMs);
+
+    public static ExpiredParts Find(scoped in RowView row, long wallMs)
+    {
+        if (row.IsExpired(wallMs) || !row.HasFieldDeadlines)
+            return new ExpiredParts(Fields: 0, row.IsExpired(wallMs));
+        var fields = new ElementReader(row.Kind, row.Value, wallMs);
+        int live = fields.Count();
+        return new ExpiredParts(fields.Left - live, EndsKey: live == 0);
+    }
 
     /// <summary>The value without them.</summary>
     public static ReadOnlySpan<byte> ValueLeft(scoped in RowView row, long wallMs)

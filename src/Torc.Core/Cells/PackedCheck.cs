@@ -99,6 +99,6 @@ public static class PackedCheck
                     return false;
             }
         }
-        return groups.End == groups.Packed.Length;
+        return new StreamProducers(groups.Trailer(), nowMs: 0).IsValid();
     }
 }

@@ -18,6 +18,9 @@ public sealed class TypesTwinTests(SharedCluster shared)
     /// <summary>How Redis keeps a stream. It has blocks, too, in which all entries are removed.</summary>
     private static readonly string?[] OfTree = ["radix-tree-keys", "radix-tree-nodes"];
 
+    /// <summary>Redis 7.0 miscounts these after a deletion. Torc counts as Redis 8 does.</summary>
+    private static readonly string?[] GroupCounters = ["entries-read", "lag"];
+
     /// <summary>Their elements come in no order that means anything.</summary>
     private static readonly string[] Unordered =
         ["HGETALL", "HKEYS", "HVALS", "HRANDFIELD", "SMEMBERS", "SUNION", "SINTER", "SDIFF", "SPOP", "SRANDMEMBER", "ZRANDMEMBER"];
@@ -108,13 +111,18 @@ public sealed class TypesTwinTests(SharedCluster shared)
         if (command[0] == "XPENDING" && command.Length > 3)
             return string.Join(' ', reply.Items.Select(static entry => string.Join(',', entry.Items.Where(static (_, at) => at != IdleAt).Select(Plain))));
         if (command[0] == "XINFO" && command[1] == "STREAM")
-            return string.Join(' ', reply.Items.Where((_, at) => at == 0 || !OfTree.Contains(reply.Items[at - 1].Text)).Select(Plain));
+            return Without(reply, OfTree);
+        if (command[0] == "XINFO" && command[1] == "GROUPS")
+            return string.Join(';', reply.Items.Select(static group => Without(group, GroupCounters)));
         if (reply.Items.Count == 0 || !Unordered.Contains(command[0]))
             return Plain(reply);
         bool isFlat = command[0] == "HGETALL" || (command[^1].StartsWith("WITH", StringComparison.Ordinal) && reply.Items[0].Items.Count == 0);
         IEnumerable<string> elements = isFlat ? reply.Items.Select(Plain).Chunk(2).Select(static pair => string.Join('=', pair)) : reply.Items.Select(Plain);
         return $"{reply.Kind} {string.Join(',', elements.Order(StringComparer.Ordinal))}";
     }
+
+    private static string Without(RespValue map, string?[] names) =>
+        string.Join(' ', map.Items.Where((_, at) => at == 0 || !names.Contains(map.Items[at - 1].Text)).Select(Plain));
 
     /// <summary>Torc keeps no negative zero.</summary>
     private static string Plain(RespValue reply) => reply.Items.Count == 0

@@ -13,18 +13,58 @@ internal static class BitCombinationCommand
 
     public static IEnumerable<CommandSpec> Specs =>
     [
-        BitCommands.Family.Plan("bitop", -4, "2.6.0", "<AND | OR | XOR | NOT> destkey key [key ...]", static () => new Plan(), new KeyPositions(2, -1, 1), ["OW update", "RO access"],
+        BitCommands.Family.Plan("bitop", -4, "2.6.0",
+            "<AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE> destkey key [key ...]",
+            static () => new Plan(), new KeyPositions(2, -1, 1), ["OW update", "RO access"],
             "Combines strings bit by bit and writes the result to destkey. Shorter strings are padded with zeros.",
             isWrite: true, check: Check) with { EventsOfPlan = static _ => [new("set", KeyAt: 2)], IsTransaction = static _ => true },
     ];
 
+    private enum Operator
+    {
+        Unknown,
+        And,
+        Or,
+        Xor,
+        Not,
+
+        /// <summary>Bits that are set in the first source and in no other.</summary>
+        Diff,
+
+        /// <summary>Bits that are set in some source, but not in the first.</summary>
+        Diff1,
+
+        /// <summary>Bits that are set in the first source and in at least one other.</summary>
+        AndOr,
+
+        /// <summary>Bits that are set in exactly one source.</summary>
+        One,
+    }
+
+    private static Operator OperatorOf(ReadOnlySpan<byte> word) =>
+        word.Is("AND"u8) ? Operator.And
+        : word.Is("OR"u8) ? Operator.Or
+        : word.Is("XOR"u8) ? Operator.Xor
+        : word.Is("NOT"u8) ? Operator.Not
+        : word.Is("DIFF"u8) ? Operator.Diff
+        : word.Is("DIFF1"u8) ? Operator.Diff1
+        : word.Is("ANDOR"u8) ? Operator.AndOr
+        : word.Is("ONE"u8) ? Operator.One
+        : Operator.Unknown;
+
+    private static bool ComparesFirstWithRest(Operator operation) =>
+        operation is Operator.Diff or Operator.Diff1 or Operator.AndOr;
+
     private static bool Check(Request request, ByteWriter reply)
     {
-        ReadOnlySpan<byte> operation = request.Arguments[1];
-        bool isNot = operation.Is("NOT"u8);
-        if (!isNot && !operation.Is("AND"u8) && !operation.Is("OR"u8) && !operation.Is("XOR"u8))
+        ReadOnlySpan<byte> name = request.Arguments[1];
+        Operator operation = OperatorOf(name);
+        int sources = request.Arguments.Count - SourcesAt;
+        if (operation == Operator.Unknown)
             reply.Error(CommandErrors.Syntax);
-        else if (isNot && request.Arguments.Count != SourcesAt + 1)
+        else if (ComparesFirstWithRest(operation) && sources < 2)
+            reply.Error($"ERR BITOP {name.Text().ToUpperInvariant()} must be called with at least two source keys.");
+        else if (operation == Operator.Not && sources != 1)
             reply.Error("ERR BITOP NOT must be called with a single source key."u8);
         else
             return true;
@@ -40,14 +80,47 @@ internal static class BitCombinationCommand
             if (!AreOf(context, rows, RowKind.String))
                 return;
             var result = new byte[rows.Max(static row => row is null ? 0 : row.Value.Length)];
-            ReadOnlySpan<byte> operation = context.Arguments[1];
-            if (rows[0] is { } first)
-                first.Value.CopyTo(result);
-            for (int i = 1; i < rows.Length; i++)
-                Join(operation, result, rows[i] is { } row ? row.Value : default);
-            if (operation.Is("NOT"u8))
+            Operator operation = OperatorOf(context.Arguments[1]);
+            if (operation == Operator.One)
+                FindUnique(rows, result);
+            else if (ComparesFirstWithRest(operation))
+                CompareFirstWithRest(operation, rows, result);
+            else
+                JoinAll(operation, rows, result);
+            if (operation == Operator.Not)
                 Invert(result);
             Store(context, 2, RowKind.String, result, result.Length);
+        }
+
+        private static ReadOnlySpan<byte> ValueOf(MovedRow? row) => row is null ? default : row.Value;
+
+        private static void JoinAll(Operator operation, ReadOnlySpan<MovedRow?> rows, Span<byte> result)
+        {
+            ValueOf(rows[0]).CopyTo(result);
+            foreach (MovedRow? row in rows[1..])
+                Join(operation, result, ValueOf(row));
+        }
+
+        private static void CompareFirstWithRest(Operator operation, ReadOnlySpan<MovedRow?> rows, Span<byte> result)
+        {
+            JoinAll(Operator.Or, operation == Operator.Diff1 ? rows : rows[1..], result);
+            if (operation == Operator.Diff)
+                Invert(result);
+            Join(operation == Operator.Diff1 ? Operator.Xor : Operator.And, result, ValueOf(rows[0]));
+        }
+
+        private static void FindUnique(ReadOnlySpan<MovedRow?> rows, Span<byte> result)
+        {
+            byte[] seen = new byte[result.Length];
+            foreach (MovedRow? row in rows)
+            {
+                ReadOnlySpan<byte> bits = ValueOf(row);
+                for (int i = 0; i < bits.Length; i++)
+                {
+                    result[i] = (byte)((result[i] & ~bits[i]) | (bits[i] & ~seen[i]));
+                    seen[i] |= bits[i];
+                }
+            }
         }
 
         private static void Invert(Span<byte> result)
@@ -56,16 +129,16 @@ internal static class BitCombinationCommand
                 one = (byte)~one;
         }
 
-        private static void Join(ReadOnlySpan<byte> operation, Span<byte> result, ReadOnlySpan<byte> other)
+        private static void Join(Operator operation, Span<byte> result, ReadOnlySpan<byte> other)
         {
-            if (operation.Is("AND"u8))
+            if (operation == Operator.And)
             {
                 for (int i = 0; i < other.Length; i++)
                     result[i] &= other[i];
                 result[other.Length..].Clear();
                 return;
             }
-            bool isOr = operation.Is("OR"u8);
+            bool isOr = operation == Operator.Or;
             for (int i = 0; i < other.Length; i++)
                 result[i] = (byte)(isOr ? result[i] | other[i] : result[i] ^ other[i]);
         }

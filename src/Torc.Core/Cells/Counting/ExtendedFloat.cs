@@ -33,7 +33,19 @@ public readonly struct ExtendedFloat
         _infinity = infinity;
     }
 
+    public static ExtendedFloat MaxValue => new(ulong.MaxValue, ExponentMax - MantissaBits);
+
     public bool IsFinite => _infinity == 0;
+
+    public ExtendedFloat Negated => new(-_mantissa, _exponent, -_infinity);
+
+    public bool IsAbove(ExtendedFloat other)
+    {
+        if (!IsFinite || !other.IsFinite)
+            return _infinity > other._infinity;
+        ExtendedFloat difference = this + other.Negated;
+        return difference._infinity > 0 || difference._mantissa.Sign > 0;
+    }
 
     public static ExtendedFloat operator +(ExtendedFloat left, ExtendedFloat right)
     {

@@ -49,6 +49,12 @@ public ref struct StreamEdit
 
     public StreamId RemovedId { readonly get; set; }
 
+    /// <summary>Replaces all groups if they have changed. It cannot be combined with <see cref="SetGroup"/>.</summary>
+    public GroupReferences? References { readonly get; init; }
+
+    /// <summary>Replaces the section of <see cref="StreamProducers"/>.</summary>
+    public ByteWriter? Producers { readonly get; init; }
+
     /// <summary>Adds an entry, above all that ever were there.</summary>
     public void Add(StreamId id, NewStreamFields fields)
     {
@@ -64,6 +70,8 @@ public ref struct StreamEdit
     /// <returns>How many.</returns>
     public int Trim(in StreamTrim trim)
     {
+        if (References is not null)
+            return TrimEachEntry(trim, References);
         int before = Count;
         while (Count > (trim.CountMax ?? 0) && (_kept < _blocks.Length || _added is not null))
         {
@@ -112,7 +120,7 @@ public ref struct StreamEdit
     /// <summary>The group of this name is this one from now on; null: there is none.</summary>
     public void SetGroup(ReadOnlySpan<byte> name, StreamGroup? group)
     {
-        Check.That(!_changesGroup);
+        Check.That(!_changesGroup && References is null);
         _groupName = name;
         _group = group;
         _changesGroup = true;
@@ -123,10 +131,10 @@ public ref struct StreamEdit
         var patch = new PatchWriter(to);
         using ByteWriter scratch = ByteWriter.Small();
         int last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
-        if (_changesGroup)
+        if (_changesGroup || Producers is not null || References is { IsChanged: true })
         {
             scratch.Clear();
-            PackGroups(scratch);
+            PackGroupsAndProducers(scratch);
             patch.Differing(_blocks.Length, _groups, scratch.Written);
         }
         else if (_groups.IsEmpty)
@@ -146,11 +154,53 @@ public ref struct StreamEdit
         return last;
     }
 
+    /// <summary>
+    /// Trims with DELREF or ACKED. As in Redis, the last block that it visits is the first one that
+    /// <see cref="Trim"/> could not remove completely, even if entries had to be skipped.
+    /// </summary>
+    private int TrimEachEntry(in StreamTrim trim, GroupReferences references)
+    {
+        int before = Count;
+        _gaps = [];
+        bool goesOn = true;
+        for (int start = 0; goesOn && (start < _blocks.Length || _added is not null);)
+        {
+            StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
+            bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);
+            int count = block.Count + (hasAdded ? 1 : 0);
+            bool isOverLimit = trim.RemovedMax > 0 && before - Count + count > trim.RemovedMax;
+            if (isOverLimit || block.FirstId > references.LastDeletableId)
+                break;
+            goesOn = !hasAdded && (trim.CountMax is { } max ? Count - count >= max : LastOf(block) < trim.From);
+            var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
+            while (entries.MoveNext() && IsExcess(entries.Id, trim))
+            {
+                if (!references.PrepareDeletion(entries.Id))
+                    continue;
+                if (_gaps is [.., Gap last] && last.End == entries.Start)
+                    _gaps[^1] = last with { End = entries.End, Entries = last.Entries + 1 };
+                else
+                    _gaps.Add(new Gap(block.Start, entries.Start, entries.End, 1));
+                Count--;
+            }
+            if (hasAdded && IsExcess(LastId, trim) && references.PrepareDeletion(LastId))
+            {
+                _added = null;
+                Count--;
+            }
+            start = block.End;
+        }
+        return before - Count;
+    }
+
+    private readonly bool IsExcess(StreamId id, in StreamTrim trim) =>
+        trim.CountMax is { } countMax ? Count > countMax : id < trim.From;
+
     private void TrimWithin(in StreamBlock block, in StreamTrim trim)
     {
         var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
         int end = block.EntriesStart, removed = 0;
-        while (entries.MoveNext() && (trim.CountMax is { } countMax ? Count > countMax : entries.Id < trim.From))
+        while (entries.MoveNext() && IsExcess(entries.Id, trim))
         {
             end = entries.End;
             removed++;
@@ -229,6 +279,27 @@ public ref struct StreamEdit
         to.Number(LastId.Number);
         to.Bytes(sharesNames ? default : added.Names);
         to.Bytes(added.Values);
+    }
+
+    private readonly void PackGroupsAndProducers(ByteWriter to)
+    {
+        if (_changesGroup)
+        {
+            PackGroups(to);
+        }
+        else if (References is { IsChanged: true })
+        {
+            References.Pack(to);
+            to.Write(new StreamGroups(_groups).Trailer());
+        }
+        else
+        {
+            to.Write(_groups.IsEmpty ? [0] : _groups);
+        }
+        if (Producers is null)
+            return;
+        to.Truncate(to.Length - new StreamGroups(_groups).Trailer().Length);
+        to.Write(Producers.Written);
     }
 
     private readonly void PackGroups(ByteWriter to)

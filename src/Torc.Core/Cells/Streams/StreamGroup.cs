@@ -22,14 +22,31 @@ public struct StreamConsumer
 /// <summary>An entry that a consumer got and did not acknowledge.</summary>
 public struct PendingEntry
 {
+    /// <summary>Values of <see cref="Consumer"/>: the slot is unused, or XNACK has released the entry.</summary>
+    internal const int Vacant = -1, Released = -2;
+
     public StreamId Id { readonly get; set; }
 
-    /// <summary>The place of its consumer; -1: nobody has it.</summary>
+    /// <summary>The index of the consumer that owns the entry; negative if there is none.</summary>
     public int Consumer { readonly get; set; }
 
     public long DeliveredMs { readonly get; set; }
 
     public long Deliveries { readonly get; set; }
+
+    /// <summary>The delivery count after one more delivery. XNACK FATAL sets the maximum, which never wraps.</summary>
+    public readonly long NextDeliveries => Deliveries == long.MaxValue ? Deliveries : Deliveries + 1;
+
+    /// <summary>The entry has no owner and a delivery time of 0, so any consumer can claim it at once.</summary>
+    public readonly bool IsReleased => Consumer == Released;
+
+    /// <summary>Orders the released entries of a group, which are redelivered first in, first out.</summary>
+    public long ReleaseOrder { readonly get; internal set; }
+
+    /// <summary>The time since the last delivery, or -1 for a released entry.</summary>
+    public readonly long IdleMs(long nowMs) => IsReleased ? -1 : Math.Max(nowMs - DeliveredMs, 0);
+
+    public readonly bool IsIdleFor(long idleMs, long nowMs) => IsReleased || IdleMs(nowMs) >= idleMs;
 }
 
 /// <summary>
@@ -39,6 +56,7 @@ public struct PendingEntry
 ///  consumer  length | name | seen ms | 1 + active ms, 0 for never
 ///  pending   in the order of ids: milliseconds since the one before | number | place of the consumer | delivered ms | deliveries
 /// </code>
+/// A released entry (cluster level 7) has the number of consumers as its consumer, and its release order as its time.
 /// </summary>
 /// <remarks>Consumers and pending entries are spoken of by their places. The place of a pending entry stays until the next one is added.</remarks>
 public sealed class StreamGroup : IDisposable
@@ -51,6 +69,7 @@ public sealed class StreamGroup : IDisposable
     private readonly ByteWriter _names = new();
     private readonly List<StreamConsumer> _consumers = [];
     private readonly List<PendingEntry> _pending = [];
+    private long _lastReleaseOrder;
 
     /// <summary>The last entry that was given to any consumer.</summary>
     public StreamId LastId { get; set; }
@@ -88,16 +107,33 @@ public sealed class StreamGroup : IDisposable
                 ms += parts.Number();
             }
             var pending = new PendingEntry { Id = new StreamId(ms, parts.Number()), Consumer = (int)Math.Min(parts.Number(), int.MaxValue), DeliveredMs = (long)parts.Number(), Deliveries = (long)parts.Number() };
-            if (pending.Consumer >= group._consumers.Count)
+            if (pending.Consumer > group._consumers.Count)
                 throw PackedParts.Malformed();
+            if (pending.Consumer < group._consumers.Count)
+            {
+                group.Consumers[pending.Consumer].Pending++;
+            }
+            else
+            {
+                pending.Consumer = PendingEntry.Released;
+                pending.ReleaseOrder = pending.DeliveredMs;
+                pending.DeliveredMs = 0;
+                group._lastReleaseOrder = Math.Max(group._lastReleaseOrder, pending.ReleaseOrder);
+            }
             group._pending.Add(pending);
-            group.Consumers[pending.Consumer].Pending++;
         }
         group.PendingCount = group._pending.Count;
         return group;
     }
 
     public ReadOnlySpan<byte> NameOf(int consumer) => _names.Written.Slice(_consumers[consumer].NameStart, _consumers[consumer].NameLength);
+
+    /// <summary>The name of an entry's consumer; empty for a released entry.</summary>
+    public ReadOnlySpan<byte> OwnerOf(in PendingEntry entry) => entry.IsReleased ? default : NameOf(entry.Consumer);
+
+    /// <summary>The released entries, in the order of their release.</summary>
+    public PendingEntry[] ReleasedEntries() =>
+        [.. _pending.Where(static entry => entry.IsReleased).OrderBy(static entry => entry.ReleaseOrder)];
 
     /// <summary>The place of a consumer; -1 when there is none.</summary>
     public int FindConsumer(ReadOnlySpan<byte> name)
@@ -157,7 +193,8 @@ public sealed class StreamGroup : IDisposable
     public int FindPending(StreamId id)
     {
         int place = PendingFrom(id);
-        return place < _pending.Count && Pending[place].Id == id && Pending[place].Consumer >= 0 ? place : -1;
+        bool hasSlot = place < _pending.Count && Pending[place].Id == id;
+        return hasSlot && Pending[place].Consumer != PendingEntry.Vacant ? place : -1;
     }
 
     /// <summary>Makes places for entries that are to be given, and sorts them: to add them one by one would each time move all behind it.</summary>
@@ -172,7 +209,7 @@ public sealed class StreamGroup : IDisposable
             while (place < before.Length && before[place].Id <= id)
                 _pending.Add(before[place++]);
             if (_pending.Count == 0 || _pending[^1].Id != id)
-                _pending.Add(new PendingEntry { Id = id, Consumer = -1 });
+                _pending.Add(new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
         }
         _pending.AddRange(before.AsSpan(place));
     }
@@ -183,26 +220,35 @@ public sealed class StreamGroup : IDisposable
     {
         int place = PendingFrom(id);
         if (place == _pending.Count || Pending[place].Id != id)
-            _pending.Insert(place, new PendingEntry { Id = id, Consumer = -1 });
+            _pending.Insert(place, new PendingEntry { Id = id, Consumer = PendingEntry.Vacant });
         ref PendingEntry pending = ref Pending[place];
         if (pending.Consumer >= 0)
             Consumers[pending.Consumer].Pending--;
-        else
+        else if (!pending.IsReleased)
             PendingCount++;
-        Consumers[consumer].Pending++;
+        if (consumer >= 0)
+            Consumers[consumer].Pending++;
         pending.Consumer = consumer;
         pending.DeliveredMs = deliveredMs;
         pending.Deliveries = deliveries;
         return place;
     }
 
+    /// <summary>Makes an entry pending without an owner, after all the entries that were released earlier.</summary>
+    public void Release(StreamId id, long deliveries)
+    {
+        int place = Give(id, PendingEntry.Released, deliveredMs: 0, deliveries);
+        Pending[place].ReleaseOrder = ++_lastReleaseOrder;
+    }
+
     /// <summary>It is acknowledged, or its entry is gone.</summary>
     public void RemovePending(int place)
     {
         ref PendingEntry pending = ref Pending[place];
-        Check.That(pending.Consumer >= 0);
-        Consumers[pending.Consumer].Pending--;
-        pending.Consumer = -1;
+        Check.That(pending.Consumer != PendingEntry.Vacant);
+        if (!pending.IsReleased)
+            Consumers[pending.Consumer].Pending--;
+        pending.Consumer = PendingEntry.Vacant;
         PendingCount--;
     }
 
@@ -213,6 +259,7 @@ public sealed class StreamGroup : IDisposable
         _consumers.Clear();
         _pending.Clear();
         PendingCount = 0;
+        _lastReleaseOrder = 0;
         if (_pending.Capacity <= KeptItemsMax && _consumers.Capacity <= KeptItemsMax)
             FreeList<StreamGroup>.Return(this);
     }
@@ -232,12 +279,12 @@ public sealed class StreamGroup : IDisposable
         ulong ms = 0;
         foreach (ref readonly PendingEntry pending in Pending)
         {
-            if (pending.Consumer < 0)
+            if (pending.Consumer == PendingEntry.Vacant)
                 continue;
             to.Number(pending.Id.Ms - ms);
             to.Number(pending.Id.Number);
-            to.Number((ulong)pending.Consumer);
-            to.Number((ulong)pending.DeliveredMs);
+            to.Number((ulong)(pending.IsReleased ? _consumers.Count : pending.Consumer));
+            to.Number((ulong)(pending.IsReleased ? pending.ReleaseOrder : pending.DeliveredMs));
             to.Number((ulong)pending.Deliveries);
             ms = pending.Id.Ms;
         }

@@ -27,7 +27,14 @@ public ref struct StreamGroups
     /// <summary>Where the next group begins; before the first, where they all do.</summary>
     internal int End { readonly get; private set; }
 
-    internal readonly ReadOnlySpan<byte> Packed => _packed;
+    /// <summary>The bytes after the last group, which hold the stream's <see cref="StreamProducers"/>.</summary>
+    internal readonly ReadOnlySpan<byte> Trailer()
+    {
+        StreamGroups rest = this;
+        while (rest.Left > 0)
+            rest.MoveNext();
+        return _packed[rest._parts.At..];
+    }
 
     /// <summary>The group, to be looked at or changed; <see cref="StreamGroup.Dispose"/> has to follow.</summary>
     public readonly StreamGroup Open() => StreamGroup.Open(_group);

@@ -13,8 +13,10 @@ public readonly struct StreamProgress
     /// <summary>How many entries a group has before it; null when nobody knows.</summary>
     public long? LagOf(StreamGroup group)
     {
-        if (_added == 0)
+        if (_added == 0 || _count == 0)
             return 0;
+        if (group.LastId < _first && _removed < _first)
+            return _count;
         long read = group.EntriesRead != StreamGroup.ReadUnknown && !HasGapFrom(group.LastId) ? group.EntriesRead : ReadUpTo(group.LastId);
         return read == StreamGroup.ReadUnknown ? null : _added - read;
     }
@@ -22,7 +24,7 @@ public readonly struct StreamProgress
     /// <summary>An entry above all that the group had was given to one of its consumers.</summary>
     public void Advance(StreamGroup group, StreamId to)
     {
-        if (group.EntriesRead != StreamGroup.ReadUnknown && !HasGapFrom(to))
+        if (group.EntriesRead != StreamGroup.ReadUnknown && group.LastId >= _first && !HasGapFrom(group.LastId))
             group.EntriesRead++;
         else if (_added != 0)
             group.EntriesRead = ReadUpTo(to);
@@ -30,7 +32,7 @@ public readonly struct StreamProgress
     }
 
     /// <summary>Something may have been removed behind an id.</summary>
-    private bool HasGapFrom(StreamId id) => _count > 0 && _removed != StreamId.Zero && _first <= _removed && id <= _removed;
+    private bool HasGapFrom(StreamId id) => _count > 0 && _removed != StreamId.Zero && id <= _removed;
 
     /// <summary>How many entries were ever added up to an id, or <see cref="StreamGroup.ReadUnknown"/>.</summary>
     public long ReadUpTo(StreamId id)
@@ -39,6 +41,8 @@ public readonly struct StreamProgress
             return 0;
         if (id == _last || (_count == 0 && id < _last))
             return _added;
+        if (id != StreamId.Zero && id < _removed)
+            return StreamGroup.ReadUnknown;
         bool isWhole = _removed == StreamId.Zero || _removed < _first;
         if (id > _last || !isWhole || id > _first)
             return StreamGroup.ReadUnknown;

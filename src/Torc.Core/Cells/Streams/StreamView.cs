@@ -12,6 +12,7 @@ namespace Torc.Core.Cells.Streams;
 ///  groups   how many | in the order of their names each: length | name | length u32 | group (<see cref="StreamGroup"/>)
 ///  id       milliseconds | number
 /// </code>
+/// From cluster level 7 on, the groups may be followed by <see cref="StreamProducers"/>.
 /// All numbers but u32 are LEB128 with up to 64 bits. A stream without entries is still there: it keeps its last id and its groups.
 /// </summary>
 /// <remarks>
@@ -77,6 +78,9 @@ public readonly ref struct StreamView
     internal int LastBlock => _header.LastBlock;
 
     internal ReadOnlySpan<byte> Groups { get; }
+
+    /// <summary>The idempotency IDs that have not expired at a Unix time in milliseconds.</summary>
+    public StreamProducers Producers(long nowMs) => new(GroupList.Trailer(), nowMs);
 
     /// <summary>From one id to another, both included.</summary>
     public StreamEntries Entries(StreamId from, StreamId to) => new(Blocks, from, to);

@@ -200,6 +200,13 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
         Changed = true;
     }
 
+    /// <summary>Stores a string that was computed from the old value, together with a new expiry time.</summary>
+    public void UpdateString(scoped ReadOnlySpan<byte> value, long deadlineMs)
+    {
+        IsRelative = true;
+        SetString(value, deadlineMs);
+    }
+
     /// <summary>
     /// SETRANGE, SETBIT, APPEND: some bytes of a string, or of a new one. Zeros fill what is missing in front of them.
     /// </summary>

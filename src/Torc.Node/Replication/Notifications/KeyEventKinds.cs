@@ -26,18 +26,21 @@ public enum KeyEventKinds
 
     /// <summary>No event: a node with tracking clients is told of all that is stored. See <c>Tracker</c>.</summary>
     Stored = 1 << 14,
+    Overwritten = 1 << 15,
+    TypeChanged = 1 << 16,
     All = Generic | String | List | Set | Hash | SortedSet | Expired | Evicted | Stream | Module,
 }
 
 /// <summary>The same in the letters of Redis.</summary>
 public static class KeyEventLetters
 {
-    public const string Known = "Ag$lshzxeKEtmdn";
+    public const string Known = "Ag$lshzxeKEtmdnoc";
 
     private static readonly (char Letter, KeyEventKinds Kinds)[] Letters =
     [
         ('g', KeyEventKinds.Generic), ('$', KeyEventKinds.String), ('l', KeyEventKinds.List), ('s', KeyEventKinds.Set), ('h', KeyEventKinds.Hash), ('z', KeyEventKinds.SortedSet),
         ('x', KeyEventKinds.Expired), ('e', KeyEventKinds.Evicted), ('t', KeyEventKinds.Stream), ('d', KeyEventKinds.Module), ('n', KeyEventKinds.New),
+        ('o', KeyEventKinds.Overwritten), ('c', KeyEventKinds.TypeChanged),
         ('K', KeyEventKinds.ToKeys), ('E', KeyEventKinds.ToEvents), ('m', KeyEventKinds.Missed),
     ];
 

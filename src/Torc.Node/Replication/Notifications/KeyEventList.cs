@@ -1,15 +1,15 @@
 namespace Torc.Node.Replication.Notifications;
 
 /// <summary>
-/// Up to four keyspace notifications of one write, in order. They are numbers from <see cref="KeyEvents"/>, packed into
+/// Up to seven keyspace notifications of one write, in order. They are numbers from <see cref="KeyEvents"/>, packed into
 /// an integer so that a write allocates nothing.
 /// </summary>
-internal readonly struct KeyEventList(uint numbers)
+internal readonly struct KeyEventList(ulong numbers)
 {
     private const int BitsOfNumber = 8;
 
     /// <summary>The first in the lowest byte.</summary>
-    public uint Numbers => numbers;
+    public ulong Numbers => numbers;
 
     public bool IsEmpty => numbers == 0;
 
@@ -18,7 +18,7 @@ internal readonly struct KeyEventList(uint numbers)
         int place = 0;
         while (numbers >> place != 0)
             place += BitsOfNumber;
-        return new KeyEventList(numbers | ((uint)number << place));
+        return new KeyEventList(numbers | ((ulong)number << place));
     }
 
     /// <summary>The first one, and what is left without it.</summary>

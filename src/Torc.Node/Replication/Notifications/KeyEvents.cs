@@ -107,22 +107,51 @@ internal static class KeyEvents
         (KeyEventKinds.Module, "bf.reserve"),
         (KeyEventKinds.Module, "bf.add"),
         (KeyEventKinds.Module, "bf.loadchunk"),
+        (KeyEventKinds.Hash, "hexpired"),
+        (KeyEventKinds.Overwritten, "overwritten"),
+        (KeyEventKinds.TypeChanged, "type_changed"),
+        (KeyEventKinds.Generic, "move_from"),
+        (KeyEventKinds.Generic, "move_to"),
     ];
 
     private static readonly byte[][] Names = [.. Table.Select(static entry => Encoding.ASCII.GetBytes(entry.Name))];
 
     private static readonly byte Deleted = Find("del"), Expiry = Find("expire"), Persisted = Find("persist");
     private static readonly byte Evicted = Find("evicted"), Created = Find("new");
+    private static readonly byte FieldsExpired = Find("hexpired"), Set = Find("set"), Restored = Find("restore");
+    private static readonly byte Overwritten = Find("overwritten"), TypeChanged = Find("type_changed");
+    private static readonly byte LastBeforeLevel7 = Find("ts.deleterule:dest");
 
     internal static IEnumerable<string> AllNames => Table.Select(static entry => entry.Name);
 
     public static byte Expired { get; } = Find("expired");
+
+    /// <summary>A value of <see cref="WriteContext.Event"/> that suppresses the command's notification.</summary>
+    public static byte Silent => byte.MaxValue;
 
     /// <summary>A read found no key.</summary>
     public static KeyEventList Missed { get; } = new KeyEventList().With(Find("keymiss"));
 
     /// <summary>A key went for want of memory; its time may have been over, too.</summary>
     public static KeyEventList Gone(bool wasExpired) => new KeyEventList().With(wasExpired ? Expired : Evicted);
+
+    /// <summary>The notifications for removing what has expired from a row.</summary>
+    public static KeyEventList Of(ExpiredParts expired) =>
+        expired.Fields == 0 ? new KeyEventList().With(expired.EndsKey ? Expired : default)
+        : new KeyEventList().With(FieldsExpired).With(expired.EndsKey ? Deleted : default);
+
+    /// <summary>Leaves out the notifications whose numbers a node below cluster level 7 does not know.</summary>
+    public static KeyEventList ForOlderNodes(KeyEventList events)
+    {
+        var known = new KeyEventList();
+        while (!events.IsEmpty)
+        {
+            events = events.TakeFirst(out byte number);
+            if (number <= LastBeforeLevel7)
+                known = known.With(number);
+        }
+        return known;
+    }
 
     public static ReadOnlySpan<byte> NameOf(byte number) => Names[number];
 
@@ -145,24 +174,36 @@ internal static class KeyEvents
     {
         Request request = context.Request;
         byte own = context.Event != 0 ? context.Event : request.Spec.EventNumber;
-        var events = new KeyEventList();
+        if (own == 0 || own == Silent)
+            return default;
+        KeyEventList events = Expirations.MayCome(context.Row) ? OfExpiry(context, own) : default;
         if (own == Expired)
-            return events.With(Expired);
-        if (own == 0)
-            return events;
-        if (context.Row.HasEnded(context.Now.WallMs))
-            events = events.With(Expired);
-        if (!context.IsLive && !delta.IsDeleted)
-            events = events.With(Created);
-        if (own == Created)
             return events;
         if (delta.IsDeleted)
-            return KindOf(own) == KeyEventKinds.Generic ? events.With(Deleted) : events.With(own).With(Deleted);
+        {
+            if (own != Created && KindOf(own) != KeyEventKinds.Generic)
+                events = events.With(own).With(context.NextEvent);
+            return own == Created ? events : events.With(Deleted);
+        }
+        if (!context.IsLive)
+            events = events.With(Created);
+        if (own == Restored)
+            events = events.With(Restored);
+        if (context.IsLive && (own == Set || own == Created || own == Restored))
+            events = events.With(Overwritten).With(delta.Kind == context.Row.Kind ? default : TypeChanged);
+        if (own == Created || own == Restored)
+            return events;
         if (own == Expiry && !delta.HasDeadline)
             return events.With(Persisted);
         events = events.With(own).With(context.NextEvent);
         return context.SetsExpiry && delta.HasDeadline ? events.With(Expiry) : events;
     }
+
+    /// <summary>Any write replaces a key that has ended, but only hash commands remove single expired fields.</summary>
+    private static KeyEventList OfExpiry(in WriteContext context, byte own) =>
+        !context.IsLive || KindOf(own) == KeyEventKinds.Hash
+            ? Of(Expirations.Find(context.Row, context.Now.WallMs))
+            : default;
 
     private static int IndexOf(string name) => Array.FindIndex(Table, entry => entry.Name == name);
 }

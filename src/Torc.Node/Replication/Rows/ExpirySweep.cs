@@ -20,9 +20,9 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
 
     private const int NumberBytesMax = 20;
 
-    private readonly List<(byte[] Key, bool HasTotals, bool IsOver)> _expired = [];
+    private readonly List<(byte[] Key, bool HasTotals, ExpiredParts Parts)> _expired = [];
     // By key: one that waits behind another of its key would only run out of time there.
-    private readonly HashSet<ulong> _inProgress = [];
+    private readonly Dictionary<ulong, ExpiredParts> _inProgress = [];
     private int _position;
     private ulong _from;
     private int _visited;
@@ -34,10 +34,10 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     public void OnEnded(Request request, ReadOnlySpan<byte> reply)
     {
         Outstanding--;
-        _inProgress.Remove(request.GateKey);
+        _inProgress.Remove(request.GateKey, out ExpiredParts parts);
         if (!reply.SequenceEqual(":1\r\n"u8))
             return;
-        shard.Keys.Expire();
+        shard.Keys.Expire(parts);
         shard.Emit(new NodeEvent(NodeEventKind.Expired, request.Partition));
     }
 
@@ -65,8 +65,9 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
             return;
         if (!RowView.TryDecode(Version.FromNumber(record.Version), record.Row, out RowView row))
             return;
-        if (Expirations.HaveCome(row, shard.Now.WallMs))
-            _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), row.HasEnded(shard.Now.WallMs)));
+        ExpiredParts parts = Expirations.Find(row, shard.Now.WallMs);
+        if (parts != default)
+            _expired.Add((record.Key.ToArray(), MayHaveTotals(shard, row), parts));
         else if (row.HasDeadline)
             shard.Keys.SampleTtl(_keyspace, row.DeadlineMs - shard.Now.WallMs);
     }
@@ -89,8 +90,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         ScanOutcome outcome = shard.Store.Scan(keyspace, partition, _from, budget, null, this, out ulong end, out _);
         // Records that are not in memory can wait: reads see them as expired anyway.
         _from = outcome == ScanOutcome.Cold ? 0 : end;
-        foreach ((byte[] key, bool hasTotals, bool isOver) in _expired)
-            Delete(keyspace, key, hasTotals, isOver);
+        foreach ((byte[] key, bool hasTotals, ExpiredParts parts) in _expired)
+            Delete(keyspace, key, hasTotals, parts);
         return _visited;
     }
 
@@ -101,10 +102,10 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     /// A new deadline does not bring totals along, as it does a value, since others may add to theirs. So nobody
     /// deletes them who does not know the newest deadline of each data centre.
     /// </summary>
-    private void Delete(byte keyspace, byte[] key, bool hasTotals, bool isOver)
+    private void Delete(byte keyspace, byte[] key, bool hasTotals, ExpiredParts parts)
     {
         // From a register, and from a hash that goes on, a read takes out what has ended (Registers).
-        bool isByRead = !isOver || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
+        bool isByRead = !parts.EndsKey || shard.View.Map!.PolicyAt(keyspace) == KeyspacePolicy.Linearizable;
         CommandSpec spec = shard.Commands.Find(isByRead ? InternalCommands.Head : InternalCommands.Expire)!;
         var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = keyspace, Protocol = RespProtocol.Resp2 };
         if (hasTotals)
@@ -113,7 +114,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         request.Arguments.Add(key);
         request.RouteByKey(1, shard.View.Map!);
         request.Owner = this;
-        if (!_inProgress.Add(request.GateKey))
+        if (!_inProgress.TryAdd(request.GateKey, parts))
             return;
         Outstanding++;
         shard.RunHere(request);

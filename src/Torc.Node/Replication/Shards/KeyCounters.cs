@@ -1,3 +1,4 @@
+using Torc.Core.Cells;
 using Torc.Core.Maps;
 
 namespace Torc.Node.Replication.Shards;
@@ -8,15 +9,18 @@ namespace Torc.Node.Replication.Shards;
 /// <param name="Expired">Keys that were deleted because they had expired.</param>
 /// <param name="Changes">Writes that changed a key.</param>
 /// <param name="Evicted">Keys that were evicted to free memory.</param>
-public sealed record KeyCounts(long Hits, long Misses, long Expired, long Changes, long Evicted)
+/// <param name="ExpiredFields">Expired hash fields that were removed in the background.</param>
+public sealed record KeyCounts(long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields)
 {
-    public static readonly KeyCounts None = new(0, 0, 0, 0, 0);
+    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0);
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) =>
-        new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired, left.Changes + right.Changes, left.Evicted + right.Evicted);
+        new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired,
+            left.Changes + right.Changes, left.Evicted + right.Evicted, left.ExpiredFields + right.ExpiredFields);
 
     public static KeyCounts operator -(KeyCounts left, KeyCounts right) =>
-        new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired, left.Changes - right.Changes, left.Evicted - right.Evicted);
+        new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired,
+            left.Changes - right.Changes, left.Evicted - right.Evicted, left.ExpiredFields - right.ExpiredFields);
 }
 
 /// <summary>
@@ -27,9 +31,10 @@ public sealed record KeyCounts(long Hits, long Misses, long Expired, long Change
 public sealed class KeyCounters
 {
     private readonly double[] _meanMsToLive = new double[KeyspaceSettings.UserKeyspacesMax];
-    private long _hits, _misses, _expired, _changes, _evicted;
+    private long _hits, _misses, _expired, _changes, _evicted, _expiredFields;
 
-    public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired), Volatile.Read(ref _changes), Volatile.Read(ref _evicted));
+    public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired),
+        Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields));
 
     /// <summary>
     /// About how long keys with a deadline have to live, in milliseconds, of those that the sweep for expired keys saw
@@ -46,6 +51,13 @@ public sealed class KeyCounters
     }
 
     internal void Expire() => _expired++;
+
+    /// <summary>As in Redis, a hash that ends with its last field does not count as an expired key.</summary>
+    internal void Expire(ExpiredParts parts)
+    {
+        _expired += parts.Fields == 0 ? 1 : 0;
+        _expiredFields += parts.Fields;
+    }
 
     internal void Evict() => _evicted++;
 

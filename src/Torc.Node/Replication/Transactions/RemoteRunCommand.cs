@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
@@ -61,7 +62,9 @@ internal static class RemoteRunCommand
             else
                 answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);
             reply.Bulk(answer.Written);
-            reply.BulkInteger(events.Numbers);
+            if (shard.View.Map!.Level < ClusterLevel.Redis8)
+                events = KeyEvents.ForOlderNodes(events);
+            reply.BulkInteger((long)events.Numbers);
             reply.BulkInteger((int)row.KindsAt(now.WallMs).Now);
             command.Reset();
         }

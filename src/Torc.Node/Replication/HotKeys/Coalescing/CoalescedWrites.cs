@@ -132,7 +132,8 @@ internal sealed class CoalescedWrites(CoalescedKey key, KeyLane lane)
     private bool MayHideRefusal(Request write) =>
         write.Arguments.ArgumentBytes < _last!.Arguments.ArgumentBytes && Shard.IsStorageFull();
 
-    private static bool IsListenedTo(Shard shard) => (shard.WantedEvents & (KeyEventKinds.String | KeyEventKinds.Generic)) != 0;
+    private static bool IsListenedTo(Shard shard) =>
+        (shard.WantedEvents & (KeyEventKinds.String | KeyEventKinds.Generic | KeyEventKinds.Overwritten)) != 0;
 
     /// <summary>
     /// Whether a change tells what a read right behind it finds. A deadline that is given as a date may have passed.

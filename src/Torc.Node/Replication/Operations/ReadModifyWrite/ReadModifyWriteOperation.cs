@@ -53,7 +53,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private Version _promise;
     private bool _maySkipRead;
     private bool _isCounted;
-    private bool _expires; // the latest write deletes the key because it has expired
+    private ExpiredParts _expired; // what the latest write removes because it has expired
     private EarlierOutcome _earlier;
     private int _attempts;
 
@@ -113,7 +113,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _row.ClearAndKeep(RetainedBytesMax);
         _changes.ClearAndKeep(RetainedBytesMax);
         _difference.ClearAndKeep(RetainedBytesMax);
-        _isCounted = _expires = false;
+        _isCounted = false;
+        _expired = default;
         _earlier = EarlierOutcome.Unknown;
         _batch.Forget();
         _edit = null;
@@ -300,8 +301,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override void OnAnswering()
     {
         _batch.OnAcknowledged();
-        if (_expires)
-            Registers.OnExpired(this);
+        if (_expired != default)
+            Registers.OnExpired(this, _expired);
     }
 
     /// <summary>No quorum accepted the write, but some replicas may have it, so retry instead of failing.</summary>
@@ -479,9 +480,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Run(null);
             return;
         }
-        _expires = false;
+        _expired = default;
         if (!changes)
-            _edit = Registers.Rewrite(this, Delta, stamp, row, out _expires);
+            _edit = Registers.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
         RowView made;
         if (_edit is not null)

@@ -28,23 +28,24 @@ internal sealed class Registers
     /// <param name="to">Gets the row.</param>
     /// <param name="stamp">Of the change.</param>
     /// <param name="row">That a quorum has.</param>
-    /// <param name="expires">The key is deleted by it.</param>
-    public static LargeEdit? Rewrite(KeyOperation operation, ByteWriter to, Version stamp, in RowView row, out bool expires)
+    /// <param name="expired">What the rewrite removes.</param>
+    public static LargeEdit? Rewrite(
+        KeyOperation operation, ByteWriter to, Version stamp, in RowView row, out ExpiredParts expired)
     {
         long wallMs = operation.Shard.Now.WallMs;
         bool drops = DropsExpirations(operation, row);
-        expires = drops && row.HasEnded(wallMs);
+        expired = drops ? Expirations.Find(row, wallMs) : default;
         if (!drops)
             return RowWriter.Again(to, stamp, row);
         Expirations.WriteLeft(to, stamp, row, wallMs);
         return null;
     }
 
-    /// <summary>Such a delete counts.</summary>
-    public static void OnExpired(KeyOperation operation)
+    /// <summary>Counts and publishes the expiry that a rewrite has made final.</summary>
+    public static void OnExpired(KeyOperation operation, ExpiredParts expired)
     {
-        operation.Shard.Keys.Expire();
-        operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Gone(true));
+        operation.Shard.Keys.Expire(expired);
+        operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Of(expired));
     }
 
     public void OnChosen(ulong gate, Version version) => (_chosen ??= new (ulong, Version)[CacheSlots])[gate % CacheSlots] = (gate, version);

@@ -42,9 +42,16 @@ public sealed class KeyEventTests
     [InlineData("GEOADD k 1 2 incr|GEOSEARCHSTORE k k FROMLONLAT 1 2 BYRADIUS 1 km", "zadd geosearchstore")]
     [InlineData("GEOADD x 1 2 a|GEORADIUS x 1 2 1 km STORE k|GEORADIUSBYMEMBER x a 1 km", "georadiusstore")]
     [InlineData("JSON.SET k $ [1]|JSON.SET k $ 2 NX|JSON.ARRAPPEND k $ 2|JSON.MSET k $ 1 x $ 2|JSON.DEL k", "json.set json.arrappend json.mset json.del del")]
-    public void Changes_are_told_once_at_another_node(string commands, string events)
+    [InlineData("HSETEX k EX 100 FIELDS 1 a 1|HGETEX k PERSIST FIELDS 1 a", "hset hexpire hpersist")]
+    [InlineData("HSET k a 1 b 2|HEXPIRE k 0 FIELDS 1 a|HSETEX k PX 0 FIELDS 1 b 3", "hset hdel hset hdel del")]
+    [InlineData("INCREX k EX 9|INCREX k UBOUND 1|INCREX k BYFLOAT 1 PERSIST", "incrby expire incrbyfloat persist")]
+    [InlineData("XADD k IDMP p i * f v|XADD k IDMP p i * f v|XADD k MAXLEN 1 * f v", "xadd xadd xtrim")]
+    [InlineData("XADD k 1 f v|XDELEX k IDS 1 1|XDELEX k IDS 1 1|MOVE k 1", "xadd xdel move_from")]
+    [InlineData("SADD k a|SET k v|SET k w|APPEND k x", "overwritten type_changed overwritten", "Koc")]
+    [InlineData("SET k v|SADD x a|RENAME x k", "overwritten type_changed", "Koc")]
+    public void Changes_are_told_once_at_another_node(string commands, string events, string letters = "KA")
     {
-        Ask(_cluster[0], "KA");
+        Ask(_cluster[0], letters);
         _cluster[0].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldNotBeEmpty();
         int writer = 1;
         foreach (string command in commands.Split('|'))
@@ -54,6 +61,20 @@ public sealed class KeyEventTests
             writer = 3 - writer;
         }
         Heard(_cluster[0].TakeOutput()).ShouldBe(events);
+    }
+
+    [Fact]
+    public void Expired_fields_are_published_and_counted()
+    {
+        _cluster[1].Call("HSETEX", "k", "PX", "100", "FIELDS", "2", "a", "1", "b", "2").ShouldBe(":1");
+        _cluster[1].Call("HSETEX", "k", "PX", "4000", "FIELDS", "1", "c", "3").ShouldBe(":1");
+        Ask(_cluster[0], "KA");
+        _cluster[0].Call("SUBSCRIBE", "__keyspace@0__:k").ShouldNotBeEmpty();
+        _cluster.Elapse(3_000);
+        Heard(_cluster[0].TakeOutput()).ShouldBe("hexpired");
+        _cluster.Elapse(4_000);
+        Heard(_cluster[0].TakeOutput()).ShouldBe("hexpired del");
+        Enumerable.Range(0, 3).Sum(node => _cluster[node].Node.Keys.ExpiredFields).ShouldBe(3);
     }
 
     [Fact]
@@ -88,7 +109,11 @@ public sealed class KeyEventTests
     public void Every_command_that_changes_a_key_has_an_event() =>
         CommandFamilies.CreateTable().All
             .Where(static spec => spec is { IsWrite: true, Kind: CommandKind.Write or CommandKind.ReadModifyWrite, EventNumber: 0 } && !spec.Has(CommandFlags.Internal))
-            .Select(static spec => spec.Name).ShouldBe(["torc.mcdel", "torc.mcincr", "torc.mcset", "torc.mctouch", "xack", "xautoclaim", "xclaim"]);
+            .Select(static spec => spec.Name).ShouldBe(
+            [
+                "torc.mcdel", "torc.mcincr", "torc.mcset", "torc.mctouch", "xack", "xackdel", "xautoclaim", "xcfgset",
+                "xclaim", "xdelex", "xidmprecord", "xnack",
+            ]);
 
     [Theory]
     [InlineData("", "")]

@@ -1,0 +1,15 @@
+namespace Torc.Commands.Geospatial;
+
+/// <summary>The bounding box of a search area, in degrees.</summary>
+internal readonly record struct GeoBounds(double West, double East, double South, double North)
+{
+    /// <summary>The distance in meters from a point to the farthest corner.</summary>
+    public double ReachFrom(in GeoPoint point) => Math.Max(
+        Math.Max(point.DistanceTo(new GeoPoint(West, North)), point.DistanceTo(new GeoPoint(East, North))),
+        Math.Max(point.DistanceTo(new GeoPoint(West, South)), point.DistanceTo(new GeoPoint(East, South))));
+
+    /// <summary>Whether the box reaches beyond a cell and its eight neighbors.</summary>
+    public bool Exceeds(in GeoCell cell) =>
+        cell.Beside(0, 1).North < North || cell.Beside(0, -1).South > South
+        || cell.Beside(1, 0).East < East || cell.Beside(-1, 0).West > West;
+}
