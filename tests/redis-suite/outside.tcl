@@ -1,28 +1,48 @@
-# Read behind the suite's own helpers (suite.py sees to that). The tests stay as they are.
-fconfigure stdout -buffering line ;# so that a log is whole when the time was over
+# Loaded after a suite's own helpers, so that one failure does not hide the tests after it. The tests are unchanged.
+if {[info commands test] eq {}} return ;# a load generator, which shares the helpers
+fconfigure stdout -buffering line ;# keeps the log complete if the unit times out
 
-# The suite sets how redis-server encodes small values before it tests them. Torc has one encoding and no such settings, and without this a unit would end there,
-# however much of it Torc can do.
-rename ::redis::__dispatch__ ::redis::dispatch_as_is
-proc ::redis::__dispatch__ {id method args} {
-    set failed [catch {::redis::dispatch_as_is $id $method {*}$args} reply]
+namespace eval ::outside {
+    variable client [expr {[namespace exists ::valkey] ? "valkey" : "redis"}]
+    variable read_ms_max 20000
+    # The suites choose Redis's encodings before they test a type. Torc has one encoding and no such settings.
+    variable encoding_settings {ziplist|listpack|intset|stream-node|compress-depth|hll-sparse}
+}
+
+# Fails a test that waits for a message that never comes, instead of stalling its unit.
+proc ::outside::await_input {channel} {
+    if {$channel eq {} || [chan pending input $channel] > 0} return
+    set timer [after $::outside::read_ms_max {set ::outside::readable 0}]
+    fileevent $channel readable {set ::outside::readable 1}
+    vwait ::outside::readable
+    fileevent $channel readable {}
+    after cancel $timer
+    if {!$::outside::readable} {error "assertion:no reply or message arrived"}
+}
+
+rename ::${::outside::client}::__dispatch__ ::${::outside::client}::original_dispatch
+proc ::${::outside::client}::__dispatch__ {id method args} {
+    variable fd
+    if {$method eq "read"} {::outside::await_input $fd($id)}
+    set failed [catch {original_dispatch $id $method {*}$args} reply]
     if {$failed && [string match -nocase "config set *" "$method $args"] && [string match "*Unknown option*" $reply]
-            && [regexp {ziplist|listpack|intset|stream-node|compress-depth|hll-sparse} [lindex $args 1]]} {
+            && [regexp $::outside::encoding_settings [lindex $args 1]]} {
         return OK
     }
     return -code $failed $reply
 }
 
-# A test that fails leaves its clients behind, and those that wait would take what the next tests are about.
-rename test test_as_is
+# A failed test leaves its clients behind, and blocked ones would consume the data of later tests.
+rename test original_test
 proc test {args} {
-    set first [expr {$::redis::id + 1}]
+    set client $::outside::client
+    set first [expr {[set ::${client}::id] + 1}]
     set failures $::num_failed
-    set code [catch {uplevel 1 [list test_as_is {*}$args]} result options]
+    set code [catch {uplevel 1 [list original_test {*}$args]} result options]
     if {$::num_failed > $failures} {
-        for {set id $first} {$id <= $::redis::id} {incr id} {
-            if {![string match "*redisHandle$id" [srv 0 client]]} {
-                catch {::redis::redisHandle$id close}
+        for {set id $first} {$id <= [set ::${client}::id]} {incr id} {
+            if {![string match "*Handle$id" [srv 0 client]]} {
+                catch {::${client}::${client}Handle$id close}
             }
         }
     }

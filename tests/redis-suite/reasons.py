@@ -1,4 +1,4 @@
-"""reasons.txt: why Torc does not pass a test that redis-server passes."""
+"""reasons.txt: why Torc does not pass a test that the reference server passes."""
 import re
 import sys
 from dataclasses import dataclass
@@ -13,8 +13,8 @@ class Reason:
     is_for_good: bool  # the tests never pass
 
 
-def read(nodes: int) -> dict[tuple[str, str], Reason]:
-    """The reasons that count in a cluster of so many nodes, by unit and test."""
+def read(suite: str, nodes: int) -> dict[tuple[str, str], Reason]:
+    """The reasons that apply to this suite and number of nodes, by unit and test."""
     found: dict[tuple[str, str], Reason] = {}
     for paragraph in re.split(r"\n\s*\n", FILE.read_text()):
         lines = [line for line in paragraph.splitlines() if not line.startswith("#")]
@@ -24,6 +24,9 @@ def read(nodes: int) -> dict[tuple[str, str], Reason]:
             sys.exit(f"{FILE.name}: a paragraph needs a reason and its tests: {lines[0]}")
         condition = text.partition(":")[0].lower()
         if ("three nodes" if nodes == 1 else "one node") in condition:
+            continue
+        named = re.findall(r"(?:redis|valkey)-\d+", condition)
+        if named and suite not in named:
             continue
         for test in tests:
             unit, _, name = test.partition(": ")

@@ -2,6 +2,7 @@
 import contextlib
 import os
 import random
+import shutil
 import signal
 import socket
 import subprocess
@@ -31,23 +32,25 @@ def free_ports(offsets: list[int]) -> int:
 
 
 @contextlib.contextmanager
-def redis_server(log: Path) -> Iterator[int]:
-    """Debian's redis-server; gives its port."""
+def reference(program: str, log: Path) -> Iterator[int]:
+    """Runs a Redis or Valkey server, and yields its port."""
+    if not shutil.which(program):
+        sys.exit(f"{program} is missing. Install it with TORC_NIGHTLY=1 .ci/setup")
     port = free_ports([])
     with tempfile.TemporaryDirectory(prefix="redis-suite-") as data:
-        with process(["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", data], log, [port]):
+        with process([program, "--port", str(port), "--bind", "127.0.0.1", "--save", "", "--dir", data], log, [port]):
             yield port
 
 
 @contextlib.contextmanager
-def torc(nodes: int, log: Path) -> Iterator[int]:
+def torc(build: Path, nodes: int, log: Path) -> Iterator[int]:
     """Torc's Release build, one node or several; gives the port of the first node."""
-    if not TORC.exists():
+    if not build.exists():
         sys.exit("Torc is not built: dotnet build -c Release src/Torc.Server")
     of_nodes = [kind + node for kind in (0, 10, 20, 10000) for node in range(nodes)]
     port = free_ports(of_nodes[1:])
     with tempfile.TemporaryDirectory(prefix="redis-suite-") as data:
-        command = ["dotnet", str(TORC), "serve" if nodes == 1 else "dev", "--data", data,
+        command = ["dotnet", str(build), "serve" if nodes == 1 else "dev", "--data", data,
                    "--port", str(port), "--peer-port", str(port + 10), "--http-port", str(port + 20), "--durability", "os"]
         if nodes > 1:
             command += ["--nodes", str(nodes)]
