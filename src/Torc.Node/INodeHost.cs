@@ -35,6 +35,23 @@ public sealed record ClientDescription(
 
     public bool NoTouch { get; init; }
 
+    /// <summary>The client has sent READONLY.</summary>
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>The letters of the capabilities that the client has declared with CLIENT CAPA.</summary>
+    public string Capabilities { get; init; } = "";
+
+    public int WatchedKeyCount { get; init; }
+
+    /// <summary>The keys that its blocked command waits for.</summary>
+    public IEnumerable<byte[]> AwaitedKeys { get; init; } = [];
+
+    public long TotalInputBytes { get; init; }
+
+    public long TotalOutputBytes { get; init; }
+
+    public long TotalCommands { get; init; }
+
     /// <summary>Commands since MULTI; -1 outside of one.</summary>
     public int QueuedCommands { get; init; } = -1;
 
@@ -56,6 +73,9 @@ public sealed record ClientDescription(
 
     public bool IsSubscriber => Channels + Patterns + ShardChannels > 0;
 }
+
+/// <summary>An open connection to another member, as CLUSTER LINKS shows it.</summary>
+public sealed record LinkDescription(ushort Node, long OpenedWallMs, long UnsentBytes);
 
 /// <summary>What INFO says of the process.</summary>
 public sealed record ProcessDescription(
@@ -136,6 +156,14 @@ public interface INodeHost
     StorageDescription Storage { get; }
 
     IReadOnlyList<ClientDescription> Clients { get; }
+
+    /// <summary>The connections to other members. A host without sockets has none.</summary>
+    IReadOnlyList<LinkDescription> PeerLinks => [];
+
+    /// <summary>MEMORY PURGE: starts returning unused memory to the system, if the host owns a process.</summary>
+    void ReleaseMemory()
+    {
+    }
 
     /// <summary>A clock that goes on within a turn, to tell people what a key costs. It stands where nobody measures.</summary>
     long ClockNanos => 0;

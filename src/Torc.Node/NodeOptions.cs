@@ -149,6 +149,16 @@ public sealed record NodeOptions
 
     public int SlowLogLengthMax { get; init; } = 128;
 
+    /// <summary>COMMANDLOG records commands whose arguments have at least this size. Negative disables it.</summary>
+    public long LargeRequestFromBytes { get; init; } = -1;
+
+    public int LargeRequestLogLengthMax { get; init; } = 128;
+
+    /// <summary>COMMANDLOG records commands whose reply has at least this size. Negative disables it.</summary>
+    public long LargeReplyFromBytes { get; init; } = -1;
+
+    public int LargeReplyLogLengthMax { get; init; } = 128;
+
     /// <summary>What took so many milliseconds is kept by the latency monitor; 0: nothing is.</summary>
     public long LatencyMonitorFromMs { get; init; }
 

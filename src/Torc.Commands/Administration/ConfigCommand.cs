@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Administration;
@@ -73,7 +74,7 @@ internal static class ConfigCommand
         {
             byte[] nameBytes = Encoding.UTF8.GetBytes(name);
             if (patterns.Exists(pattern => pattern.Matches(nameBytes)))
-                matching[name] = name == "databases" && context.Session.IsClusterClient ? "1" : value;
+                matching[name] = EffectiveValue(context, name, value);
         }
         context.Session.KnowsDatabases |= matching.ContainsKey("databases") && !context.Session.IsClusterClient;
         context.Reply.MapHeader(matching.Count, context.Request.Protocol);
@@ -83,6 +84,13 @@ internal static class ConfigCommand
             context.Reply.Bulk(value);
         }
     }
+
+    private static string EffectiveValue(in SessionContext context, string name, string own) => name switch
+    {
+        "databases" when context.Session.IsClusterClient => "1",
+        "notify-keyspace-events" => KeyEventLetters.Show(context.Session.Node.Broker.WantedEvents),
+        _ => own,
+    };
 
     private static void OnSet(in SessionContext context)
     {

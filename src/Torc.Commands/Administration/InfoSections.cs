@@ -67,21 +67,28 @@ internal static class InfoSections
         Line(text, "blocked_clients", session.Host.Clients.Count(static client => client.IsBlocked));
         Line(text, "tracking_clients", session.Node.Broker.Tracked.Clients);
         Line(text, "clients_in_timeout_table", 0);
-        Line(text, "total_blocking_keys", 0);
-        Line(text, "total_blocking_keys_on_nokey", 0);
+        IReadOnlyList<ClientDescription> clients = session.Host.Clients;
+        Line(text, "pubsub_clients", clients.Count(static client => client.IsSubscriber));
+        Line(text, "watching_clients", clients.Count(static client => client.WatchedKeyCount > 0));
+        Line(text, "total_blocking_keys", CountAwaitedKeys(clients));
+        Line(text, "total_blocking_keys_on_nokey",
+            CountAwaitedKeys(clients.Where(static client => client.LastCommand == "xreadgroup")));
+        long pausedMs = session.Node.Pause.RemainingMs(session.Now);
+        Line(text, "paused_reason", pausedMs == 0 ? "none" : "client_pause");
+        Line(text, "paused_actions", pausedMs == 0 ? "none" : session.Node.Pause.IsWritesOnly ? "write" : "all");
+        Line(text, "paused_timeout_milliseconds", pausedMs);
     }
+
+    private static int CountAwaitedKeys(IEnumerable<ClientDescription> clients) =>
+        clients.GroupBy(static client => client.Keyspace).Sum(static database =>
+            database.SelectMany(static client => client.AwaitedKeys).Distinct(BytesComparer.Instance).Count());
 
     private static void Memory(Session session, StringBuilder text)
     {
         ProcessDescription process = session.Host.Process;
         StorageDescription storage = session.Host.Storage;
         NodeOptions options = session.Node.Options;
-        // used_memory is the figure that maxmemory limits. Without a limit, it omits reserved but untouched memory.
-        long used = options.ProcessBytesMax > 0 ? process.ResidentBytes
-            : options.DataBytesMax > 0 ? session.Node.Shards.Sum(static shard => shard.Eviction.UsedBytes)
-            : Math.Min(process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes, process.ResidentBytes);
-        long peak = Math.Max(process.UsedBytesMax, used);
-        long dataset = Math.Min(storage.RecordBytes, storage.ResidentBytes); // the rest of the records is on disk only
+        (long used, long peak, long dataset) = MemoryUse.Of(session.Node, process, storage);
         Size(text, "used_memory", used);
         Size(text, "used_memory_rss", process.ResidentBytes);
         Size(text, "used_memory_peak", peak);

@@ -56,7 +56,7 @@ internal static class LatencyReport
             text.Append(CultureInfo.InvariantCulture,
                 $"most recently {Age(unixSeconds - series.Samples[^1].UnixSeconds)} ago. {AdviceOn(happened)}\n");
         }
-        if (metrics.SlowLog.FromMicros < 0)
+        if (metrics.SlowLog.Threshold < 0)
             text.Append("\nThe slow log is off. To record slow commands, use CONFIG SET slowlog-log-slower-than "
                 + "<microseconds>.\n");
         return text.ToString();

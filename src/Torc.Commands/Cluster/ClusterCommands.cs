@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Torc.Core.Maps;
+using Torc.Node;
 using Torc.Node.Clients.ClusterMode;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
@@ -20,10 +21,12 @@ internal static class ClusterCommands
         "GETKEYSINSLOT <slot> <count>", "    List up to <count> keys of <slot>, whichever nodes store them.",
         "INFO", "    Summarize the cluster's health as this node sees it.",
         "KEYSLOT <key>", "    Compute the slot to which <key> belongs.",
+        "LINKS", "    List this node's connections to the other nodes.",
         "MYID", "    Show how cluster clients identify this node.",
         "MYSHARDID", "    Same as MYID, because each node is reported as its own shard.",
         "NODES", "    List the nodes, one per line, with these fields:",
         "    ID, address, flags, master, last ping, last pong, epoch, link state and slots.",
+        "REPLICAS <node-id>", "    Always an empty list, because each node is reported as a master.",
         "SHARDS", "    List each node as a shard, with its slot ranges.",
         "SLOTS", "    List the slot ranges. An entry has the first and last slot,",
         "    followed by the host, port and ID of the nodes that serve them.",
@@ -40,6 +43,10 @@ internal static class ClusterCommands
             [
                 Make("info", 2, "3.0.0", OnInfo, "", "Summarizes the cluster's health as this node sees it."),
                 Make("keyslot", 3, "3.0.0", OnKeySlot, "key", "Computes the slot to which a key belongs."),
+                Make("links", 2, "7.0.0", OnLinks, "", "Lists this node's connections to the other nodes. Two nodes "
+                    + "share one connection, which is listed once for each direction."),
+                MakeReplicas("replicas", "5.0.0"),
+                MakeReplicas("slaves", "3.0.0"),
                 Make("myid", 2, "3.0.0", OnMyId, "", "Returns the name by which cluster clients identify this node."),
                 Make("myshardid", 2, "7.2.0", OnMyShardId, "",
                     "Same as CLUSTER MYID, because each node is reported as its own shard."),
@@ -67,6 +74,55 @@ internal static class ClusterCommands
         Syntax = syntax,
         Summary = summary,
     };
+
+    private static CommandSpec MakeReplicas(string name, string since)
+    {
+        CommandSpec spec = Make(name, 3, since, OnReplicas, "node-id",
+            "Returns an empty list for any member, because each node is reported as a master without replicas.");
+        return spec with { Flags = spec.Flags | CommandFlags.Admin, Categories = CategoryNames.Administration };
+    }
+
+    private static void OnReplicas(in SessionContext context)
+    {
+        if (!TryMap(context, out ClusterMap map))
+            return;
+        string name = context.Arguments[2].Text();
+        if (map.Nodes.Any(node => NodeNames.OfNode(map.ClusterId, node.Id) == name))
+            context.Reply.ArrayHeader(0);
+        else
+            context.Reply.Error($"ERR Unknown node {name}");
+    }
+
+    private static void OnLinks(in SessionContext context)
+    {
+        if (!TryMap(context, out ClusterMap map))
+            return;
+        IReadOnlyList<LinkDescription> links = context.Host.PeerLinks;
+        context.Reply.ArrayHeader(2 * links.Count);
+        foreach (LinkDescription link in links)
+        {
+            WriteLink(context, map, "to", link);
+            WriteLink(context, map, "from", link with { UnsentBytes = 0 });
+        }
+    }
+
+    private static void WriteLink(in SessionContext context, ClusterMap map, string direction, LinkDescription link)
+    {
+        ByteWriter reply = context.Reply;
+        reply.MapHeader(6, context.Request.Protocol);
+        reply.Bulk("direction"u8);
+        reply.Bulk(direction);
+        reply.Bulk("node"u8);
+        reply.Bulk(NodeNames.OfNode(map.ClusterId, link.Node));
+        reply.Bulk("create-time"u8);
+        reply.Integer(link.OpenedWallMs);
+        reply.Bulk("events"u8);
+        reply.Bulk(link.UnsentBytes > 0 ? "rw" : "r");
+        reply.Bulk("send-buffer-allocated"u8);
+        reply.Integer(link.UnsentBytes);
+        reply.Bulk("send-buffer-used"u8);
+        reply.Integer(link.UnsentBytes);
+    }
 
     private static void OnKeySlot(in SessionContext context) => context.Reply.Integer(Slots.Of(context.Arguments[2]));
 

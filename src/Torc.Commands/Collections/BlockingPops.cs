@@ -45,7 +45,7 @@ internal static class BlockingPops
         }).Of(family.Plan(
             name, -3, since, "key [key ...] timeout", () => new FirstPopPlan(command), BeforeLast, ["RW access delete"], summary, isWrite: true, grows: false,
             check: static (request, reply) => Blocking.CheckSeconds(request.Arguments[^1], reply)),
-            kind == RowKind.SortedSet ? CommandFlags.NoScript | CommandFlags.Fast : CommandFlags.NoScript);
+            kind == RowKind.SortedSet ? CommandFlags.Fast : CommandFlags.None);
 
     private static CommandSpec MakeCounted(CollectionFamily family, string name, RowKind kind, string words, string first, string other, string summary)
     {

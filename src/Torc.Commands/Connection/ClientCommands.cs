@@ -12,6 +12,7 @@ internal static class ClientCommands
     private static readonly string[] Help =
     [
         "CACHING (YES|NO)", "    In OPTIN or OPTOUT mode, choose whether the next command's keys are tracked.",
+        "CAPA <capability> [...]", "    Declare what this client supports. REDIRECT is the only known capability.",
         "GETNAME", "    Show the name that SETNAME gave this connection.",
         "GETREDIR", "    Show which client receives this connection's invalidation messages.",
         "ID", "    Show the number that identifies this connection on this node.",
@@ -19,11 +20,13 @@ internal static class ClientCommands
         "KILL <ip:port>", "    Disconnect the client that has this address.",
         "KILL <option> <value> [<option> <value> [...]]",
         "    Disconnect this node's clients that match all of these filters:",
-        "    * ADDR (<ip:port>|<unixsocket>:0)", "    * LADDR (<ip:port>|<unixsocket>:0)", "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
-        "    * USER <username>", "    * SKIPME (YES|NO)", "    * ID <client-id>",
-        "LIST [options ...]",
-        "    Describe this node's clients, optionally filtered by:",
-        "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)", "    * ID <client-id> [...]",
+        "    * ID <client-id> [...], TYPE (NORMAL|MASTER|REPLICA|PUBSUB), USER <username>, NAME <name>",
+        "    * ADDR <ip:port>, LADDR <ip:port>, IP <ip>, DB <index>, FLAGS <letters>, CAPA <letters>",
+        "    * LIB-NAME <name>, LIB-VER <version>",
+        "    * Any filter above with the prefix NOT-, which selects the other clients",
+        "    * MAXAGE <seconds>, IDLE <seconds>: connected, or idle, for at least this long",
+        "    * SKIPME (YES|NO)",
+        "LIST [<option> <value> [...]]", "    Describe this node's clients that match all filters (see KILL).",
         "NO-EVICT (ON|OFF)", "    Accepted for compatibility. Torc never evicts clients.",
         "NO-TOUCH (ON|OFF)",
         "    When ON, this connection's reads do not reset the idle time of keys, but TOUCH still does.",
@@ -52,6 +55,9 @@ internal static class ClientCommands
                 .. PauseCommands.Specs,
                 .. TrackingCommands.Specs,
                 Make("id", 2, "5.0.0", OnId, "", "Returns the number that identifies this connection on this node."),
+                Make("capa", -3, "8.0.0", OnCapabilities, "capability [capability ...]",
+                    "Declares the client's capabilities, which CLIENT LIST shows. Torc never needs REDIRECT, because "
+                    + "every node accepts writes."),
                 Make("getname", 2, "2.6.9", OnGetName, "",
                     "Returns the label that CLIENT SETNAME gave this connection."),
                 Make("setname", 3, "2.6.9", OnSetName, "connection-name",
@@ -87,6 +93,14 @@ internal static class ClientCommands
     };
 
     private static void OnId(in SessionContext context) => context.Reply.Integer(context.Session.Id);
+
+    /// <summary>Unknown capabilities are no error, so that a newer client can declare them to any server.</summary>
+    private static void OnCapabilities(in SessionContext context)
+    {
+        for (int i = 2; i < context.Arguments.Count; i++)
+            context.Session.FollowsRedirects |= context.Arguments[i].Is("REDIRECT"u8);
+        context.Reply.Ok();
+    }
 
     private static void OnGetName(in SessionContext context)
     {

@@ -1,6 +1,5 @@
 using System.Text;
 using Torc.Node;
-using Torc.Node.Clients.Access;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -20,8 +19,9 @@ internal static class ClientListCommands
             Tips = CommandTips.Changing,
             Categories = CategoryNames.ConnectionAdmin, Group = "connection", Since = "2.4.0",
             Complexity = "O(N) for N connections",
-            Syntax = "[TYPE client-type] [ID client-id [client-id ...]]",
-            Summary = "Describes this node's client connections, one per line.",
+            Syntax = ClientFilter.Syntax,
+            Summary = "Describes this node's client connections, one per line. The prefix NOT- inverts any filter "
+                + "except MAXAGE, IDLE and SKIPME.",
         },
         new()
         {
@@ -35,8 +35,8 @@ internal static class ClientListCommands
             Name = "client|kill", Arity = -3, Kind = CommandKind.Session, OnSession = OnKill, Flags = Plain | CommandFlags.Admin,
             Categories = CategoryNames.ConnectionAdmin, Group = "connection", Since = "2.4.0",
             Complexity = "O(N) for N connections",
-            Syntax = "ip:port | [ID client-id] [TYPE client-type] [USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME yes-or-no]",
-            Summary = "Disconnects this node's clients that match an address or a set of filters.",
+            Syntax = "ip:port | " + ClientFilter.Syntax,
+            Summary = "Disconnects this node's clients that match an address or the filters of CLIENT LIST.",
         },
     ];
 
@@ -65,167 +65,41 @@ internal static class ClientListCommands
 
     private static void OnList(in SessionContext context)
     {
-        CommandBuffer arguments = context.Arguments;
-        HashSet<long>? ids = null;
-        ClientTypes types = ClientTypes.All;
-        for (int i = 2; i < arguments.Count; i++)
-        {
-            if (arguments[i].Is("TYPE"u8) && i + 1 < arguments.Count && i == 2 && arguments.Count == 4)
-            {
-                if (!TryType(context, arguments[++i], out types))
-                    return;
-            }
-            else if (arguments[i].Is("ID"u8) && i + 1 < arguments.Count)
-            {
-                ids = [];
-                while (++i < arguments.Count)
-                {
-                    if (!ArgumentText.TryInteger(arguments[i], out long id) || id <= 0)
-                    {
-                        context.Reply.Error("ERR Invalid client ID"u8);
-                        return;
-                    }
-                    ids.Add(id);
-                }
-            }
-            else
-            {
-                context.Reply.Error(CommandErrors.Syntax);
-                return;
-            }
-        }
+        if (ClientFilter.Parse(context, isForKill: false) is not { } filter)
+            return;
         var text = new StringBuilder();
-        foreach (ClientDescription client in context.Host.Clients)
-        {
-            if (Is(client, types) && (ids is null || ids.Contains(client.Id)))
-                text.Append(Describe(client, context));
-        }
+        foreach (ClientDescription client in context.Host.Clients.Where(filter.Matches))
+            text.Append(Describe(client, context));
         context.Reply.VerbatimString(text.ToString(), context.Request.Protocol);
-    }
-
-    /// <summary>Of the other types that Redis knows there are no connections here.</summary>
-    [Flags]
-    private enum ClientTypes { None = 0, Normal = 1, Subscriber = 2, All = Normal | Subscriber }
-
-    private static bool Is(ClientDescription client, ClientTypes types) => (types & (client.IsSubscriber ? ClientTypes.Subscriber : ClientTypes.Normal)) != 0;
-
-    private static bool TryType(in SessionContext context, ReadOnlySpan<byte> type, out ClientTypes types)
-    {
-        types = type.Is("NORMAL"u8) ? ClientTypes.Normal : type.Is("PUBSUB"u8) ? ClientTypes.Subscriber : ClientTypes.None;
-        bool known = types != ClientTypes.None || type.Is("MASTER"u8) || type.Is("REPLICA"u8) || type.Is("SLAVE"u8);
-        if (!known)
-            context.Reply.Error($"ERR Unknown client type '{type.Text()}'");
-        return known;
-    }
-
-    private struct KillFilter
-    {
-        public long? Id;
-        public string? Address;
-        public string? LocalAddress;
-        public string? User;
-        public ClientTypes Types = ClientTypes.All;
-        public bool SkipSelf;
-
-        public KillFilter()
-        {
-        }
-
-        public readonly bool Matches(ClientDescription client, long self) =>
-            Is(client, Types) && (Id is null || client.Id == Id) && (Address is null || client.Address == Address)
-            && (LocalAddress is null || client.LocalAddress == LocalAddress) && (User is null || client.User == User) && !(SkipSelf && client.Id == self);
     }
 
     private static void OnKill(in SessionContext context)
     {
         if (context.Arguments.Count == 3)
         {
-            var old = new KillFilter { Address = context.Arguments[2].Text() };
-            if (Kill(context, old) > 0)
+            string address = context.Arguments[2].Text();
+            if (Kill(context, client => client.Address == address) > 0)
                 context.Reply.Ok();
             else
                 context.Reply.Error("ERR No such client"u8);
-            return;
         }
-        if (TryFilter(context, out KillFilter filter))
-            context.Reply.Integer(Kill(context, filter));
+        else if (ClientFilter.Parse(context, isForKill: true) is { } filter)
+        {
+            context.Reply.Integer(Kill(context, filter.Matches));
+        }
     }
 
-    private static int Kill(in SessionContext context, in KillFilter filter)
+    private static int Kill(in SessionContext context, Func<ClientDescription, bool> matches)
     {
         int killed = 0;
-        long self = context.Session.Id;
-        foreach (ClientDescription client in context.Host.Clients)
+        foreach (ClientDescription client in context.Host.Clients.Where(matches))
         {
-            if (!filter.Matches(client, self))
-                continue;
             killed++;
-            // The own reply is still to be sent.
-            if (client.Id == self)
-                context.Session.CloseAfterOutput = true;
+            if (client.Id == context.Session.Id)
+                context.Session.CloseAfterOutput = true; // the caller still gets its reply
             else
                 context.Host.Kill(client.Id);
         }
         return killed;
-    }
-
-    private static bool TryFilter(in SessionContext context, out KillFilter filter)
-    {
-        CommandBuffer arguments = context.Arguments;
-        filter = new KillFilter { SkipSelf = true };
-        for (int i = 2; i < arguments.Count; i += 2)
-        {
-            if (i + 1 == arguments.Count)
-            {
-                context.Reply.Error(CommandErrors.Syntax);
-                return false;
-            }
-            if (!TryTake(context, arguments[i], arguments[i + 1], ref filter))
-                return false;
-        }
-        return true;
-    }
-
-    private static bool TryTake(in SessionContext context, ReadOnlySpan<byte> option, ReadOnlySpan<byte> value, ref KillFilter filter)
-    {
-        if (option.Is("ID"u8))
-        {
-            bool valid = ArgumentText.TryInteger(value, out long id) && id > 0;
-            filter.Id = id;
-            if (!valid)
-                context.Reply.Error("ERR client-id should be greater than 0"u8);
-            return valid;
-        }
-        if (option.Is("TYPE"u8))
-        {
-            bool valid = TryType(context, value, out ClientTypes types);
-            filter.Types &= types;
-            return valid;
-        }
-        if (option.Is("ADDR"u8))
-        {
-            filter.Address = value.Text();
-            return true;
-        }
-        if (option.Is("LADDR"u8))
-        {
-            filter.LocalAddress = value.Text();
-            return true;
-        }
-        if (option.Is("SKIPME"u8) && (value.Is("YES"u8) || value.Is("NO"u8)))
-        {
-            filter.SkipSelf = value.Is("YES"u8);
-            return true;
-        }
-        if (option.Is("USER"u8) && context.Session.Node.Access.Users.Table.Find(Names.Of(value)) is not null)
-        {
-            filter.User = value.Text();
-            return true;
-        }
-        if (option.Is("USER"u8))
-            context.Reply.Error($"ERR No such user '{value.Text()}'");
-        else
-            context.Reply.Error(CommandErrors.Syntax);
-        return false;
     }
 }

@@ -16,7 +16,7 @@ internal static class WaitCommand
     [
         new()
         {
-            Name = "wait", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Flags = CommandFlags.NoScript, Check = Check,
+            Name = "wait", Arity = 3, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Check = Check,
             Tips = ["request_policy:all_shards", "response_policy:agg_min"], Categories = CategoryNames.ConnectionSlow, Group = "generic", Since = "3.0.0",
             Syntax = "numreplicas timeout",
             Summary = "Returns how many replicas, besides the coordinator, are guaranteed to have all of this "
@@ -25,7 +25,7 @@ internal static class WaitCommand
         },
         new()
         {
-            Name = "waitaof", Arity = 4, Kind = CommandKind.Plan, MakePlan = static () => new LogPlan(), Flags = CommandFlags.NoScript, Check = CheckLog,
+            Name = "waitaof", Arity = 4, Kind = CommandKind.Plan, MakePlan = static () => new LogPlan(), Check = CheckLog,
             Tips = ["request_policy:all_shards", "response_policy:agg_min"], Categories = CategoryNames.ConnectionSlow, Group = "generic", Since = "7.2.0",
             Syntax = "numlocal numreplicas timeout",
             Summary = "Returns how many logs are guaranteed to have all of this connection's writes on disk: the "

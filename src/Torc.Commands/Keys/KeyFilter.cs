@@ -1,11 +1,15 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Keys;
 
-/// <summary>The keys that a call of KEYS or SCAN asks for. A null pattern or kind accepts any.</summary>
-internal readonly record struct KeyFilter(GlobPattern? Pattern, int? Kind)
+/// <summary>The keys that a call of KEYS or SCAN asks for. A null pattern, kind or slot accepts any.</summary>
+internal readonly record struct KeyFilter(GlobPattern? Pattern, int? Kind, int? Slot = null)
 {
     public bool Accepts(ReadOnlySpan<byte> key, RowKind kind) =>
-        kind != RowKind.None && (Kind is null || Kind == (int)kind) && (Pattern is null || Pattern.Matches(key));
+        kind != RowKind.None && (Kind is null || Kind == (int)kind) && AcceptsName(key);
+
+    public bool AcceptsName(ReadOnlySpan<byte> key) =>
+        (Slot is null || Slot == Slots.Of(key)) && (Pattern is null || Pattern.Matches(key));
 }

@@ -1,13 +1,22 @@
+using Torc.Commands.Administration;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Keys;
 
-/// <summary>MEMORY USAGE. INFO reports the memory of the whole node.</summary>
+/// <summary>MEMORY USAGE. <see cref="NodeMemoryCommands"/> has the other subcommands.</summary>
 internal static class MemoryCommand
 {
     /// <summary>A record's header and its place in the key directory.</summary>
     private const int RecordBytes = 48;
+
+    private static readonly string[] Help =
+    [
+        "DOCTOR", "    Check this node for memory problems.",
+        "PURGE", "    Start returning unused memory to the operating system.",
+        "STATS", "    Break down this node's memory use.",
+        "USAGE <key> [SAMPLES <count>]", "    Show how many bytes of memory <key> uses on one replica.",
+    ];
 
     public static IEnumerable<CommandSpec> Specs =>
     [
@@ -24,8 +33,8 @@ internal static class MemoryCommand
                     Keys = new KeyPositions(2, 2, 1), KeyUses = ["RO"], Categories = CategoryNames.ReadSlow, Group = "server", Since = "4.0.0", Syntax = "key [SAMPLES count]",
                     Complexity = "O(1)", Summary = "Reports how many bytes of memory a key uses on one replica.",
                 },
-                HelpCommand.Make("memory", "4.0.0", CategoryNames.Slow, ["USAGE <key> [SAMPLES <count>]",
-                    "    Show how many bytes of memory <key> uses on one replica."], "server"),
+                .. NodeMemoryCommands.Specs,
+                HelpCommand.Make("memory", "4.0.0", CategoryNames.Slow, Help, "server"),
             ],
         },
     ];

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Torc.Commands.Types;
+using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -34,13 +35,22 @@ internal static class ScanCommand
             Summary = "Lists the keys of the whole cluster in batches, using a cursor that any node accepts. A key "
                 + "that exists throughout the scan is returned exactly once." + KeyspaceCommands.OnClusterPort,
         },
+        new()
+        {
+            Name = "clusterscan", Arity = -2, Kind = CommandKind.Plan, MakePlan = static () => new Plan(),
+            Check = CheckOptions, Reconcile = UncommittedKeys.Scan,
+            Flags = CommandFlags.ReadOnly, Categories = CategoryNames.KeyspaceReadSlow, Tips = CommandTips.Changing,
+            Group = "cluster", Since = "9.1.0", Syntax = "cursor [MATCH pattern] [COUNT count] [TYPE type] [SLOT slot]",
+            Complexity = "O(count) per call, and O(N) to scan all N keys in the cluster",
+            Summary = "Like SCAN, but covers the whole cluster, or one slot, on the port for cluster clients too.",
+        },
     ];
 
     /// <summary>The keys that an admitted call asks for.</summary>
     public static KeyFilter FilterOf(CommandBuffer arguments)
     {
         TryParse(arguments, out Options options);
-        return new KeyFilter(options.HasPattern ? new GlobPattern(options.Pattern) : null, options.Kind);
+        return new KeyFilter(options.HasPattern ? new GlobPattern(options.Pattern) : null, options.Kind, options.Slot);
     }
 
     private ref struct Options
@@ -50,6 +60,8 @@ internal static class ScanCommand
         public bool HasPattern;
         public ReadOnlySpan<byte> Pattern;
         public int? Kind;
+        public int? Slot;
+        public bool IsClusterScan;
     }
 
     private static bool CheckOptions(Request request, ByteWriter reply)
@@ -65,7 +77,7 @@ internal static class ScanCommand
     /// <summary>The error in the options, empty when there is none.</summary>
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)
     {
-        options = new Options { Count = CountDefault };
+        options = new Options { Count = CountDefault, IsClusterScan = arguments[0].Is("CLUSTERSCAN"u8) };
         bool isNumber = ulong.TryParse(arguments[1], NumberStyles.None, CultureInfo.InvariantCulture, out options.Cursor);
         if (!isNumber)
             return "ERR invalid cursor"u8;
@@ -91,6 +103,12 @@ internal static class ScanCommand
             {
                 options.Kind = KindOf(value);
             }
+            else if (options.IsClusterScan && arguments[i].Is("SLOT"u8))
+            {
+                if (!ArgumentText.TryInteger(value, out long slot) || slot is < 0 or >= Slots.Count)
+                    return "ERR Invalid or out of range slot"u8;
+                options.Slot = (int)slot;
+            }
             else
             {
                 return CommandErrors.Syntax;
@@ -106,7 +124,8 @@ internal static class ScanCommand
     {
         private readonly ByteWriter _keys = new();
         private PartReplies _window = null!;
-        private GlobPattern? _pattern;
+        private IReadOnlyList<ushort> _partitions = [];
+        private KeyFilter _filter;
         private int _place; // of the partition to go on with
         private ulong _hash; // from which to go on in it
         private int _windowSize = 1;
@@ -122,18 +141,21 @@ internal static class ScanCommand
         {
             TryParse(context.Arguments, out Options options);
             _budget = options.Count;
-            _pattern = FilterOf(context.Arguments).Pattern;
+            _filter = FilterOf(context.Arguments);
+            _partitions = options.IsClusterScan ? context.Session.Node.AllPartitions : context.Partitions;
+            if (options.Slot is { } slot)
+                _partitions = [(ushort)context.Session.View.Map!.PartitionOf(slot)];
             bool isKnown = ScanCursor.TryDecode(options.Cursor, context.Session.Node.PartitionCount, out ScanCursor from);
             Check.That(isKnown);
             // Of a partition that this node is master of no more the next one takes the place.
-            while (_place < context.Partitions.Count && context.Partitions[_place] < from.Partition)
+            while (_place < _partitions.Count && _partitions[_place] < from.Partition)
                 _place++;
-            if (_place == context.Partitions.Count)
+            if (_place == _partitions.Count)
             {
                 Finish(context, 0);
                 return;
             }
-            _hash = context.Partitions[_place] == from.Partition ? from.Hash : 0;
+            _hash = _partitions[_place] == from.Partition ? from.Hash : 0;
             IssueWindow(context);
         }
 
@@ -156,11 +178,11 @@ internal static class ScanCommand
         private void IssueWindow(PlanContext context)
         {
             TryParse(context.Arguments, out Options options);
-            int count = Math.Min(_windowSize, context.Partitions.Count - _place);
+            int count = Math.Min(_windowSize, _partitions.Count - _place);
             _window = new PartReplies(count);
             for (int i = 0; i < count; i++)
             {
-                int part = ScanRequests.Issue(context, context.Partitions[_place + i], i == 0 ? _hash : 0, _budget, options.Kind);
+                int part = ScanRequests.Issue(context, _partitions[_place + i], i == 0 ? _hash : 0, _budget, options.Kind);
                 if (i == 0)
                     _firstPart = part;
             }
@@ -171,17 +193,17 @@ internal static class ScanCommand
         private bool TakeWindow(PlanContext context)
         {
             TryParse(context.Arguments, out Options options);
-            int count = Math.Min(_window.Count, context.Partitions.Count - _place);
+            int count = Math.Min(_window.Count, _partitions.Count - _place);
             bool wentOn = true;
             for (int i = 0; i < count && wentOn && _visited < options.Count; i++)
                 wentOn = Take(context, _window[i], options);
             if (context.Finished)
                 return false;
             _window.Release();
-            if (_place == context.Partitions.Count)
+            if (_place == _partitions.Count)
                 Finish(context, 0);
             else if (_visited >= options.Count || _partitionsDone >= PartitionsPerCallMax)
-                Finish(context, new ScanCursor(context.Partitions[_place], _hash).Encode(context.Session.Node.PartitionCount));
+                Finish(context, new ScanCursor(_partitions[_place], _hash).Encode(context.Session.Node.PartitionCount));
             return !context.Finished;
         }
 
@@ -213,7 +235,7 @@ internal static class ScanCommand
 
         private void TakeKey(ReadOnlySpan<byte> key)
         {
-            if (_pattern is not null && !_pattern.Matches(key))
+            if (!_filter.AcceptsName(key))
                 return;
             _keys.Bulk(key);
             _found++;

@@ -11,7 +11,7 @@ internal sealed class ScriptCall
 {
     private const int CountAt = 2;
 
-    private static ReadOnlySpan<byte> NoScript => "NOSCRIPT No matching script. Please use EVAL."u8;
+    public static ReadOnlySpan<byte> NoScript => "NOSCRIPT No matching script. Please use EVAL."u8;
 
     private CompiledScript? _script;
     private FunctionLibrary? _library;

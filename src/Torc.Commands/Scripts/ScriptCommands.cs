@@ -20,6 +20,7 @@ internal static class ScriptCommands
         "FLUSH [ASYNC|SYNC]", "    Unload all scripts.",
         "KILL", "    Abort the scripts that are running on this node, and discard their writes.",
         "LOAD <script>", "    Store a script for all nodes, without running it.",
+        "SHOW <sha1>", "    Show the source of a script.",
     ];
 
     public static IEnumerable<CommandSpec> Specs =>
@@ -51,6 +52,9 @@ internal static class ScriptCommands
                 Sub("exists", -3, static () => new ExistsPlan(), "sha1 [sha1 ...]",
                     "Reports whether each script was loaded through any node with SCRIPT LOAD, or has run on this "
                         + "node.") with { Tips = CommandTips.TrueOnAllShards },
+                Sub("show", 3, static () => new ShowPlan(), "sha1",
+                    "Returns the source of a script that was loaded through any node, or has run on this node.")
+                    with { Since = "8.0.0" },
                 Sub("flush", -2, static () => new FlushPlan(), "[ASYNC | SYNC]",
                     "Unloads the stored scripts for all nodes. Another node that has run a script may keep it cached "
                         + "until that node restarts.")
@@ -191,6 +195,30 @@ internal static class ScriptCommands
             context.Reply.ArrayHeader(_isKnown.Length);
             foreach (bool isKnown in _isKnown)
                 context.Reply.Integer(isKnown ? 1 : 0);
+            context.Finish();
+        }
+    }
+
+    private sealed class ShowPlan : CommandPlan
+    {
+        public override void Start(PlanContext context)
+        {
+            string hash = ScriptCall.HashOf(context.Arguments[2]);
+            if (!context.Session.Node.Scripts.TryFind(hash, out CompiledScript? script))
+            {
+                ScriptStore.Issue(context, "hget", ScriptStore.Scripts, ScriptStore.Bytes(hash));
+                return;
+            }
+            context.Reply.Bulk(script.Source.Span);
+            context.Finish();
+        }
+
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        {
+            if (ReplyReader.IsNull(reply))
+                context.Reply.Error(ScriptCall.NoScript);
+            else
+                context.Reply.Write(reply);
             context.Finish();
         }
     }

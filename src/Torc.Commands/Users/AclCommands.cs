@@ -141,7 +141,7 @@ internal static class AclCommands
         else if (!spec.AcceptsArgumentCount(arguments.Count - from))
             context.Reply.Error(CommandErrors.WrongArgumentCount(spec));
         else if (user.Authorize(spec, arguments, from) is { IsNone: false } denial)
-            Write(context.Reply, $"This user has no permissions to {(denial.Reason == DenialReason.Command ? "run" : "access")} the '{Names.Of(denial.ObjectOf(spec, arguments))}' {denial.Word}");
+            Write(context.Reply, denial.Explain(user, spec, arguments));
         else
             context.Reply.Ok();
     }

@@ -45,6 +45,9 @@ internal sealed class ExpressionCompiler(CodeWriter code)
             case FunctionExpression function:
                 code.Emit(Op.Closure, target, d: code.Function(StatementCompiler.Compile(function, code.Chunk)));
                 break;
+            case VarargCountExpression:
+                code.Emit(Op.VarargCount, target);
+                break;
             case CallExpression or VarargExpression:
                 bool isLast = IsLast(target);
                 if (isLast)

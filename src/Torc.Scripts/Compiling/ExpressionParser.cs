@@ -139,6 +139,7 @@ internal sealed class ExpressionParser(Lexer lexer, Func<bool, int, FunctionExpr
                 if (!Scope.IsVararg)
                     throw lexer.Error("cannot use '...' outside a vararg function");
                 lexer.Advance();
+                Scope.UsesVarargs = true;
                 return new VarargExpression { Line = token.Line };
             case TokenKind.Number or TokenKind.Text or TokenKind.Nil or TokenKind.True or TokenKind.False:
                 lexer.Advance();

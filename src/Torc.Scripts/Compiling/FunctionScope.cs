@@ -29,6 +29,9 @@ internal sealed class FunctionScope(FunctionScope? outer, int line)
 
     public bool IsVararg { get; set; }
 
+    /// <summary>Whether the body contains the expression <c>...</c>.</summary>
+    public bool UsesVarargs { get; set; }
+
     public List<Capture> Captures { get; } = [];
 
     /// <summary>Pass to <see cref="CloseBlock"/>.</summary>

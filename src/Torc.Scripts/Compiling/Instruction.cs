@@ -110,6 +110,9 @@ internal enum Op : byte
 
     /// <summary>A … = B - 1 of the variable arguments; 0: all</summary>
     Vararg,
+
+    /// <summary>A = the number of variable arguments</summary>
+    VarargCount,
 }
 
 /// <summary>One step of compiled code.</summary>

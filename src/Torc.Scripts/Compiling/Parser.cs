@@ -38,13 +38,28 @@ internal sealed class Parser
         if (_lexer.Current.Kind != TokenKind.CloseParen)
             ParseParameters();
         _lexer.Take(TokenKind.CloseParen);
-        List<Statement> body = ParseBlock();
+        List<Statement> body = Scope.IsVararg ? ParseVarargBody(line) : ParseBlock();
         int endLine = _lexer.Current.Line;
         _lexer.TakeMatch(TokenKind.EndBlock, TokenKind.Function, line);
         var function = new FunctionExpression(Scope, body, endLine) { Line = line };
         _expressions.Scope = outer;
         _loops = outerLoops;
         return function;
+    }
+
+    /// <summary>
+    /// Lua 5.1 gives a vararg function the local variable <c>arg</c> of Lua 5.0: a table of the variable arguments,
+    /// with their number in <c>n</c>. The variable is nil if the body uses <c>...</c>.
+    /// </summary>
+    private List<Statement> ParseVarargBody(int line)
+    {
+        var variable = new LocalVariable(_lexer.Intern(LuaString.Constant("arg")));
+        Scope.Declare(variable, _lexer);
+        List<Statement> body = ParseBlock();
+        var countKey = new ConstantExpression(_lexer.Intern(LuaString.Constant("n")));
+        var table = new TableExpression([(countKey, new VarargCountExpression()), (null, new VarargExpression())]);
+        body.Insert(0, new LocalStatement([variable], Scope.UsesVarargs ? [] : [table]) { Line = line });
+        return body;
     }
 
     private void ParseParameters()

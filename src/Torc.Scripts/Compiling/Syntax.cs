@@ -15,6 +15,9 @@ internal sealed class ConstantExpression(LuaValue value) : Expression
 
 internal sealed class VarargExpression : Expression;
 
+/// <summary>The number of variable arguments.</summary>
+internal sealed class VarargCountExpression : Expression;
+
 internal sealed class LocalExpression(LocalVariable variable) : Expression
 {
     public LocalVariable Variable => variable;

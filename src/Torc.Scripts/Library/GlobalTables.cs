@@ -49,7 +49,9 @@ internal sealed class GlobalTables
         StructLibrary.Add(Room("struct"));
         JsonLibrary.Add(Room("cjson"), _json);
         MessagePackLibrary.Add(Room("cmsgpack"));
-        RedisLibrary.Add(Room("redis"));
+        LibraryTable redis = Room("redis");
+        RedisLibrary.Add(redis);
+        globals.Add("server", redis.Table); // Valkey's name
         LibraryTable clock = Room("os");
         clock.Add("clock", call => call.Return(state.StepsTaken / 1e8));
         state.TextMetatable = new LibraryTable(state).Add("__index", text.Table).Table;
@@ -70,7 +72,7 @@ internal sealed class GlobalTables
         var redis = new LibraryTable(state).Add("register_function", RegisterFunction.Run);
         RedisLibrary.AddLog(redis);
         Guard(state, redis.Table);
-        LuaTable globals = new LibraryTable(state).Add("redis", redis.Table).Table;
+        LuaTable globals = new LibraryTable(state).Add("redis", redis.Table).Add("server", redis.Table).Table;
         Guard(state, globals);
         return globals;
     }

@@ -11,6 +11,7 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
     private readonly ReadOnlySpan<byte> _text = text;
     private int _at;
     private JsonToken _token;
+    private LuaTable? _arrayMark;
 
     public LuaValue ReadDocument()
     {
@@ -65,6 +66,8 @@ internal ref struct JsonDecoder(ReadOnlySpan<byte> text, JsonOptions options, He
     {
         CheckDepth(depth);
         var table = new LuaTable(heap);
+        if (options.MarkArrays == JsonOptions.On)
+            table.Metatable = _arrayMark ??= JsonArrayMark.Create(heap);
         Advance();
         if (_token.Kind == JsonKind.ArrayEnd)
             return table;

@@ -54,8 +54,9 @@ internal sealed class JsonEncoder(NativeCall call, JsonOptions options) : IDispo
             throw new LuaError($"Cannot serialise, excessive nesting ({options.EncodeDepthMax + 1L})");
         var opened = _tables.Open(table, depth - 1, _to.Length);
         call.Work(1 + table.ArrayPart.Length / 4 + table.HashPart.Length / 2);
-        int length = ArrayLength(table);
-        if (length > 0)
+        bool isMarked = JsonArrayMark.IsOn(table);
+        int length = isMarked ? table.Length() : ArrayLength(table);
+        if (isMarked || length > 0)
             WriteArray(table, length, depth);
         else
             WriteObject(table, depth);

@@ -25,6 +25,8 @@ internal static class JsonLibrary
         .AddSetting("encode_keep_buffer", call => options.KeepBuffer = Switch(call, options.KeepBuffer, ["off", "on"]))
         .AddSetting("encode_invalid_numbers", call => options.EncodeInvalidNumbers = Switch(call, options.EncodeInvalidNumbers, JsonOptions.InvalidNumberModes))
         .AddSetting("decode_invalid_numbers", call => options.DecodeInvalidNumbers = Switch(call, options.DecodeInvalidNumbers, ["off", "on"]))
+        .AddSetting("decode_array_with_array_mt",
+            call => options.MarkArrays = Switch(call, options.MarkArrays, ["off", "on"]))
         .Add("new", call =>
         {
             var another = new LibraryTable(call.State);

@@ -18,6 +18,9 @@ internal sealed class JsonOptions
 
     public int DecodeInvalidNumbers { get; set; } = On;
 
+    /// <summary>Whether decoded arrays get a <see cref="JsonArrayMark"/>.</summary>
+    public int MarkArrays { get; set; } = Off;
+
     public int KeepBuffer { get; set; } = On;
 
     /// <summary>Whether a table that is too sparse for an array becomes an object instead of an error.</summary>
@@ -39,6 +42,7 @@ internal sealed class JsonOptions
         Precision = other.Precision;
         EncodeInvalidNumbers = other.EncodeInvalidNumbers;
         DecodeInvalidNumbers = other.DecodeInvalidNumbers;
+        MarkArrays = other.MarkArrays;
         KeepBuffer = other.KeepBuffer;
         ConvertSparse = other.ConvertSparse;
         SparseRatio = other.SparseRatio;

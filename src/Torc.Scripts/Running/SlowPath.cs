@@ -89,6 +89,9 @@ internal sealed class SlowPath(LuaState state, Calls calls, Operators operators)
             case Op.Vararg:
                 CopyVarargs(i);
                 break;
+            case Op.VarargCount:
+                r[i.A] = state.Thread.Current.VarargCount;
+                break;
             case Op.ForPrepare:
                 PrepareLoop(r.Slice(i.A, 3));
                 state.Thread.Current.Next = i.D;

@@ -35,6 +35,10 @@ internal static class NodeConfiguration
         HotKeys = HotKeySettings.Options(settings),
         SlowLogFromMicros = settings.Get(SettingTable.SlowLogSlowerThan),
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
+        LargeRequestFromBytes = settings.Get(CommandLogSettings.RequestBytes),
+        LargeRequestLogLengthMax = settings.Get(CommandLogSettings.RequestLogLength),
+        LargeReplyFromBytes = settings.Get(CommandLogSettings.ReplyBytes),
+        LargeReplyLogLengthMax = settings.Get(CommandLogSettings.ReplyLogLength),
         LatencyMonitorFromMs = settings.Get(SettingTable.LatencyMonitorThreshold),
         KeyEvents = settings.Get(SettingTable.KeyEvents),
         Families = new CommandOptions

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using Torc.Protocols.Resp;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
@@ -22,6 +23,10 @@ public sealed class RedisFactsTests(SharedCluster shared)
     /// <summary>Where they store stands behind a word, which descriptions here say of no key that has others beside it. COMMAND GETKEYS leaves it out.</summary>
     private static readonly string[] StoresBehindWord = ["georadius", "georadiusbymember"];
 
+    /// <summary>Newer versions of Redis let scripts call these commands, which then do not block.</summary>
+    private static readonly string[] AllowedInScripts =
+        ["blmove", "blpop", "brpop", "brpoplpush", "bzpopmax", "bzpopmin", "wait"];
+
     private const string ToEachShard = "[request_policy:all_shards,response_policy:all_succeeded]";
 
     /// <summary>Commands whose replies have a type of their own, on keys that exist, and on ones that do not.</summary>
@@ -44,6 +49,8 @@ public sealed class RedisFactsTests(SharedCluster shared)
 
         foreach (string name in ToldOnce)
             expected[name] = expected[name].Replace(ToEachShard, "[]", StringComparison.Ordinal);
+        foreach (string name in AllowedInScripts)
+            expected[name] = Regex.Replace(expected[name], ",?noscript", "");
         expected["swapdb"] = expected["swapdb"].Replace("[fast,write]", "[fast,noscript,write]", StringComparison.Ordinal); // it changes the cluster's map
         string[] both = [.. described.Keys.Where(expected.ContainsKey).Except(ChangedSince).Except(StoresBehindWord)];
 

@@ -30,6 +30,8 @@ public sealed class UserTwinTests
             {
                 string[] call = calls.Next();
                 (string expected, string came) = (Reply(right, call), Reply(own, call));
+                if (call is ["ACL", _, string user, ..]) // Redis names the user since 7.2
+                    expected = expected.Replace("This user has", $"User {user} has", StringComparison.Ordinal);
                 replies.AddOrUpdate($"{call[0]} {expected.Split(' ')[0]} {(expected[0] == 'B' ? expected.Split(' ')[^1] : "")}".Trim(), 1, static (_, times) => times + 1);
                 if (came != expected)
                     different.Enqueue($"{string.Join(' ', call)}: {came}; redis: {expected}; {string.Join("; ", own.Call("ACL", "LIST").Items.Select(static line => line.Text).Where(line => line.Contains(call[2])))}");
@@ -51,7 +53,7 @@ public sealed class UserTwinTests
         using RespClient right = redis.Connect(), own = cluster[0].Connect();
 
         own.Text(["ACL", "SETUSER", "ada", .. CommandsOf(right).Select(static command => "-" + command.Name)]).ShouldBe("OK");
-        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe([.. right.Call("ACL", "CAT").Items.Select(static item => item.Text), "json", "search", "timeseries"]);
+        own.Call("ACL", "CAT").Items.Select(static item => item.Text).ShouldBe([.. right.Call("ACL", "CAT").Items.Select(static item => item.Text), "json", "search", "timeseries", "bloom"]);
     }
 
     /// <summary>After a login the connection is <c>default</c> again.</summary>

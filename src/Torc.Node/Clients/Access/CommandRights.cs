@@ -13,15 +13,6 @@ internal sealed class CommandRights
 
     private const string Everything = "+@all", Nothing = "-@all";
 
-    /// <summary>Commands of Redis that Torc lacks. Files of users name them, mostly to forbid them; such a rule is kept, and changes nothing.</summary>
-    private static readonly HashSet<string> OnlyInRedis =
-    [
-        "failover", "migrate", "psync", "replconf", "replicaof", "restore-asking", "slaveof", "sync", "module|load", "module|loadex", "module|unload",
-        "memory|doctor", "memory|malloc-stats", "memory|purge", "memory|stats",
-        .. "addslots addslotsrange bumpepoch count-failure-reports delslots delslotsrange failover flushslots forget links meet replicas replicate reset saveconfig set-config-epoch setslot slaves"
-            .Split(' ').Select(static name => "cluster|" + name),
-    ];
-
     private readonly CommandTable _table;
     private readonly bool[] _allowed; // by the number of a spec
     private readonly List<(int Command, byte[] First)> _firstArguments; // +select|0
@@ -33,7 +24,8 @@ internal sealed class CommandRights
 
     /// <summary>In the order of Redis.</summary>
     public static IReadOnlyList<string> Categories { get; } =
-        "keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction scripting json search timeseries".Split(' ');
+        ("keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub admin fast slow "
+            + "blocking dangerous connection transaction scripting json search timeseries bloom").Split(' ');
 
     /// <summary>Begin with all or nothing; none that a later one overrules by name.</summary>
     public IReadOnlyList<string> Rules => _rules;
@@ -69,7 +61,7 @@ internal sealed class CommandRights
             return null;
         }
         string? problem = name.StartsWith('@') ? SetCategory(name[1..], allows) : SetNamed(name, allows);
-        if (problem is not null && !(problem == Unknown && (isStored || OnlyInRedis.Contains(name) || name.StartsWith("debug|", StringComparison.Ordinal))))
+        if (problem is not null && !(problem == Unknown && (isStored || ForeignAclNames.Contains(name))))
             return problem;
         _rules.RemoveAll(earlier => earlier.AsSpan(1).SequenceEqual(name) || earlier.AsSpan(1).StartsWith(name + "|"));
         _rules.Add(rule);

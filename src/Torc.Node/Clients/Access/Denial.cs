@@ -44,15 +44,17 @@ internal readonly record struct Denial(DenialReason Reason, int Place = 0)
     /// <summary>The command, key or channel.</summary>
     public ReadOnlySpan<byte> ObjectOf(CommandSpec spec, CommandBuffer arguments) => Reason == DenialReason.Command ? spec.NameBytes : arguments[Place];
 
-    /// <summary>In the words of Redis 7.0.</summary>
-    public string Error(CommandSpec spec, CommandOrigin origin) => (origin, Reason) switch
-    {
-        (CommandOrigin.Lua, DenialReason.Command) => "ERR The user executing the script can't run this command or subcommand",
-        (CommandOrigin.Lua, DenialReason.Key) => "ERR The user executing the script can't access at least one of the keys mentioned in the command arguments",
-        (CommandOrigin.Lua, _) => "ERR The user executing the script can't publish to the channel mentioned in the command",
-        (_, DenialReason.Command) => $"NOPERM this user has no permissions to run the '{spec.Name}' command",
-        _ => $"NOPERM this user has no permissions to access one of the {Word}s used as arguments",
-    };
+    /// <summary>The error that Redis 7.2 and later return.</summary>
+    public string Error(User user, CommandSpec spec, CommandOrigin origin) =>
+        (origin == CommandOrigin.Lua ? "ERR ACL failure in script: " : "NOPERM ")
+        + (Reason == DenialReason.Command
+            ? $"User {Login.Truncate(Names.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
+            : $"No permissions to access a {Word}");
+
+    /// <summary>The reply of ACL DRYRUN, which also names the key or channel.</summary>
+    public string Explain(User user, CommandSpec spec, CommandBuffer arguments) =>
+        $"User {user.Name} has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
+        + $"the '{Names.Of(ObjectOf(spec, arguments))}' {Word}";
 
     /// <summary>For a command that uses all keys of a prefix.</summary>
     public static string PrefixError(CommandSpec spec, KeyRights needed) =>

@@ -153,7 +153,7 @@ public sealed class Login
         }
         if (Authorize(request, origin) is { IsNone: false } denial)
         {
-            reply.Error(denial.Error(request.Spec, origin));
+            reply.Error(denial.Error(User, request.Spec, origin));
             return false;
         }
         if (request.Spec.IsAudited)
@@ -165,7 +165,8 @@ public sealed class Login
     internal string? Reauthorize(Request request, bool isOfExec)
     {
         Denial denial = IsUnrestricted ? default : Authorize(request, isOfExec ? CommandOrigin.Multi : CommandOrigin.TopLevel);
-        return denial.IsNone ? null : isOfExec ? denial.ErrorAtExec : denial.Error(request.Spec, CommandOrigin.TopLevel);
+        return denial.IsNone ? null : isOfExec ? denial.ErrorAtExec
+            : denial.Error(User, request.Spec, CommandOrigin.TopLevel);
     }
 
     /// <summary>Whether the user may still run an admitted command. This records no denial.</summary>

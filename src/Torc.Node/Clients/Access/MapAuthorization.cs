@@ -65,7 +65,7 @@ internal sealed class MapAuthorization
         foreach (byte[] argument in _arguments)
             arguments.Add(argument);
         if (user.Authorize(_spec, arguments) is { IsNone: false } denial)
-            return Deny(denial, denial.ObjectOf(_spec, arguments), denial.Error(_spec, CommandOrigin.TopLevel));
+            return Deny(denial, denial.ObjectOf(_spec, arguments), denial.Error(user, _spec, CommandOrigin.TopLevel));
         foreach ((byte[] prefix, KeyRights needed) in _prefixRights?.Invoke(map) ?? [])
         {
             if (!user.MayUsePrefixWith(_spec, arguments, prefix, needed))

@@ -18,7 +18,7 @@ internal static class RuleText
     private static readonly string[] Words =
     [
         "on", "off", "nopass", "resetpass", "reset", "clearselectors", "sanitize-payload", "skip-sanitize-payload",
-        "allkeys", "resetkeys", "allchannels", "resetchannels", "allcommands", "nocommands",
+        "allkeys", "resetkeys", "allchannels", "resetchannels", "allcommands", "nocommands", "alldbs", "resetdbs",
     ];
 
     /// <summary>Makes one rule of the words from a parenthesis that opens to one that closes. Null when none closes.</summary>

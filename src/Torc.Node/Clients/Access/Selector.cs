@@ -51,6 +51,10 @@ internal sealed class Selector
                 _hasAllChannels = rule[0] is not ('r' or 'R');
                 _channels.Clear();
                 return null;
+            case "alldbs": // Valkey writes this rule for every user that it does not restrict to some databases
+                return null;
+            case "resetdbs" or ['d', 'b', '=', ..]:
+                return "Torc cannot restrict a user to some databases; restrict it with key patterns instead";
             case "allcommands":
                 return Commands.Apply("+@all", isStored);
             case "nocommands":

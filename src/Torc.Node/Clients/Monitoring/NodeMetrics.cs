@@ -1,4 +1,5 @@
 using Torc.Node.Clients.Sessions;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Node.Clients.Monitoring;
@@ -32,7 +33,11 @@ public sealed class NodeMetrics
 
     public ErrorCounts Errors { get; } = new();
 
-    public SlowLog SlowLog { get; } = new();
+    public CommandLog SlowLog { get; } = new();
+
+    public CommandLog LargeRequests { get; } = new();
+
+    public CommandLog LargeReplies { get; } = new();
 
     public LatencyMonitor Latency { get; } = new();
 
@@ -45,9 +50,13 @@ public sealed class NodeMetrics
     internal void Configure(NodeOptions options)
     {
         SlowLog.Configure(options.SlowLogFromMicros, options.SlowLogLengthMax);
+        LargeRequests.Configure(options.LargeRequestFromBytes, options.LargeRequestLogLengthMax);
+        LargeReplies.Configure(options.LargeReplyFromBytes, options.LargeReplyLogLengthMax);
         Latency.FromMs = options.LatencyMonitorFromMs;
         long slow = options.SlowLogFromMicros < 0 ? long.MaxValue : options.SlowLogFromMicros;
-        Volatile.Write(ref _notedFromMicros, _tracer is not null ? long.MinValue : Latency.IsOn ? Math.Min(slow, Latency.FromMs * Instant.MicrosPerMs) : slow);
+        bool notesAll = _tracer is not null || LargeRequests.Threshold >= 0 || LargeReplies.Threshold >= 0;
+        Volatile.Write(ref _notedFromMicros,
+            notesAll ? long.MinValue : Latency.IsOn ? Math.Min(slow, Latency.FromMs * Instant.MicrosPerMs) : slow);
     }
 
     /// <summary>Keeps a command that took long in the slow log and the latency monitor, whichever asks for it; a tracer hears of all.</summary>
@@ -55,9 +64,12 @@ public sealed class NodeMetrics
     {
         CommandSpec spec = request.Spec;
         Latency.Observe(spec.Has(CommandFlags.Fast) ? LatencyEvent.FastCommand : LatencyEvent.Command, micros, now.WallMs);
-        bool isSlow = SlowLog.FromMicros >= 0 && micros >= SlowLog.FromMicros;
+        bool isSlow = SlowLog.Accepts(micros);
         if (isSlow && !spec.Has(CommandTraits.LongPoll))
-            SlowLog.Add(spec, request.Arguments, micros, now, session.Address, session.Name);
+            SlowLog.Observe(session, request, micros, now);
+        LargeRequests.Observe(session, request, request.Arguments.ArgumentBytes, now);
+        long streamedBytes = request.Plan?.Plan is LongGet get ? get.SentBytes : 0;
+        LargeReplies.Observe(session, request, streamedBytes + reply.Length, now);
         _tracer?.Answered(new AnsweredCommand(spec, micros, now, isSlow && !spec.Has(CommandFlags.Blocking), session.Keyspace, session.Address), reply);
     }
 

@@ -17,10 +17,14 @@ namespace Torc.Node.Clients.Sessions;
 /// </remarks>
 public sealed class BrokerCalls(Session session)
 {
+    private const int HeldBytesMax = 1 << 20;
+
     private readonly List<Request> _dispatched = [];
     private int _inFlight;
     private Subscriber? _left;
     private TrackedReads? _reads;
+    private ByteWriter? _heldPushes;
+    private long _heldForTicket;
 
     /// <summary>What the host has for the connection: it finds that by every delivery.</summary>
     public object? Client { get; set; }
@@ -62,9 +66,37 @@ public sealed class BrokerCalls(Session session)
             PushInvalidation(delivery, rest);
             return;
         }
-        Output.WriteByte(head[0] == (byte)'>' && session.Protocol == RespProtocol.Resp2 ? (byte)'*' : head[0]);
-        Output.Write(head[1..]);
-        Output.Write(rest);
+        bool isResp2 = session.Protocol == RespProtocol.Resp2;
+        ByteWriter output = isResp2 ? Output : PushOutput();
+        output.WriteByte(head[0] == (byte)'>' && isResp2 ? (byte)'*' : head[0]);
+        output.Write(head[1..]);
+        output.Write(rest);
+        if (_heldPushes is { Length: > HeldBytesMax })
+            SendHeldPushes();
+    }
+
+    /// <summary>A push waits for the reply to the connection's running write, which may have caused it.</summary>
+    private ByteWriter PushOutput()
+    {
+        if (_heldPushes is not null)
+            return _heldPushes;
+        _heldForTicket = session.RunningWriteTicket;
+        return _heldForTicket == 0 ? Output : _heldPushes = new ByteWriter();
+    }
+
+    internal void OnRepliesWritten()
+    {
+        if (_heldPushes is not null && session.RunningWriteTicket != _heldForTicket)
+            SendHeldPushes();
+    }
+
+    internal void SendHeldPushes()
+    {
+        if (_heldPushes is null)
+            return;
+        Output.Write(_heldPushes.Written);
+        _heldPushes.Dispose();
+        _heldPushes = null;
     }
 
     /// <summary>In RESP2 only a subscriber can be told, and only of what other connections track.</summary>
@@ -81,6 +113,7 @@ public sealed class BrokerCalls(Session session)
     /// <summary>Ends all subscriptions, and tells nobody but the broker.</summary>
     public void Leave()
     {
+        SendHeldPushes();
         _left ??= Subscriber;
         Subscriber = null;
     }

@@ -10,14 +10,26 @@ internal static class ClientLine
 
     public static string Of(ClientDescription client, long argumentBytes, long queryBytes)
     {
-        string flags = (client.IsMonitor ? "O" : "") + (client.IsSubscriber ? "P" : "") + (client.QueuedCommands >= 0 ? "x" : "") + (client.IsBlocked ? "b" : "") + FlagsOf(client.Tracking) + (client.NoEvict ? "e" : "") + (client.NoTouch ? "T" : "");
         var text = new StringBuilder();
         text.Append($"id={client.Id} addr={client.Address} laddr={client.LocalAddress} fd={client.Descriptor} name={client.Name} age={client.AgeSeconds} idle={client.IdleSeconds} ");
-        text.Append($"flags={(flags.Length == 0 ? "N" : flags)} db={client.Keyspace} sub={client.Channels} psub={client.Patterns} ssub={client.ShardChannels} multi={client.QueuedCommands} qbuf={queryBytes} qbuf-free={client.QueryFreeBytes} ");
+        text.Append($"flags={FlagsOf(client)} db={client.Keyspace} sub={client.Channels} psub={client.Patterns} ");
+        text.Append($"ssub={client.ShardChannels} multi={client.QueuedCommands} watch={client.WatchedKeyCount} ");
+        text.Append($"qbuf={queryBytes} qbuf-free={client.QueryFreeBytes} ");
         text.Append($"argv-mem={argumentBytes} multi-mem=0 rbs={client.ReplyBufferBytes} rbp={client.ReplyBytesMax} obl={client.ReplyBytes} oll={(client.OutputBytes > 0 ? 1 : 0)} ");
         text.Append($"omem={client.OutputBytes} tot-mem={client.MemoryBytes + client.OutputBytes} events={(client.OutputBytes > 0 ? "rw" : "r")} ");
         text.Append($"cmd={client.LastCommand} user={client.User} redir={client.Tracking?.Redirect ?? -1} resp={client.Protocol} lib-name={client.LibraryName} lib-ver={client.LibraryVersion}");
+        text.Append($" tot-net-in={client.TotalInputBytes} tot-net-out={client.TotalOutputBytes}");
+        text.Append($" tot-cmds={client.TotalCommands} capa={client.Capabilities}");
         return text.ToString();
+    }
+
+    public static string FlagsOf(ClientDescription client)
+    {
+        string flags = (client.IsMonitor ? "O" : "") + (client.IsSubscriber ? "P" : "")
+            + (client.QueuedCommands >= 0 ? "x" : "") + (client.IsBlocked ? "b" : "") + FlagsOf(client.Tracking)
+            + (client.Address.StartsWith('/') ? "U" : "") + (client.IsReadOnly ? "r" : "")
+            + (client.NoEvict ? "e" : "") + (client.NoTouch ? "T" : "");
+        return flags.Length == 0 ? "N" : flags;
     }
 
     private static string FlagsOf(Tracking? tracking) => tracking is null ? "" : "t" + (tracking.IsBroken ? "R" : "") + (tracking.IsBroadcast ? "B" : "");

@@ -33,6 +33,11 @@ public sealed class ClientPause
         while (Interlocked.CompareExchange(ref _term, next, before) != before);
     }
 
+    internal long RemainingMs(Instant now) =>
+        Volatile.Read(ref _term) is { } term
+            ? Math.Max(term.UntilMicros - now.MonotonicMicros, 0) / Instant.MicrosPerMs
+            : 0;
+
     internal void End() => Volatile.Write(ref _term, null);
 
     /// <summary>Whether a command that is admitted has to wait.</summary>

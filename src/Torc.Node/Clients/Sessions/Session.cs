@@ -93,7 +93,15 @@ public sealed class Session
 
     public TorcNode Node => _node;
 
-    public RespProtocol Protocol { get; set; } = RespProtocol.Resp2;
+    public RespProtocol Protocol
+    {
+        get;
+        set
+        {
+            Broker.SendHeldPushes(); // they are encoded in the previous protocol
+            field = value;
+        }
+    } = RespProtocol.Resp2;
 
     public byte Keyspace { get; set; }
 
@@ -107,6 +115,18 @@ public sealed class Session
     /// <c>KeyAccessTracker</c>).
     /// </summary>
     public bool NoTouch { get; set; }
+
+    /// <summary>Set by READONLY. It only appears in CLIENT INFO, because every node serves reads.</summary>
+    public bool IsReadOnly { get; set; }
+
+    /// <summary>Set by CLIENT CAPA. It only appears in CLIENT INFO, because every node accepts writes.</summary>
+    public bool FollowsRedirects { get; set; }
+
+    /// <summary>The number of keys that WATCH has registered. Thread-safe.</summary>
+    public int WatchedKeyCount => Watched.Keys.Count;
+
+    /// <summary>The keys that a blocked command waits for. Thread-safe.</summary>
+    public IEnumerable<byte[]> AwaitedKeys => _scheduler.Blocking is { IsWaiting: true } plan ? plan.AwaitedKeys : [];
 
     /// <summary>The source of randomness for commands that choose at random.</summary>
     public SeededRandom Random => field ??= new SeededRandom(StableHash.Combine(_node.Actor.Value, (ulong)Id));
@@ -552,6 +572,13 @@ public sealed class Session
     /// <summary>Whether all earlier commands have had their replies written to the output.</summary>
     internal bool IsNext(Request request) => _queue.Peek() == request;
 
+    /// <summary>The ticket of the oldest unanswered command if it may write or publish without blocking, or 0.</summary>
+    internal long RunningWriteTicket =>
+        _queue.TryPeek(out Request? head) && head.Spec is { } spec && !IsWaiting && !IsBlocked
+        && (spec.IsForReplicas || spec.IsScript || spec.Has(CommandTraits.RunsTransaction))
+            ? head.Ticket
+            : 0;
+
     private bool HeadIsAnswered => _queue.TryPeek(out Request? head) && head.IsAnswered;
 
     private void FlushReady()
@@ -564,6 +591,7 @@ public sealed class Session
         while (_scheduler.TryAdvancePipeline());
         if (_scheduler.IsWaiting)
             _scheduler.StartIfFirst();
+        Broker.OnRepliesWritten();
         if (_queue.Count > 0)
             return;
         _meter.Flush();

@@ -59,6 +59,9 @@ internal sealed class LongGet : CommandPlan
 
     public override bool IsExclusive(CommandBuffer arguments) => false;
 
+    /// <summary>The bytes of the value that went directly to the connection's output.</summary>
+    public int SentBytes => _sent;
+
     public override void Start(PlanContext context) => Advance(context);
 
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)

@@ -42,6 +42,8 @@ internal sealed class PeerLink : IDisposable
 
     internal PeerGreeting Greeting { get; }
 
+    internal long OpenedWallMs { get; } = HostClock.Now.WallMs;
+
     /// <summary>The peer's id, or the number of a guest's link.</summary>
     internal ushort Node { get; set; }
 

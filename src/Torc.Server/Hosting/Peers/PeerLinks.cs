@@ -47,6 +47,12 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 
     internal IEnumerable<PeerLink> All() => Volatile.Read(ref _links).OfType<PeerLink>();
 
+    internal IReadOnlyList<LinkDescription> Describe() =>
+    [
+        .. All().Where(static link => !link.IsGuest)
+            .Select(static link => new LinkDescription(link.Node, link.OpenedWallMs, link.WaitingBytes)),
+    ];
+
     /// <summary>Sends an outbox's frames of one kind. Without a link they are lost: who waits for an answer times out.</summary>
     internal void SendImmediate(Outbox outbox)
     {

@@ -50,7 +50,7 @@ internal sealed class IdleMemoryTrimmer
     }
 
     /// <summary>Not on the caller's thread, which has ticks to give.</summary>
-    private static void CollectSoon() => _ = Task.Run(static async () =>
+    internal static void CollectSoon() => _ = Task.Run(static async () =>
     {
         if (GC.GetTotalMemory(forceFullCollection: false) > CompactedBytesMax)
         {

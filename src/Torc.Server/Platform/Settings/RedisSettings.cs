@@ -41,11 +41,19 @@ internal static class RedisSettings
 
     private static readonly (string OfRedis, string Own)[] LogLevels = [("debug", "debug"), ("verbose", "debug"), ("notice", "info"), ("warning", "warning"), ("nothing", "error")];
 
+    /// <summary>Valkey's names for the settings of the slow log.</summary>
+    private static readonly Dictionary<string, Setting<int>> Aliases = new(StringComparer.OrdinalIgnoreCase)
+    {
+        ["commandlog-execution-slower-than"] = SettingTable.SlowLogSlowerThan,
+        ["commandlog-slow-execution-max-len"] = SettingTable.SlowLogMaxLength,
+    };
+
     /// <summary>By name, with their values.</summary>
     internal static IEnumerable<KeyValuePair<string, string>> Shown(SettingValues settings) =>
         Table.Select(static row => KeyValuePair.Create(row.Name, row.Value))
             .Concat(BusyThresholds.Select(name => KeyValuePair.Create(
                 name, SettingTable.ScriptTimeMaxMs.Show(settings.Get(SettingTable.ScriptTimeMaxMs)))))
+            .Concat(Aliases.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Show(settings.Get(pair.Value)))))
             .Append(KeyValuePair.Create(LogLevel, Array.FindLast(LogLevels, level => level.Own == SettingTable.LogLevel.Show(settings.Get(SettingTable.LogLevel))).OfRedis));
 
     /// <summary>A threshold of 0 asks that a script never makes other clients get BUSY, which is always so.</summary>
@@ -63,5 +71,5 @@ internal static class RedisSettings
     internal static KeyValuePair<string, string> Translate(KeyValuePair<string, string> wish) =>
         wish.Key.Equals(LogLevel, StringComparison.OrdinalIgnoreCase)
             ? KeyValuePair.Create(SettingTable.LogLevel.Name, Array.Find(LogLevels, level => level.OfRedis.Equals(wish.Value, StringComparison.OrdinalIgnoreCase)).Own ?? wish.Value)
-            : wish;
+            : KeyValuePair.Create(Aliases.GetValueOrDefault(wish.Key)?.Name ?? wish.Key, wish.Value);
 }

@@ -33,9 +33,9 @@ public sealed class EveryCommandTests
     {
         foreach (CommandSpec spec in Commands.Where(static spec => !BeforeLogin.Contains(spec.Name)))
         {
-            string denied = $"-NOPERM this user has no permissions to run the '{spec.Name}' command";
-            Reply("but-" + spec.Name, spec).ShouldBe(denied);
-            Reply("none", spec).ShouldBe(denied);
+            string denied = $"has no permissions to run the '{spec.Name}' command";
+            Reply("but-" + spec.Name, spec).ShouldBe($"-NOPERM User but-{spec.Name} {denied}");
+            Reply("none", spec).ShouldBe($"-NOPERM User none {denied}");
         }
     }
 
@@ -45,12 +45,12 @@ public sealed class EveryCommandTests
         string[] withKeys = [.. Commands.Where(static spec => HasKey(spec) && spec.Name != "cluster|keyslot").Select(static spec => spec.Name)];
 
         withKeys.Length.ShouldBeGreaterThan(180);
-        DeniedTo("no-keys", "-NOPERM this user has no permissions to access one of the keys used as arguments").ShouldBe([.. withKeys, "torc.request"], ignoreOrder: true);
+        DeniedTo("no-keys", "-NOPERM No permissions to access a key").ShouldBe([.. withKeys, "torc.request"], ignoreOrder: true);
     }
 
     [Fact]
     public void Each_with_a_channel_is_denied_it() =>
-        DeniedTo("no-channels", "-NOPERM this user has no permissions to access one of the channels used as arguments").ShouldBe(WithChannels, ignoreOrder: true);
+        DeniedTo("no-channels", "-NOPERM No permissions to access a channel").ShouldBe(WithChannels, ignoreOrder: true);
 
     [Fact]
     public void Each_asks_for_a_login() =>

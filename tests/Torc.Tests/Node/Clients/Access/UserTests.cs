@@ -8,7 +8,7 @@ namespace Torc.Tests.Node.Clients.Access;
 /// <summary>Users of a cluster of three nodes, each with a client.</summary>
 public sealed class UserTests
 {
-    private const string NoKey = "-NOPERM this user has no permissions to access one of the keys used as arguments";
+    private const string NoKey = "-NOPERM No permissions to access a key";
     private const string WrongPassword = "-WRONGPASS invalid username-password pair or user is disabled.";
     private readonly ScriptedHost _process = new(password: null);
     private readonly LoopCluster _cluster;
@@ -24,8 +24,18 @@ public sealed class UserTests
         _cluster.StartAt(2, _cluster.AddressOf(2));
 
         _cluster[1].CallTogether("AUTH ada three", "AUTH ada two", "SET ada:1 v", "GET bob:1", "DEL ada:1")
-            .ShouldBe($"{WrongPassword} +OK +OK {NoKey} -NOPERM this user has no permissions to run the 'del' command");
+            .ShouldBe($"{WrongPassword} +OK +OK {NoKey} -NOPERM User ada has no permissions to run the 'del' command");
         _cluster[2].CallTogether("AUTH ada one", "GET bob:1").ShouldBe($"+OK {NoKey}", "it has met no other node yet");
+    }
+
+    [Fact]
+    public void Rules_of_newer_servers_are_kept_unless_Torc_cannot_enforce_them()
+    {
+        Change(0, "ACL SETUSER ada alldbs +vadd +@bloom -@cuckoo +cf.add").ShouldBe("+OK");
+
+        _cluster[1].Call("ACL", "LIST").ShouldContain("-@all +vadd +@bloom -@cuckoo +cf.add");
+        _cluster[1].CallTogether("ACL SETUSER ada db=1").ShouldContain("cannot restrict a user to some databases");
+        _cluster[1].CallTogether("ACL SETUSER ada -vad").ShouldContain("Unknown command");
     }
 
     [Fact]
@@ -144,9 +154,9 @@ public sealed class UserTests
 
     [Theory]
     [InlineData("return redis.call('set', 'mine', 1)", "+OK")]
-    [InlineData("return redis.call('get', 'other')", "-ERR The user executing the script can't access at least one of the keys")]
-    [InlineData("return redis.call('del', 'mine')", "-ERR The user executing the script can't run this command")]
-    [InlineData("return redis.call('publish', 'news', 1)", "-ERR The user executing the script can't publish")]
+    [InlineData("return redis.call('get', 'other')", "-ERR ACL failure in script: No permissions to access a key")]
+    [InlineData("return redis.call('del', 'mine')", "-ERR ACL failure in script: User ada has no permissions to run")]
+    [InlineData("return redis.call('publish', 'news', 1)", "-ERR ACL failure in script: No permissions to access a channel")]
     [InlineData("return {redis.acl_check_cmd('get', 'mine'), redis.acl_check_cmd('get', 'other')}", "*2 :1 $-1")]
     public void A_script_has_the_rights_of_its_user(string script, string reply)
     {

@@ -1,48 +1,49 @@
+using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
-using Torc.Protocols.Resp;
 
 namespace Torc.Node.Clients.Monitoring;
 
-/// <summary>A slow log entry. Its arguments are truncated, and secrets are redacted.</summary>
-public sealed record SlowCommand(long Id, long UnixSeconds, long Micros, IReadOnlyList<byte[]> Arguments, string Address, string ClientName);
+/// <summary>An entry of a <see cref="CommandLog"/>. Its arguments are truncated, and secrets are redacted.</summary>
+public sealed record LoggedCommand(
+    long Id, long UnixSeconds, long Cost, IReadOnlyList<byte[]> Arguments, string Address, string ClientName);
 
 /// <summary>
-/// The most recent commands that took at least <see cref="FromMicros"/> from arrival to reply, for SLOWLOG.
+/// The most recent commands whose cost, in microseconds or bytes, reached a threshold, for SLOWLOG and COMMANDLOG.
 /// </summary>
 /// <remarks>
 /// It is a ring buffer indexed by entry ID modulo its length. Sessions on any thread therefore write without a lock,
 /// and a reader recognizes an overwritten entry by its ID.
 /// </remarks>
-public sealed class SlowLog
+public sealed class CommandLog
 {
     private const int ArgumentsMax = 32;
     private const int ArgumentBytesMax = 128;
 
-    private SlowCommand?[] _entries = [];
+    private LoggedCommand?[] _entries = [];
     private long _next;
     private long _first; // those before it were reset
 
     /// <summary>Negative: nothing is kept.</summary>
-    public long FromMicros { get; private set; } = -1;
+    public long Threshold { get; private set; } = -1;
 
     public int Length => Newest(int.MaxValue).Count;
 
-    internal void Configure(long fromMicros, int lengthMax)
+    internal void Configure(long threshold, int lengthMax)
     {
-        FromMicros = fromMicros;
+        Threshold = threshold;
         if (lengthMax == _entries.Length)
             return;
-        var entries = new SlowCommand?[lengthMax];
-        foreach (SlowCommand entry in Newest(lengthMax))
+        var entries = new LoggedCommand?[lengthMax];
+        foreach (LoggedCommand entry in Newest(lengthMax))
             entries[entry.Id % lengthMax] = entry;
         Volatile.Write(ref _entries, entries);
     }
 
     /// <summary>Newest first.</summary>
-    public IReadOnlyList<SlowCommand> Newest(int count)
+    public IReadOnlyList<LoggedCommand> Newest(int count)
     {
-        SlowCommand?[] entries = Volatile.Read(ref _entries);
-        var found = new List<SlowCommand>();
+        LoggedCommand?[] entries = Volatile.Read(ref _entries);
+        var found = new List<LoggedCommand>();
         long next = Interlocked.Read(ref _next);
         long oldest = Math.Max(Interlocked.Read(ref _first), next - entries.Length);
         for (long id = next - 1; id >= oldest && found.Count < count; id--)
@@ -55,13 +56,16 @@ public sealed class SlowLog
 
     public void Reset() => Interlocked.Exchange(ref _first, Interlocked.Read(ref _next));
 
-    internal void Add(CommandSpec spec, CommandBuffer arguments, long micros, Instant now, string address, string clientName)
+    internal bool Accepts(long cost) => Threshold >= 0 && cost >= Threshold;
+
+    internal void Observe(Session session, Request request, long cost, Instant now)
     {
-        SlowCommand?[] entries = Volatile.Read(ref _entries);
-        if (entries.Length == 0)
+        LoggedCommand?[] entries = Volatile.Read(ref _entries);
+        if (entries.Length == 0 || !Accepts(cost))
             return;
         long id = Interlocked.Increment(ref _next) - 1;
-        var entry = new SlowCommand(id, now.WallMs / 1_000, micros, ShownArguments.Of(spec, arguments, ArgumentsMax, ArgumentBytesMax), address, clientName);
+        byte[][] arguments = ShownArguments.Of(request.Spec, request.Arguments, ArgumentsMax, ArgumentBytesMax);
+        var entry = new LoggedCommand(id, now.WallMs / 1_000, cost, arguments, session.Address, session.Name);
         Volatile.Write(ref entries[id % entries.Length], entry);
     }
 }

@@ -1,0 +1,34 @@
+namespace Torc.Tests.Node.Clients.Sessions;
+
+/// <summary>The order of pushes and replies on a RESP3 connection.</summary>
+public sealed class PushOrderTests
+{
+    private const string Message = ">3 $7 message $1 c $1 m";
+    private readonly LoopCluster _cluster = new(3);
+
+    public PushOrderTests() => _cluster[0].CallTogether("HELLO 3", "SUBSCRIBE c");
+
+    [Theory]
+    [InlineData("PUBLISH c m", ":1")]
+    [InlineData("MULTI;PUBLISH c m;EXEC", "+OK +QUEUED *1 :1")]
+    [InlineData("EVAL return(redis.call('publish','c','m')) 0", ":1")]
+    public void A_message_follows_the_reply_to_its_own_publication(string commands, string replies) =>
+        _cluster[0].CallTogether(commands.Split(';')).ShouldBe($"{replies} {Message}");
+
+    [Fact]
+    public void An_invalidation_follows_the_reply_to_its_own_write()
+    {
+        _cluster[0].CallTogether("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
+
+        _cluster[0].CallTogether("SET k v").ShouldBe("+OK >2 $10 invalidate *1 $1 k");
+    }
+
+    [Fact]
+    public void A_blocked_command_does_not_delay_messages()
+    {
+        _cluster[0].CallTogether("BLPOP empty 0").ShouldBe("");
+        _cluster[1].CallTogether("PUBLISH c m").ShouldBe(":1");
+
+        _cluster[0].TakeOutput().ShouldBe(Message);
+    }
+}
