@@ -6,23 +6,56 @@ namespace Torc.Commands.Dumps;
 /// <summary>The payload of DUMP and RESTORE: a <see cref="DumpType"/>, then the value in Redis's RDB format.</summary>
 internal static class ValueDump
 {
-    public static void Write(ByteWriter to, in RowView row, long wallMs)
+    /// <summary>The limit for decompressed strings while only the header of a value is read.</summary>
+    private const int HeaderBytesMax = 16 << 20;
+
+    /// <summary>Writes a payload with its checksum. A time series contains the name of its key.</summary>
+    public static void Write(ByteWriter to, in RowView row, long wallMs, ReadOnlySpan<byte> key = default)
     {
-        ushort version = DataTypes.Of(row.Kind).Dump(to, row.Value, wallMs);
-        DumpWriter.End(to, version);
+        DataType type = DataTypes.Of(row.Kind);
+        DumpWriter.End(
+            to, type is ModuleType module ? module.DumpKey(to, key, row.Value) : type.Dump(to, row.Value, wallMs));
     }
 
     /// <summary>Converts a dump to a stored value. Returns false if it is malformed or of an unknown type.</summary>
     public static bool TryRead(ref DumpReader dump, ByteWriter value, out RowKind kind)
     {
-        var dumpType = (DumpType)dump.Byte();
-        DataType? type = dumpType == DumpType.Module
-            ? ModuleOf(dump.Number())
-            : DataTypes.All.FirstOrDefault(known => known.DumpTypes.Contains(dumpType));
+        DataType? type = TypeOf(dump);
         kind = type?.Kind ?? RowKind.None;
-        return type is not null && !dump.Failed && type.TryLoad(ref dump, dumpType, value);
+        return type is not null && type.TryLoad(ref dump, (DumpType)dump.Byte(), value);
     }
 
-    private static ModuleType? ModuleOf(ulong id) =>
-        DataTypes.All.OfType<ModuleType>().FirstOrDefault(type => type.DumpId == id);
+    /// <summary>The cluster level that the type of a payload requires; 0 if the type is unknown.</summary>
+    public static byte LevelOf(ReadOnlySpan<byte> payload) => TypeOf(new DumpReader(payload, 0))?.Level ?? 0;
+
+    /// <summary>
+    /// Names the RDB type, module type or module feature that keeps Torc from loading a payload; null if there is none.
+    /// Only the start of the payload is read, so it needs no checksum and may still be malformed.
+    /// </summary>
+    public static string? UnsupportedType(ReadOnlySpan<byte> payload)
+    {
+        var dump = new DumpReader(payload, HeaderBytesMax);
+        DataType? type = TypeOf(dump);
+        byte dumpType = dump.Byte();
+        if (dumpType != (byte)DumpType.Module)
+            return type is null && !dump.Failed ? $"RDB type {dumpType}" : null;
+        ulong id = dump.Number();
+        if (type is ModuleType module)
+            return module.UnsupportedFeature(ref dump, id);
+        return dump.Failed ? null : $"module type {ModuleType.NameOf(id)} (encoding version {ModuleType.VersionOf(id)})";
+    }
+
+    /// <summary>Takes a copy of the reader, so that the caller's position does not move.</summary>
+    private static DataType? TypeOf(DumpReader dump)
+    {
+        var dumpType = (DumpType)dump.Byte();
+        ulong id = dumpType == DumpType.Module ? dump.Number() : 0;
+        for (int at = 0; at < DataTypes.All.Count && !dump.Failed; at++)
+        {
+            DataType type = DataTypes.All[at];
+            if (type is ModuleType module ? module.CanLoad(id) : type.DumpTypes.Contains(dumpType))
+                return type;
+        }
+        return null;
+    }
 }

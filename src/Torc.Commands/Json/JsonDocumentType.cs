@@ -9,9 +9,11 @@ using Torc.Search.Json;
 namespace Torc.Commands.Json;
 
 /// <summary>A JSON document, stored and dumped as compact text.</summary>
-internal sealed class JsonDocumentType()
-    : ModuleType(RowKind.Json, "ReJSON-RL", dumpName: "ReJSON-RL", dumpVersion: 3)
+internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
 {
+    /// <summary>The versions of RedisJSON's encoding.</summary>
+    private const int Tree = 0, TextWithIndex = 2, Text = 3, Cbor = 4;
+
     public override DocumentKind? Document => DocumentKind.Json;
 
     public override MappedKind? Mapped => MappedKind.Json;
@@ -19,15 +21,7 @@ internal sealed class JsonDocumentType()
     public override bool IsValid(ReadOnlyMemory<byte> value)
     {
         using var compact = new ByteWriter(value.Length);
-        try
-        {
-            JsonText.Compact(value.Span, compact);
-            return compact.Written.SequenceEqual(value.Span);
-        }
-        catch (JsonRefusalException)
-        {
-            return false;
-        }
+        return TryCompact(value.Span, compact) && compact.Written.SequenceEqual(value.Span);
     }
 
     public override bool MayBeChunked(ReadOnlySpan<byte> value) => false;
@@ -35,11 +29,35 @@ internal sealed class JsonDocumentType()
     public override void WriteValue(ByteWriter to, scoped in RowView row, long wallMs, RespProtocol protocol) =>
         to.Bulk(row.Value);
 
-    protected override bool TryLoadItems(ref DumpReader dump, ByteWriter value)
+    protected override bool KnowsVersion(int version) => version is Tree or TextWithIndex or Text or Cbor;
+
+    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => Text;
+
+    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+        to.WriteTextItem(value);
+
+    protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
+    {
+        int version = VersionOf(dumpId);
+        if (version is Tree or Cbor)
+        {
+            using var converted = new ByteWriter();
+            bool isRead = version == Tree
+                ? JsonTreeDump.TryRead(ref dump, converted)
+                : JsonCbor.TryConvert(dump.ReadTextItem(), converted);
+            return isRead && TryCompact(converted.Written, value);
+        }
+        byte[] text = dump.ReadTextItem();
+        if (version == TextWithIndex && dump.ReadNumberItem() > 0)
+            dump.SkipItems(2); // The names of the key and of an index, which RedisJSON no longer uses either.
+        return TryCompact(text, value);
+    }
+
+    private static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
     {
         try
         {
-            JsonText.Compact(ReadText(ref dump), value);
+            JsonText.Compact(text, value);
             return true;
         }
         catch (JsonRefusalException)

@@ -8,35 +8,38 @@ namespace Torc.Commands.Suggestions;
 /// An autocomplete dictionary. Its dump is a count, then for each entry the text and a zero byte, the score, and the
 /// payload and a zero byte.
 /// </summary>
-internal sealed class SuggestionsType()
-    : ModuleType(RowKind.Suggestions, "trietype0", dumpName: "trietype0", dumpVersion: 1)
+internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "trietype0")
 {
+    private const int DumpVersion = 1;
+
     public override bool IsValid(ReadOnlyMemory<byte> value) =>
         base.IsValid(value) && AreSuggestions(new ElementReader(Kind, value.Span, 0));
 
-    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> value)
+    protected override bool KnowsVersion(int version) => version == DumpVersion;
+
+    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => DumpVersion;
+
+    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var entries = new ElementReader(Kind, value, 0);
-        DumpWriter.Number(to, NumberOpcode);
-        DumpWriter.Number(to, (ulong)entries.Left);
+        to.WriteNumberItems(entries.Left);
         while (entries.MoveNext())
         {
             var entry = new Suggestion(entries.Name);
-            WriteText(to, [.. entry.Text, 0]);
-            DumpWriter.Number(to, DoubleOpcode);
-            to.WriteUInt64(BitConverter.DoubleToUInt64Bits(entry.Score));
-            WriteText(to, [.. entry.Payload, 0]);
+            to.WriteTextItem([.. entry.Text, 0]);
+            to.WriteDoubleItems(entry.Score);
+            to.WriteTextItem([.. entry.Payload, 0]);
         }
     }
 
-    protected override bool TryLoadItems(ref DumpReader dump, ByteWriter value)
+    protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
     {
         var entries = new SortedSet<byte[]>(Comparer<byte[]>.Create(static (left, right) => new Suggestion(right) is var other ? new Suggestion(left).CompareTo(other.Folded, other.Text) : 0));
-        for (int left = dump.Number() == NumberOpcode ? dump.Count() : 0; left > 0; left--)
+        for (int left = dump.ReadCountItem(); left > 0; left--)
         {
-            byte[] text = ReadText(ref dump);
-            float score = dump.Number() == DoubleOpcode ? (float)BitConverter.UInt64BitsToDouble(dump.FixedNumber()) : float.NaN;
-            byte[] payload = ReadText(ref dump);
+            byte[] text = dump.ReadTextItem();
+            float score = (float)dump.ReadDoubleItem();
+            byte[] payload = dump.ReadTextItem();
             bool isEntry = text is [_, .., 0] && payload is [.., 0] && float.IsFinite(score) && Suggestion.IsText(text.AsSpan(..^1));
             if (!isEntry || !entries.Add(Suggestion.Pack(text.AsSpan(..^1), score, payload.AsSpan(..^1))))
                 return false;

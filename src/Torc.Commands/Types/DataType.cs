@@ -1,5 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Protocols.Resp;
 using Torc.Scripts.Mapping;
 using Torc.Search.Definitions;
@@ -22,6 +23,9 @@ internal abstract class DataType(RowKind kind, string name)
 
     public string Name => name;
 
+    /// <summary>The cluster level from which RESTORE and backups may create a value of this type.</summary>
+    public virtual byte Level => ClusterLevel.Collections;
+
     /// <summary>The RDB types that RESTORE loads as this type.</summary>
     public virtual IReadOnlyList<DumpType> DumpTypes => [];
 
@@ -42,6 +46,9 @@ internal abstract class DataType(RowKind kind, string name)
 
     /// <summary>Checks that untrusted bytes, from a backup for example, are a value in its stored form.</summary>
     public virtual bool IsValid(ReadOnlyMemory<byte> value) => PackedCheck.IsRight(Kind, value);
+
+    /// <summary>A stored value without the details in which faithful copies in Redis and Torc may differ.</summary>
+    public virtual ReadOnlySpan<byte> Comparable(ReadOnlySpan<byte> value) => value;
 
     /// <summary>Whether a long value can be stored in chunks.</summary>
     public virtual bool MayBeChunked(ReadOnlySpan<byte> value) => true;

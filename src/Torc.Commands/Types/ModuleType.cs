@@ -4,46 +4,54 @@ using Torc.Core.Cells;
 namespace Torc.Commands.Types;
 
 /// <summary>
-/// A type that belongs to a module in Redis. Its dump is the module's type ID, then items that each begin with an
-/// opcode, then opcode 0.
+/// A type that belongs to a module in Redis. Its dump is a type ID, then <see cref="ModuleItems"/>, then opcode 0.
+/// The ID has six bits for each of the nine characters of the name, and ten bits for the version of the encoding.
 /// </summary>
 /// <param name="kind">The number that rows store.</param>
-/// <param name="name">The name that TYPE returns.</param>
-/// <param name="dumpName">The nine characters that identify the type in a dump.</param>
-/// <param name="dumpVersion">The version of the module's encoding.</param>
-internal abstract class ModuleType(RowKind kind, string name, string dumpName, uint dumpVersion) : DataType(kind, name)
+/// <param name="name">The name that TYPE returns, which also identifies the type in a dump.</param>
+internal abstract class ModuleType(RowKind kind, string name) : DataType(kind, name)
 {
-    protected const ulong NumberOpcode = 2, DoubleOpcode = 4;
-    private const ulong EndOpcode = 0, TextOpcode = 5;
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+    private const int NameLength = 9, LetterBits = 6, VersionBits = 10;
 
-    /// <summary>Six bits for each character of the name, and ten for the version.</summary>
-    public ulong DumpId { get; } =
-        dumpName.Aggregate(0UL, static (bits, letter) => bits << 6 | (uint)Alphabet.IndexOf(letter)) << 10 | dumpVersion;
+    private readonly ulong _firstId = IdOf(name, 0);
 
-    public sealed override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs)
+    public static ulong IdOf(string name, int version) =>
+        name.Aggregate(0UL, static (bits, letter) => bits << LetterBits | (uint)Alphabet.IndexOf(letter)) << VersionBits
+        | (uint)version;
+
+    public static string NameOf(ulong dumpId) => string.Concat(
+        Enumerable.Range(0, NameLength).Select(at => Alphabet[(int)(dumpId << (at * LetterBits) >> (64 - LetterBits))]));
+
+    public static int VersionOf(ulong dumpId) => (int)(dumpId % (1 << VersionBits));
+
+    public virtual bool CanLoad(ulong dumpId) =>
+        dumpId >> VersionBits == _firstId >> VersionBits && KnowsVersion(VersionOf(dumpId));
+
+    /// <summary>Describes a feature of a dumped value that Torc cannot represent; null if there is none.</summary>
+    public virtual string? UnsupportedFeature(ref DumpReader items, ulong dumpId) => null;
+
+    public sealed override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs) => DumpKey(to, [], value);
+
+    /// <summary>Like <see cref="Dump"/>, with the name of the key, which some modules store inside the value.</summary>
+    public ushort DumpKey(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         to.WriteByte((byte)DumpType.Module);
-        DumpWriter.Number(to, DumpId);
-        DumpItems(to, value);
-        DumpWriter.Number(to, EndOpcode);
+        DumpWriter.Number(to, _firstId | (uint)DumpVersionOf(value));
+        DumpItems(to, key, value);
+        to.WriteByte(ModuleItems.EndOpcode);
         return PlainDumpVersion;
     }
 
-    /// <remarks>The caller has already read the type ID.</remarks>
     public sealed override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>
-        TryLoadItems(ref dump, value) && dump.Number() == EndOpcode && dump.IsComplete;
+        TryLoadItems(ref dump, dump.Number(), value) && dump.Number() == ModuleItems.EndOpcode && dump.IsComplete;
 
-    /// <summary>By default, the stored value is the only item.</summary>
-    protected virtual void DumpItems(ByteWriter to, ReadOnlySpan<byte> value) => WriteText(to, value);
+    protected abstract bool KnowsVersion(int version);
 
-    protected abstract bool TryLoadItems(ref DumpReader dump, ByteWriter value);
+    /// <summary>The version of the encoding in which <see cref="DumpItems"/> writes a value.</summary>
+    protected abstract int DumpVersionOf(ReadOnlySpan<byte> value);
 
-    protected static void WriteText(ByteWriter to, ReadOnlySpan<byte> text)
-    {
-        DumpWriter.Number(to, TextOpcode);
-        DumpWriter.Text(to, text);
-    }
+    protected abstract void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
-    protected static byte[] ReadText(ref DumpReader dump) => dump.Number() == TextOpcode ? dump.Text() : [];
+    protected abstract bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value);
 }

@@ -15,6 +15,5 @@ public sealed class DataTypesTests
     {
         DataTypes.All.Select(static type => type.Name.ToLowerInvariant()).ShouldBeUnique();
         DataTypes.All.SelectMany(static type => type.DumpTypes).ShouldBeUnique();
-        DataTypes.All.OfType<ModuleType>().Select(static type => type.DumpId).ShouldBeUnique();
     }
 }

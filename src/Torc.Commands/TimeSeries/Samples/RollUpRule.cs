@@ -56,8 +56,14 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     }
 
     /// <summary>The sample of the bucket that begins somewhere, from all that the series still stores; null when that is nothing.</summary>
-    public Sample? Compute(scoped in SeriesRow row, long start) =>
-        row.Nearest(start, isBackwards: false)?.Time <= aggregation.LastOf(start) ? new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 }.Run(row, floor: 0)[0] : null;
+    public Sample? Compute(scoped in SeriesRow row, long start)
+    {
+        long last = aggregation.LastOf(start);
+        if (row.Nearest(start, isBackwards: false) is not { } first || first.Time > last)
+            return null;
+        var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
+        return query.Run(row, floor: 0) is [var bucket] && bucket.Time <= last ? bucket : null;
+    }
 
     /// <param name="from">Where a bucket begins.</param>
     /// <param name="to">Where the same or a later one does.</param>

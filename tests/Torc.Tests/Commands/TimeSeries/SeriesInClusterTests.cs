@@ -3,6 +3,7 @@ using Torc.Commands.Restore;
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Core.Cells;
 using Torc.Tests.Commands.Documents;
+using Torc.Tests.Commands.Dumps;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node;
 using Torc.Tests.Node.Replication.Chunks;
@@ -116,7 +117,7 @@ public sealed class SeriesInClusterTests
     {
         var random = new SeededRandom(3);
         Ask("TS.CREATE s LABELS room hall", "TS.CREATE r", "TS.CREATERULE s r AGGREGATION twa 10", $"TS.MADD {string.Join(' ', Enumerable.Range(0, 140).Select(static time => $"s {time * 3} {time % 9}"))}");
-        byte[] dump = _cluster[0].Ask("DUMP", "s").Bytes.ToArray(), value = dump[13..^11];
+        byte[] value = ModuleDumps.Load(_cluster[0].Dump("s")).ShouldNotBeNull();
         new ValueHead(RowKind.Series, 0).Takes(value).ShouldBeTrue();
         int taken = 0;
         for (int round = 0; round < 5_000; round++)

@@ -1,0 +1,75 @@
+using Torc.Commands.Dumps;
+using Torc.Commands.TimeSeries.Samples;
+using Torc.Core.Cells;
+
+namespace Torc.Commands.TimeSeries.Dumps;
+
+/// <summary>Writes a stored series in <see cref="SeriesEncoding"/>.</summary>
+internal static class SeriesDumpWriter
+{
+    /// <summary>The range of CHUNK_SIZE in Redis. A series from an old version may have any size.</summary>
+    private const int ChunkBytesMin = 48, ChunkBytesMax = 1 << 20;
+
+    /// <summary>Prefers the older version, which RedisTimeSeries 1.8 can load.</summary>
+    public static int VersionFor(SeriesSettings settings) =>
+        settings is { IgnoredMs: 0, IgnoredDifference: 0 } ? SeriesEncoding.WithoutResetFlag : SeriesEncoding.WithIgnore;
+
+    public static void Write(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        using var row = new SeriesRow(new ElementReader(RowKind.Series, value, 0));
+        SeriesSettings settings = row.Head.Settings;
+        var links = SeriesLinks.Of(key, row.Head.Links);
+        int chunkBytes = Math.Clamp(settings.ChunkBytes, ChunkBytesMin, ChunkBytesMax) / sizeof(ulong) * sizeof(ulong);
+        int options = settings.IsUncompressed ? SeriesEncoding.UncompressedOption : SeriesEncoding.CompressedOption;
+        Sample newest = row.Newest ?? default;
+        to.WriteTextItem(key);
+        to.WriteNumberItems(settings.RetentionMs, chunkBytes, options, newest.Time);
+        to.WriteDoubleItems(newest.Value);
+        to.WriteNumberItems(row.CountFrom(0), Array.LastIndexOf(SeriesEncoding.Policies, settings.Policy));
+        to.WriteNumberItems(links.Source is null ? 0 : 1);
+        if (links.Source is not null)
+            to.WriteTextItem(links.Source);
+        if (VersionFor(settings) >= SeriesEncoding.WithIgnore)
+        {
+            to.WriteNumberItems(settings.IgnoredMs);
+            to.WriteDoubleItems(settings.IgnoredDifference);
+        }
+        WriteLabels(to, Labels.ToList(row.Head.Labels));
+        to.WriteNumberItems(links.Rules.Count);
+        foreach (RollUpRule rule in links.Rules)
+        {
+            (Aggregator kind, long bucketMs, long alignment) = rule.Aggregation;
+            to.WriteTextItem(rule.Target);
+            to.WriteNumberItems(bucketMs, alignment, Array.IndexOf(SeriesEncoding.Aggregators, kind));
+            new OpenBucket(row, value, rule.Aggregation).Write(to);
+        }
+        WriteChunks(to, value, settings.IsUncompressed ? new PlainChunk(chunkBytes) : new GorillaChunk(chunkBytes));
+    }
+
+    private static void WriteLabels(ByteWriter to, List<(byte[] Name, byte[] Value)> labels)
+    {
+        to.WriteNumberItems(labels.Count);
+        foreach ((byte[] name, byte[] value) in labels)
+        {
+            to.WriteTextItem(name);
+            to.WriteTextItem(value);
+        }
+    }
+
+    /// <summary>A series without samples gets one empty chunk, because Redis appends to the last chunk.</summary>
+    private static void WriteChunks(ByteWriter to, ReadOnlySpan<byte> value, IChunkEncoder chunk)
+    {
+        using var chunks = new ByteWriter();
+        int count = 1;
+        for (var samples = new SampleScan(value); samples.MoveNext(); chunk.Append(samples.Current))
+        {
+            if (!chunk.IsFull)
+                continue;
+            chunk.Flush(chunks);
+            count++;
+        }
+        chunk.Flush(chunks);
+        to.WriteNumberItems(count);
+        to.Write(chunks.Written);
+    }
+}
