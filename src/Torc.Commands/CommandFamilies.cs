@@ -1,6 +1,7 @@
 using Torc.Commands.Administration;
 using Torc.Commands.Autoscaling;
 using Torc.Commands.Backups;
+using Torc.Commands.BloomFilters;
 using Torc.Commands.Cluster;
 using Torc.Commands.Collections;
 using Torc.Commands.ConflictPolicies;
@@ -117,6 +118,7 @@ public static class CommandFamilies
         .. JsonArrayCommands.Specs,
         .. JsonManyCommands.Specs,
         .. SuggestionCommands.Specs,
+        .. BloomCommands.Specs,
         .. SortCommand.Specs,
         .. ExistenceCommands.Specs,
         .. ExpiryCommands.Specs,

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Numerics;
 
 namespace Torc.Commands.HyperLogLogs;
@@ -17,9 +16,7 @@ internal static class Registers
     /// <summary>No run is longer, with the 1 behind it.</summary>
     private const int RunMax = 64 - IndexBits + 1;
 
-    private const ulong Multiplier = 0xC6A4A7935BD1E995, Seed = 0xADC83B19;
-
-    private const int HashShift = 47;
+    private const ulong Seed = 0xADC83B19;
 
     /// <summary>1 / (2 ln 2): what the estimate tends to be off by with many registers.</summary>
     private const double Bias = 0.721347520444481703680;
@@ -27,7 +24,7 @@ internal static class Registers
     /// <summary>Counts an element; false when it changes nothing.</summary>
     public static bool Add(Span<byte> registers, ReadOnlySpan<byte> element)
     {
-        ulong hash = Hash(element);
+        ulong hash = MurmurHash.Hash64(element, Seed);
         ref byte register = ref registers[(int)(hash % Count)];
         int run = BitOperations.TrailingZeroCount(hash >> IndexBits | 1UL << (RunMax - 1)) + 1;
         if (run <= register)
@@ -48,23 +45,6 @@ internal static class Registers
             sum = (sum + counts[run]) * 0.5;
         sum += Count * Sigma(counts[0] / (double)Count);
         return (long)Math.Round(Bias * Count * Count / sum, MidpointRounding.AwayFromZero);
-    }
-
-    private static ulong Hash(ReadOnlySpan<byte> element)
-    {
-        ulong hash = Seed ^ (ulong)element.Length * Multiplier;
-        for (; element.Length >= sizeof(ulong); element = element[sizeof(ulong)..])
-        {
-            ulong word = BinaryPrimitives.ReadUInt64LittleEndian(element) * Multiplier;
-            hash = (hash ^ (word ^ word >> HashShift) * Multiplier) * Multiplier;
-        }
-        ulong rest = 0;
-        for (int i = element.Length - 1; i >= 0; i--)
-            rest = rest << 8 | element[i];
-        if (!element.IsEmpty)
-            hash = (hash ^ rest) * Multiplier;
-        hash = (hash ^ hash >> HashShift) * Multiplier;
-        return hash ^ hash >> HashShift;
     }
 
     /// <summary>What registers without any element add.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Commands.BloomFilters;
 using Torc.Commands.Hashes;
 using Torc.Commands.Json;
 using Torc.Commands.Lists;
@@ -21,7 +22,7 @@ internal static class DataTypes
     public static IReadOnlyList<DataType> All { get; } =
     [
         new StringType(), new HashType(), new SetType(), new SortedSetType(), new ListType(), new StreamType(),
-        new JsonDocumentType(), new SuggestionsType(), new SeriesType(),
+        new JsonDocumentType(), new SuggestionsType(), new SeriesType(), new BloomType(),
     ];
 
     private static readonly DataType?[] ByKind =

@@ -7,7 +7,7 @@ namespace Torc.Core.Cells;
 /// Reads the elements of a collection in place, in their order. They are the value of one cell (<see cref="RowCodec"/>), packed:
 /// <code>
 ///  varint: twice the number of elements, and 1 if fields may end by themselves; then each element
-///  set, list     varint length | bytes                          suggestions and series are packed as lists
+///  set, list     varint length | bytes                          also suggestions, series and Bloom filters
 ///  hash          varint length | field | varint length | value | if fields may end: varint deadline in Unix ms, 0 for none
 ///  sorted set    score f64 | varint length | member             in the order of scores, then of members bytewise
 /// </code>
@@ -104,7 +104,8 @@ public ref struct ElementReader
     public static bool HasDeadlines(ReadOnlySpan<byte> packed) => !packed.IsEmpty && (packed[0] & 1) != 0;
 
     /// <summary>Whether elements of a kind are found by their names, which all differ. Otherwise they have ranks only.</summary>
-    internal static bool HasNames(RowKind kind) => kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series);
+    internal static bool HasNames(RowKind kind) =>
+        kind is not (RowKind.List or RowKind.Suggestions or RowKind.Series or RowKind.Bloom);
 
     /// <summary>Whether any element has not ended.</summary>
     public static bool HasLive(ReadOnlySpan<byte> packed, long wallMs) => new ElementReader(RowKind.Hash, packed, wallMs).MoveNext();

@@ -48,7 +48,7 @@ internal static class RowCodec
     /// <summary>In the place of a base's kind: the extension tells.</summary>
     private const int ExtendedKind = (int)RowKind.Counter;
 
-    private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Series;
+    private const int LaterKinds = KindMask + 1, LastKind = (int)RowKind.Bloom;
     private const byte CellOfLaterKind = 0x40;
 
     private const int MarkBits = 2;
@@ -178,7 +178,7 @@ internal static class RowCodec
         ReadOnlySpan<byte> subKey = Varint.ReadBytes(ref from);
         ReadOnlySpan<byte> value = isTombstone ? default : Varint.ReadBytes(ref from);
         cell = new RowCell(kind, subKey, version, isTombstone, value);
-        valid &= !head.Covers(version) && kind <= RowKind.Sibling;
+        valid &= !head.Covers(version) && (int)kind <= LastKind;
         valid &= kind != RowKind.None || (subKey.IsEmpty && !isTombstone && RowChanges.IsValid(value));
         valid &= kind != RowKind.String || (subKey.IsEmpty && !isTombstone);
         return valid && !from.Failed;
@@ -193,7 +193,7 @@ internal static class RowCodec
         if ((first & 1) != 0)
         {
             (kind, item) = ((RowKind)rest, default);
-            return rest is >= LaterKinds and <= LastKind;
+            return rest is >= LaterKinds and <= LastKind and not (int)RowKind.Sibling;
         }
         (kind, item) = (RowKind.String, new ItemAttributes(from.ReadUInt64(), (uint)(rest >> MarkBits), (ItemMarks)(rest & ((1 << MarkBits) - 1))));
         return !item.IsNone && rest >> MarkBits <= uint.MaxValue;

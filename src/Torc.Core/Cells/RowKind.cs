@@ -26,4 +26,7 @@ public enum RowKind : byte
 
     /// <summary>Of cells only: the concurrent values of a string that one coordinator wrote.</summary>
     Sibling = 11,
+
+    /// <summary>A Bloom filter, in blocks that are packed as a list. It exists from cluster level 7 on.</summary>
+    Bloom = 12,
 }

@@ -183,6 +183,9 @@ public sealed class LargeRow : LargeValue
         return place.Element.Name(place.Page.Packed);
     }
 
+    /// <summary>The offset of an element in a <see cref="ValuePatch"/>. The rank may be <see cref="Count"/>.</summary>
+    public int OffsetOf(int rank) => Elements.OffsetOf(rank);
+
     /// <summary>Adds one element to either end of a list.</summary>
     public LargeEdit Push(Version version, long deadlineMs, bool atHead, ReadOnlySpan<byte> element)
     {

@@ -68,7 +68,7 @@ public ref struct ValuePatch
 }
 
 /// <summary>Writes a <see cref="ValuePatch"/>: what is written to <see cref="Splice"/>'s result comes in that splice, and what is written to <see cref="Header"/>'s is the header.</summary>
-internal struct PatchWriter
+public struct PatchWriter
 {
     private readonly ByteWriter _to;
     private readonly int _start;

@@ -8,7 +8,11 @@ namespace Torc.Tests.Core.Cells;
 /// <summary>Random rows from small pools, so that versions, kinds and sub-keys meet often.</summary>
 internal static class RowGenerators
 {
-    private static readonly RowKind[] Collections = [RowKind.Hash, RowKind.Set, RowKind.SortedSet, RowKind.List, RowKind.Counter, RowKind.Stream, RowKind.Json, RowKind.Suggestions, RowKind.Series];
+    private static readonly RowKind[] Collections =
+    [
+        RowKind.Hash, RowKind.Set, RowKind.SortedSet, RowKind.List, RowKind.Counter, RowKind.Stream, RowKind.Json,
+        RowKind.Suggestions, RowKind.Series, RowKind.Bloom,
+    ];
 
     /// <summary>Any contents, also two different ones with one version, which the protocol never makes.</summary>
     public static Arbitrary<RowModel> AnyRow => Rows(free: true).ToArbitrary();

@@ -1,0 +1,33 @@
+using Torc.Core.Cells;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Commands.BloomFilters;
+
+/// <summary>How handlers check for a filter and store their changes. A failed check writes its error reply.</summary>
+internal static class BloomAccess
+{
+    public static bool HasFilter(this scoped in ReadContext context) =>
+        IsFilter(context.IsLive, context.Row.Kind, context.Reply);
+
+    public static bool HasFilter(this scoped in WriteContext context) =>
+        IsFilter(context.IsLive, context.Row.Kind, context.Reply)
+        && (context.AllowsEdits || FullValueLimit.Fits(context.Row, context.Reply));
+
+    public static void StoreChanges(ref WriteContext context, scoped in BloomRow row)
+    {
+        if (row.ChangedBytes == 0)
+            return;
+        using var patch = new ByteWriter();
+        row.WritePatch(patch);
+        context.Patch(RowKind.Bloom, context.Row.DeadlineMs, patch.Written);
+    }
+
+    private static bool IsFilter(bool isLive, RowKind kind, ByteWriter reply)
+    {
+        bool isFilter = isLive && kind == RowKind.Bloom;
+        if (!isFilter)
+            reply.Error(isLive ? CommandErrors.WrongType : "ERR not found"u8);
+        return isFilter;
+    }
+}

@@ -1,0 +1,139 @@
+using Torc.Commands.Dumps;
+using Torc.Commands.Types;
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+
+namespace Torc.Commands.BloomFilters;
+
+/// <summary>
+/// A Bloom filter. It is dumped as these module items of RedisBloom, where a number in brackets is the first version
+/// that has the field:
+/// <code>
+///  filter   items | layer count | options [2] | expansion [4] | the layers
+///  layer    capacity | error rate | hashes | bits per item | bits, log2 of bits [1] | the bit array | items
+/// </code>
+/// </summary>
+internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
+{
+    private const int WithBits = 1, WithOptions = 2, WithExpansion = 4;
+    private const int BlockBytes = BloomLayer.BlockBytes, LzfLiteralBytesMax = 32;
+
+    public override byte Level => ClusterLevel.Redis8;
+
+    /// <summary>A block of zeros in LZF: one literal zero, and a reference that repeats it.</summary>
+    private static ReadOnlySpan<byte> LzfEmptyBlock => [0, 0, 0xE0, BlockBytes - 10, 0];
+
+    public override bool IsValid(ReadOnlyMemory<byte> value)
+    {
+        if (!base.IsValid(value))
+            return false;
+        var elements = new ElementReader(Kind, value.Span, 0);
+        bool isValid = BloomLayout.Read(ref elements) is { } layout && elements.Left == layout.Blocks;
+        while (isValid && elements.MoveNext())
+            isValid = value.Span[elements.Start] is 0 or BlockBytes;
+        return isValid;
+    }
+
+    protected override bool KnowsVersion(int version) => version <= WithExpansion;
+
+    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => WithExpansion;
+
+    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        using var row = new BloomRow(value);
+        BloomLayout layout = row.Layout;
+        to.WriteNumberItems(layout.Items, layout.Layers.Count, (long)layout.Options, layout.Expansion);
+        foreach (BloomLayer layer in layout.Layers)
+        {
+            to.WriteNumberItems(layer.Capacity);
+            to.WriteDoubleItems(layer.ErrorRate);
+            to.WriteNumberItems(layer.Hashes);
+            to.WriteDoubleItems(layer.BitsPerItem);
+            to.WriteNumberItems(layer.Bits, layer.Log2Bits);
+            to.WriteByte(ModuleItems.TextOpcode);
+            WriteBits(to, row, layer);
+            to.WriteNumberItems(layer.Items);
+        }
+    }
+
+    protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
+    {
+        int version = VersionOf(dumpId);
+        long items = dump.ReadBoundedItem(), count = dump.ReadCountItem();
+        var layout = new BloomLayout(
+            version < WithOptions ? BloomOptions.None : (BloomOptions)dump.ReadBoundedItem(uint.MaxValue),
+            version < WithExpansion ? BloomLayout.DefaultExpansion : (uint)dump.ReadBoundedItem(uint.MaxValue));
+        using var blocks = new ByteWriter();
+        while (layout.Layers.Count < count)
+        {
+            if (!layout.TryAppend(ReadLayer(ref dump, version, out byte[] bits)))
+                return false;
+            PackBlocks(blocks, bits);
+        }
+        layout.Pack(value);
+        value.Write(blocks.Written);
+        return count > 0 && layout.Items == items;
+    }
+
+    private static BloomLayer ReadLayer(ref DumpReader dump, int version, out byte[] bytes)
+    {
+        long capacity = dump.ReadBoundedItem();
+        double errorRate = dump.ReadDoubleItem();
+        uint hashes = (uint)dump.ReadBoundedItem(uint.MaxValue);
+        double bitsPerItem = dump.ReadDoubleItem();
+        long bits = version < WithBits ? (long)(capacity * bitsPerItem) : dump.ReadBoundedItem();
+        byte log2Bits = (byte)(version < WithBits ? 0 : dump.ReadBoundedItem(byte.MaxValue));
+        bytes = dump.ReadTextItem();
+        long items = dump.ReadBoundedItem();
+        return new BloomLayer(bytes.Length, bits, items, errorRate, bitsPerItem, hashes, capacity, log2Bits);
+    }
+
+    private static void PackBlocks(ByteWriter to, ReadOnlySpan<byte> bits)
+    {
+        for (; bits.Length > BlockBytes; bits = bits[BlockBytes..])
+            BloomLayout.PackBlock(to, bits[..BlockBytes]);
+        var last = new byte[BlockBytes];
+        bits.CopyTo(last);
+        BloomLayout.PackBlock(to, last);
+    }
+
+    /// <summary>Compresses a mostly empty layer, because its dump would be up to 64 times its stored size.</summary>
+    private static void WriteBits(ByteWriter to, scoped in BloomRow row, BloomLayer layer)
+    {
+        int length = (int)layer.Bytes, usedBytes = 0;
+        for (int block = layer.FirstBlock; block < layer.EndBlock; block++)
+            usedBytes += row.Block(block).Length;
+        if (usedBytes + BlockBytes > length / 2)
+        {
+            DumpWriter.Number(to, (ulong)length);
+            row.CopyTo(layer, 0, to.GetSpan(length)[..length]);
+            to.Advance(length);
+            return;
+        }
+        using var compressed = new ByteWriter();
+        Compress(compressed, row, layer);
+        to.WriteByte(DumpReader.Compressed);
+        DumpWriter.Number(to, (ulong)compressed.Length);
+        DumpWriter.Number(to, (ulong)length);
+        to.Write(compressed.Written);
+    }
+
+    private static void Compress(ByteWriter to, scoped in BloomRow row, BloomLayer layer)
+    {
+        for (int offset = 0; offset < layer.Bytes;)
+        {
+            int left = (int)layer.Bytes - offset;
+            if (left >= BlockBytes && row.Block(layer.FirstBlock + (offset / BlockBytes)).IsEmpty)
+            {
+                to.Write(LzfEmptyBlock);
+                offset += BlockBytes;
+                continue;
+            }
+            int count = Math.Min(left, LzfLiteralBytesMax);
+            to.WriteByte((byte)(count - 1));
+            row.CopyTo(layer, offset, to.GetSpan(count)[..count]);
+            to.Advance(count);
+            offset += count;
+        }
+    }
+}
