@@ -26,7 +26,14 @@ internal static class MemcachedReplies
         });
     }
 
-    public static void WriteLine(ByteWriter to, string line)
+    public static void WriteStats(ByteWriter to, List<(string Name, string Value)> stats)
+    {
+        foreach ((string name, string value) in stats)
+            WriteLine(to, $"STAT {name} {value}");
+        to.Write("END\r\n"u8);
+    }
+
+    private static void WriteLine(ByteWriter to, string line)
     {
         Encoding.UTF8.GetBytes(line, to);
         to.Write("\r\n"u8);

@@ -17,9 +17,6 @@ public sealed class MemcachedSession(Session session) : IDisposable
     /// <summary>Requests under way at once; beyond it, input waits in the socket.</summary>
     private const int PendingMax = 2 * Session.CommandsOutstandingMax;
 
-    /// <summary>A user and a password.</summary>
-    private const int LoginBytesMax = 4096;
-
     private const int KeptBytesMax = 64 * 1024;
 
     private readonly MemcachedReader _reader = new();
@@ -29,6 +26,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     private readonly Queue<(byte[] Key, ulong Cas)> _claims = new();
     private bool _isHalfSent; // the request that was read takes two commands, and the session took only the first
     private bool _hasListFailed; // an error has ended the reply to a list of keys
+    private BinaryRequests? _binary;
     private ItemReply? _use;
     private Instant _now;
 
@@ -81,6 +79,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
     public void Dispose()
     {
         _reader.Dispose();
+        _binary?.Dispose();
         _draft.Dispose();
         _pending.Dispose();
         _output.Dispose();
@@ -98,7 +97,7 @@ public sealed class MemcachedSession(Session session) : IDisposable
             RunOnItem(request);
             return;
         }
-        if (!_reader.TryRead(ref input, IsIn ? ItemBytesMax : LoginBytesMax))
+        if (!_reader.TryRead(ref input, IsIn ? ItemBytesMax : MemcachedRequest.LoginBytesMax))
             return;
         if (request is { Verb: MemcachedVerb.Get, WantsUse: true })
         {
@@ -107,7 +106,10 @@ public sealed class MemcachedSession(Session session) : IDisposable
             input = before[^(input.Length + 1)..];
             return;
         }
-        Take(request);
+        if (request.Binary is { } call)
+            (_binary ??= new BinaryRequests(session, _draft, _pending)).Take(request, call, _now);
+        else
+            Take(request);
         request.Value.ClearAndKeep(KeptBytesMax);
     }
 
@@ -145,6 +147,10 @@ public sealed class MemcachedSession(Session session) : IDisposable
             case MemcachedVerb.FlushAll:
                 Run(_draft.Begin("flushdb"u8), ReplyForm.NoteUnlessError, isSilent, "OK\r\n"u8);
                 break;
+            case MemcachedVerb.MemoryLimit:
+                _draft.Begin("config"u8).Add("set"u8).Add("maxmemory"u8).Add(request.MemoryLimitBytes);
+                Run(_draft, ReplyForm.NoteUnlessError, isSilent, "OK\r\n"u8);
+                break;
             case MemcachedVerb.Stats:
                 TakeStats(request.Key);
                 break;
@@ -176,15 +182,15 @@ public sealed class MemcachedSession(Session session) : IDisposable
             Run(_draft.Begin("auth"u8).Add(value[..space]).Add(value[(space + 1)..]), ReplyForm.Login, isQuiet: false, "STORED\r\n"u8);
     }
 
-    /// <summary>There are no slabs and no classes of items: lists of those are empty.</summary>
-    private void TakeStats(ReadOnlySpan<byte> what)
+    private void TakeStats(ReadOnlySpan<byte> group)
     {
-        if (what.IsEmpty || what.SequenceEqual("settings"u8))
-            Run(_draft.Begin("info"u8).Add("all"u8), ReplyForm.Stats, isQuiet: false, what);
-        else if (what.SequenceEqual("reset"u8))
-            Run(_draft.Begin("config"u8).Add("resetstat"u8), ReplyForm.NoteUnlessError, isQuiet: false, "RESET\r\n"u8);
-        else
-            Say(Encoding.ASCII.GetString(what) is "items" or "slabs" or "sizes" or "conns" or "cachedump" ? "END\r\n"u8 : Line(MemcachedErrors.Unknown), isQuiet: false);
+        if (MemcachedStats.Draft(group, _draft) is not { } form)
+        {
+            Say(MemcachedStats.IsEmptyGroup(group) ? "END\r\n"u8 : Line(MemcachedErrors.Unknown), isQuiet: false);
+            return;
+        }
+        _pending.Add(form, isQuiet: false, form == ReplyForm.Stats ? [] : "RESET\r\n"u8, key: group);
+        _draft.Send(session, _now);
     }
 
     private void Say(ReadOnlySpan<byte> reply, bool isQuiet) => _pending.Add(ReplyForm.Note, isQuiet, IsIn ? reply : Line(MemcachedErrors.Unauthenticated));
@@ -202,7 +208,11 @@ public sealed class MemcachedSession(Session session) : IDisposable
         ReadOnlySpan<byte> replies = session.Output.Written;
         while (_pending.TryPeek(out PendingReply pending, out ReadOnlySpan<byte> note, out ReadOnlySpan<byte> key) && !(pending.HasCommand && replies.IsEmpty))
         {
-            if (pending.HasCommand)
+            if (pending.Form == ReplyForm.Stats && !ReplyReader.IsError(replies))
+                replies = TranslateStats(replies, pending.Binary, isOfSettings: !key.IsEmpty);
+            else if (pending is { HasCommand: true, Binary: { } call, Form: not ReplyForm.NoteAnyway })
+                replies = BinaryReplies.Translate(_output, replies, call, pending.Form, key);
+            else if (pending.HasCommand)
                 replies = ReplyReader.IsError(replies) ? TranslateError(replies, pending, note) : Translate(replies, pending, note, key);
             else if (!pending.IsQuiet && !(pending.Form == ReplyForm.EndOfKeys && _hasListFailed))
                 _output.Write(note);
@@ -211,6 +221,17 @@ public sealed class MemcachedSession(Session session) : IDisposable
         }
         Check.That(replies.IsEmpty);
         session.Output.ClearAndKeep(KeptBytesMax);
+    }
+
+    private ReadOnlySpan<byte> TranslateStats(ReadOnlySpan<byte> replies, BinaryCall? binary, bool isOfSettings)
+    {
+        var reader = new ReplyReader(replies);
+        List<(string Name, string Value)> stats = MemcachedStats.From(reader.Bulk(), isOfSettings, ItemBytesMax, _now);
+        if (binary is { } call)
+            BinaryReplies.WriteStats(_output, call, stats);
+        else
+            MemcachedReplies.WriteStats(_output, stats);
+        return reader.Rest;
     }
 
     /// <summary>Takes the first of the replies, and gives the others.</summary>
@@ -232,11 +253,6 @@ public sealed class MemcachedSession(Session session) : IDisposable
     private ReadOnlySpan<byte> Translate(ReadOnlySpan<byte> replies, PendingReply pending, ReadOnlySpan<byte> note, ReadOnlySpan<byte> key)
     {
         var reader = new ReplyReader(replies);
-        if (pending.Form == ReplyForm.Stats)
-        {
-            MemcachedStats.Write(_output, reader.Bulk(), isOfSettings: !note.IsEmpty, ItemBytesMax, _now);
-            return reader.Rest;
-        }
         if (replies[0] == '+')
         {
             _output.Write(pending.IsQuiet ? default : note);

@@ -23,8 +23,28 @@ internal static class MemcachedStats
 
     private static readonly (string Stat, string Info)[] Settings = [("maxbytes", "maxmemory"), ("maxconns", "maxclients")];
 
-    public static void Write(ByteWriter to, ReadOnlySpan<byte> info, bool isOfSettings, int itemBytesMax, Instant now)
+    /// <summary>Drafts the command for a group of statistics; null if the group needs no command.</summary>
+    public static ReplyForm? Draft(ReadOnlySpan<byte> group, CommandDraft draft)
     {
+        if (group.IsEmpty || group.SequenceEqual("settings"u8))
+        {
+            draft.Begin("info"u8).Add("all"u8);
+            return ReplyForm.Stats;
+        }
+        if (!group.SequenceEqual("reset"u8))
+            return null;
+        draft.Begin("config"u8).Add("resetstat"u8);
+        return ReplyForm.NoteUnlessError;
+    }
+
+    /// <summary>Torc has no slabs and no classes of items, so the groups that list them are empty.</summary>
+    public static bool IsEmptyGroup(ReadOnlySpan<byte> group) =>
+        Encoding.ASCII.GetString(group) is "items" or "slabs" or "sizes" or "conns" or "cachedump";
+
+    public static List<(string Name, string Value)> From(
+        ReadOnlySpan<byte> info, bool isOfSettings, int itemBytesMax, Instant now)
+    {
+        List<(string, string)> stats = [];
         var figures = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (string line in Encoding.UTF8.GetString(info).Split("\r\n"))
         {
@@ -32,25 +52,25 @@ internal static class MemcachedStats
                 figures[name] = value;
         }
         foreach ((string stat, string name) in isOfSettings ? Settings : General)
-            Line(stat, figures.GetValueOrDefault(name, "0"));
+            Add(stat, figures.GetValueOrDefault(name, "0"));
         if (isOfSettings)
         {
-            Line("item_size_max", itemBytesMax);
-            Line("cas_enabled", "yes");
-            Line("evictions", figures.GetValueOrDefault("maxmemory_policy") == "noeviction" ? "off" : "on");
+            Add("item_size_max", itemBytesMax);
+            Add("cas_enabled", "yes");
+            Add("evictions", figures.GetValueOrDefault("maxmemory_policy") == "noeviction" ? "off" : "on");
         }
         else
         {
-            Line("time", now.WallMs / 1000);
-            Line("version", Version);
-            Line("cmd_get", Number("keyspace_hits") + Number("keyspace_misses"));
-            Line("cmd_set", Number("cmdstat_torc.mcset"));
-            Line("cmd_touch", Number("cmdstat_torc.mctouch"));
-            Line("cmd_flush", Number("cmdstat_flushdb"));
+            Add("time", now.WallMs / 1000);
+            Add("version", Version);
+            Add("cmd_get", Number("keyspace_hits") + Number("keyspace_misses"));
+            Add("cmd_set", Number("cmdstat_torc.mcset"));
+            Add("cmd_touch", Number("cmdstat_torc.mctouch"));
+            Add("cmd_flush", Number("cmdstat_flushdb"));
         }
-        to.Write("END\r\n"u8);
+        return stats;
 
-        void Line(string stat, object value) => MemcachedReplies.WriteLine(to, string.Create(CultureInfo.InvariantCulture, $"STAT {stat} {value}"));
+        void Add(string stat, object value) => stats.Add((stat, Convert.ToString(value, CultureInfo.InvariantCulture)!));
 
         // Of a command's line the first: its calls.
         long Number(string name) => long.Parse(figures.GetValueOrDefault(name, "0").Split(',')[0].Split('=')[^1], CultureInfo.InvariantCulture);

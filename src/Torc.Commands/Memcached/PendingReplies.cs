@@ -1,3 +1,5 @@
+using Torc.Protocols.Memcached;
+
 namespace Torc.Commands.Memcached;
 
 /// <summary>The format in which a command's reply is sent to a memcached client.</summary>
@@ -38,8 +40,10 @@ internal enum ReplyForm : byte
 /// <param name="IsQuiet"><c>noreply</c>, or the flag q.</param>
 /// <param name="WantsValue">The flag v.</param>
 /// <param name="NoteBytes">Of what the reply repeats of the request, or of all of it.</param>
-/// <param name="KeyBytes">Of the key, where the reply may lead to another command.</param>
-internal readonly record struct PendingReply(ReplyForm Form, bool IsQuiet, bool WantsValue, int NoteBytes, int KeyBytes)
+/// <param name="KeyBytes">Of the key, if the reply needs it or may lead to another command.</param>
+/// <param name="Binary">Null in the text and meta protocols.</param>
+internal readonly record struct PendingReply(
+    ReplyForm Form, bool IsQuiet, bool WantsValue, int NoteBytes, int KeyBytes, BinaryCall? Binary)
 {
     /// <summary>It waits for the reply of a command.</summary>
     public bool HasCommand => Form > ReplyForm.EndOfKeys;
@@ -56,9 +60,11 @@ internal sealed class PendingReplies : IDisposable
 
     public int Count => _queue.Count;
 
-    public void Add(ReplyForm form, bool isQuiet, ReadOnlySpan<byte> note, bool wantsValue = false, ReadOnlySpan<byte> key = default)
+    public void Add(
+        ReplyForm form, bool isQuiet, ReadOnlySpan<byte> note, bool wantsValue = false,
+        ReadOnlySpan<byte> key = default, BinaryCall? binary = null)
     {
-        _queue.Enqueue(new PendingReply(form, isQuiet, wantsValue, note.Length, key.Length));
+        _queue.Enqueue(new PendingReply(form, isQuiet, wantsValue, note.Length, key.Length, binary));
         _bytes.Write(note);
         _bytes.Write(key);
     }

@@ -24,11 +24,12 @@ public static class MemcachedErrors
     public const string Unauthenticated = "CLIENT_ERROR unauthenticated";
     public const string WrongPassword = "CLIENT_ERROR authentication failure";
     public const string PasswordFormat = "CLIENT_ERROR bad authentication token format";
+    public const string MemoryLimit = "MEMLIMIT_TOO_SMALL cannot set maxbytes to less than 8m";
     public const string TooManyClients = "ERROR Too many open connections";
 
     public const string LineTooLong = "CLIENT_ERROR line too long: only lists of keys may have more than 8192 bytes";
-    public const string Binary =
-        "CLIENT_ERROR the binary protocol is not supported: configure the client to use the text or meta protocol";
+    public const string BinaryFormat =
+        "Invalid arguments: the magic byte is wrong, or the lengths in the header do not fit the opcode";
     public const string Http = "CLIENT_ERROR this port is for memcached clients, not for HTTP";
     public const string DelayedFlush =
         "CLIENT_ERROR flush_all with a delay is not supported: send it without a delay at the time you need it";

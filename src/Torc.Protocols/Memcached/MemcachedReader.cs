@@ -10,15 +10,15 @@ namespace Torc.Protocols.Memcached;
 ///   get key key ... CR LF               any number of keys
 /// </code>
 /// A list of keys is given key by key, so that it takes no memory. The byte behind a key stays in the input: as long as a list has something left to give, so has the input.
+/// If the first byte of a connection belongs to the binary protocol, <see cref="BinaryRequestReader"/> takes over.
 /// </summary>
 public sealed class MemcachedReader : IDisposable
 {
     public const int LineBytesMax = 8192;
 
-    /// <summary>What a request of the binary protocol begins with.</summary>
-    private const byte BinaryMagic = 0x80;
-
     private readonly ByteWriter _line = new();
+    private BinaryRequestReader? _binary;
+    private bool _hasInput;
     private Place _place;
     private int _valueLeft;
     private int _endLeft;
@@ -30,7 +30,7 @@ public sealed class MemcachedReader : IDisposable
     public MemcachedRequest Request { get; } = new();
 
     /// <summary>No request has begun.</summary>
-    public bool AtStart => _place == Place.Name && _line.Length == 0;
+    public bool AtStart => _binary?.AtStart ?? (_place == Place.Name && _line.Length == 0);
 
     /// <summary>
     /// Takes bytes from the front of the input. True: <see cref="Request"/> is the next one. False: all are taken, and more are needed.
@@ -40,6 +40,11 @@ public sealed class MemcachedReader : IDisposable
     /// <param name="valueBytesMax">A longer value is not kept.</param>
     public bool TryRead(ref ReadOnlySpan<byte> input, int valueBytesMax)
     {
+        if (!_hasInput && input is [BinaryRequestReader.Magic, ..])
+            _binary = new BinaryRequestReader(Request);
+        _hasInput |= !input.IsEmpty;
+        if (_binary is not null)
+            return _binary.TryRead(ref input, valueBytesMax);
         while (!input.IsEmpty)
         {
             bool isRead = _place switch
@@ -70,9 +75,7 @@ public sealed class MemcachedReader : IDisposable
     private bool ReadName(ref ReadOnlySpan<byte> input)
     {
         if (!TryGatherWord(ref input, out ReadOnlySpan<byte> name))
-            return _line.Written is [BinaryMagic, ..] && Close(MemcachedErrors.Binary);
-        if (name is [BinaryMagic, ..])
-            return Close(MemcachedErrors.Binary);
+            return false;
         Request.Clear();
         if (name is not ([(byte)'g', (byte)'e' or (byte)'a', (byte)'t'] or [(byte)'g', (byte)'e' or (byte)'a', (byte)'t', (byte)'s']))
         {

@@ -39,6 +39,15 @@ public enum MemcachedVerb
     Version,
     Verbosity,
 
+    /// <summary><c>cache_memlimit</c>.</summary>
+    MemoryLimit,
+
+    /// <summary>Lists the SASL mechanisms.</summary>
+    LoginMechanisms,
+
+    /// <summary>A SASL login. The key is the mechanism, and the value is its message.</summary>
+    Login,
+
     /// <summary>It is malformed: <see cref="MemcachedRequest.Error"/> is its answer.</summary>
     Refused,
 
@@ -52,12 +61,19 @@ public enum MemcachedMode { Set, Add, Replace, Append, Prepend, Increment, Decre
 public sealed class MemcachedRequest
 {
     public const int KeyBytesMax = 250;
+
+    /// <summary>The limit for a user name and a password together.</summary>
+    public const int LoginBytesMax = 4096;
+
     private const int KeptBytesMax = 4096;
 
     private readonly byte[] _key = new byte[KeyBytesMax];
     private int _keyLength;
 
     public MemcachedVerb Verb { get; internal set; }
+
+    /// <summary>Null unless the connection uses the binary protocol.</summary>
+    public BinaryCall? Binary { get; internal set; }
 
     public bool IsMeta { get; internal set; }
 
@@ -92,6 +108,8 @@ public sealed class MemcachedRequest
 
     /// <summary>E: what it has when it is changed.</summary>
     public ulong? NewCas { get; internal set; }
+
+    public long MemoryLimitBytes { get; internal set; }
 
     public ulong Delta { get; internal set; }
 

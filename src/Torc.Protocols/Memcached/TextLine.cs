@@ -6,6 +6,8 @@ internal static class TextLine
     /// <summary>What is given for a line that no value follows.</summary>
     public const int NoValue = -1;
 
+    private const int MemoryLimitMegabytesMin = 8;
+
     /// <summary>Fills the request, as a refused one if need be; gives the bytes of the value that follows.</summary>
     /// <param name="name">The first word.</param>
     /// <param name="words">The others.</param>
@@ -24,6 +26,8 @@ internal static class TextLine
             ReadFlush(words, request);
         else if (name.SequenceEqual("verbosity"u8))
             ReadVerbosity(words, request);
+        else if (name.SequenceEqual("cache_memlimit"u8))
+            ReadMemoryLimit(words, request);
         else if (name.SequenceEqual("stats"u8) && request.TrySetKey(words.Next()))
             request.Verb = MemcachedVerb.Stats;
         else if (name.SequenceEqual("version"u8))
@@ -123,6 +127,18 @@ internal static class TextLine
             request.Refuse(MemcachedErrors.Time);
         else if (delay > 0)
             request.Refuse(MemcachedErrors.DelayedFlush);
+    }
+
+    private static void ReadMemoryLimit(MemcachedWords words, MemcachedRequest request)
+    {
+        if (!TryBegin(MemcachedVerb.MemoryLimit, words, 1, 1, request))
+            return;
+        if (!MemcachedWords.TryFlags(words.Next(), out uint megabytes))
+            request.Refuse(MemcachedErrors.Unknown);
+        else if (megabytes < MemoryLimitMegabytesMin)
+            request.Refuse(MemcachedErrors.MemoryLimit);
+        else
+            request.MemoryLimitBytes = (long)megabytes << 20;
     }
 
     private static void ReadVerbosity(MemcachedWords words, MemcachedRequest request)

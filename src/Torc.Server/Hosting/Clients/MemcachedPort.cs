@@ -38,7 +38,9 @@ internal sealed class MemcachedPort
             MemcachedRequest request = reader.Request;
             if (request.Verb == MemcachedVerb.Close)
                 return false;
-            if (request.IsMeta || !(request.IsQuiet || request.Verb == MemcachedVerb.Get))
+            if (request.Binary is { } call)
+                call.Fail(replies, BinaryStatus.TemporaryFailure, error.AsSpan(1..^2));
+            else if (request.IsMeta || !(request.IsQuiet || request.Verb == MemcachedVerb.Get))
                 replies.Write(Reworded(error));
         }
         return true;

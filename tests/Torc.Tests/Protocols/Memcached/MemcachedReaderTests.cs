@@ -39,8 +39,7 @@ public sealed class MemcachedReaderTests
         { $"mg a !\r\nmg a ÿ\r\nmg a O{LongestKey}\r\n", $"Refused {MemcachedErrors.UnknownFlag}; Refused {MemcachedErrors.RepeatedFlag}; Refused {MemcachedErrors.Opaque}" },
         { "quit\r\nflush_all\r\n", "Close" },
         { "POST / HTTP/1.1\r\n\r\nflush_all\r\n", $"Close {MemcachedErrors.Http}" },
-        { "\u0080\n\0\0", $"Close {MemcachedErrors.Binary}" },
-        { "\u0080\u000b\0\0", $"Close {MemcachedErrors.Binary}" },
+        { "cache_memlimit 7\r\n", $"Refused {MemcachedErrors.MemoryLimit}" },
     };
 
     [Theory]
