@@ -36,7 +36,7 @@ internal struct BloomArguments()
             else if (arguments[at].Is("EXPANSION"u8))
                 error = ++at < arguments.Count ? ParseExpansion(arguments[at]) : "ERR no expansion";
             else
-                error = "ERR unknown option: BF.RESERVE accepts EXPANSION and NONSCALING";
+                error = "ERR unknown option: expected EXPANSION or NONSCALING";
         }
         return error ?? (_isNonScaling && _expansion > 0 ? "ERR Nonscaling filters cannot expand" : null);
     }
@@ -60,7 +60,7 @@ internal struct BloomArguments()
             else if (option.Is("EXPANSION"u8))
                 error = ParseExpansion(arguments[++at]);
             else
-                error = "ERR unknown option: BF.INSERT accepts CAPACITY, ERROR, EXPANSION, NOCREATE, NONSCALING and ITEMS";
+                error = "ERR unknown option: expected CAPACITY, ERROR, EXPANSION, NOCREATE, NONSCALING or ITEMS";
         }
         ItemsAt = at + 1;
         return error ?? (ItemsAt < arguments.Count ? null : CommandErrors.WrongArgumentCount(request.Spec));

@@ -35,7 +35,7 @@ internal readonly record struct BloomLayer(
         && ErrorRate is > 0 and < 1 && Hashes is > 0 and <= HashesMax
         && Items is >= 0 and <= ItemsMax && Capacity is > 0 and <= ItemsMax;
 
-    /// <summary>Sizes an empty layer. The result is not <see cref="IsValid"/> if the layer would be too large.</summary>
+    /// <summary>Sizes an empty layer. The result is not <see cref="IsValid"/> if it would be too large.</summary>
     public static BloomLayer For(long capacity, double errorRate, bool roundsUp)
     {
         double bitsPerItem = -Math.Log(errorRate) / Ln2Squared, needed = Math.Max(capacity * bitsPerItem, 1);

@@ -24,10 +24,11 @@ internal static class BloomReads
     /// <summary>As in Redis, a key of another type contains no items.</summary>
     public static void OnExists(in ReadContext context)
     {
+        RespProtocol protocol = context.Request.Protocol;
         bool isFilter = context.IsLive && context.Row.Kind == RowKind.Bloom;
         using BloomRow row = isFilter ? new BloomRow(context.Row) : default;
         for (int at = 2; at < context.Arguments.Count; at++)
-            context.Reply.Boolean(isFilter && BloomFilter.Contains(row, context.Arguments[at]), context.Request.Protocol);
+            context.Reply.Boolean(isFilter && BloomFilter.Contains(row, context.Arguments[at]), protocol);
     }
 
     public static void OnExistsMany(in ReadContext context)

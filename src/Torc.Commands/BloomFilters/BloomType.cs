@@ -1,7 +1,7 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
-using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.BloomFilters;
 
@@ -18,10 +18,11 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
     private const int WithBits = 1, WithOptions = 2, WithExpansion = 4;
     private const int BlockBytes = BloomLayer.BlockBytes, LzfLiteralBytesMax = 32;
 
-    public override byte Level => ClusterLevel.Redis8;
-
     /// <summary>A block of zeros in LZF: one literal zero, and a reference that repeats it.</summary>
     private static ReadOnlySpan<byte> LzfEmptyBlock => [0, 0, 0xE0, BlockBytes - 10, 0];
+
+    public override bool CheckClusterLevel(Request request, ByteWriter reply) =>
+        Redis8Options.Check(request, "restoring a Bloom filter", reply);
 
     public override bool IsValid(ReadOnlyMemory<byte> value)
     {

@@ -56,7 +56,7 @@ internal static class DumpCommands
         if (!FullValueLimit.Fits(context.Row, context.Reply))
             return;
         using var dump = new ByteWriter();
-        ValueDump.Write(dump, context.Row, context.Now.WallMs);
+        ValueDump.Write(dump, context.Row, context.Now.WallMs, context.Request.Key);
         context.Reply.Bulk(dump.Written);
     }
 
@@ -65,8 +65,13 @@ internal static class DumpCommands
         ReadOnlySpan<byte> error = TryParse(request.Arguments, out _);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty;
+        return error.IsEmpty && CheckClusterLevel(request, request.Arguments[3], reply);
     }
+
+    private static bool CheckClusterLevel(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
+        payload is [(byte)DumpType.StreamWithProducers or (byte)DumpType.StreamWithReleased, ..]
+            ? Redis8Options.Check(request, "restoring a stream from Redis 8.6 or later", reply)
+            : ValueDump.TypeOf(payload)?.CheckClusterLevel(request, reply) ?? true;
 
     /// <summary>The error in the options, empty when there is none.</summary>
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)
@@ -104,11 +109,21 @@ internal static class DumpCommands
         else if (!DumpReader.TryOpen(arguments[3], context.ValueBytesMax, out DumpReader dump))
             context.Reply.Error("ERR DUMP payload version or checksum are wrong"u8);
         else if (!ValueDump.TryRead(ref dump, value, out RowKind kind))
-            context.Reply.Error(dump.IsTooLong ? CommandErrors.StringTooLong : "ERR Bad data format"u8);
+            RefusePayload(arguments[3], dump.IsTooLong, context.Reply);
         else if (value.Length > context.ValueBytesMax)
             context.Reply.Error(CommandErrors.StringTooLong);
         else
             Store(ref context, kind, value.Written, options.IsAbsolute || deadlineMs == 0 ? deadlineMs : afterMs);
+    }
+
+    private static void RefusePayload(ReadOnlySpan<byte> payload, bool isTooLong, ByteWriter reply)
+    {
+        if (isTooLong)
+            reply.Error(CommandErrors.StringTooLong);
+        else if (ValueDump.UnsupportedType(payload) is { } unsupported)
+            reply.Error($"ERR Bad data format: Torc does not support {unsupported}");
+        else
+            reply.Error("ERR Bad data format"u8);
     }
 
     private static void Store(ref WriteContext context, RowKind kind, ReadOnlySpan<byte> value, long deadlineMs)

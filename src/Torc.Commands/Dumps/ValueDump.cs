@@ -25,8 +25,8 @@ internal static class ValueDump
         return type is not null && type.TryLoad(ref dump, (DumpType)dump.Byte(), value);
     }
 
-    /// <summary>The cluster level that the type of a payload requires; 0 if the type is unknown.</summary>
-    public static byte LevelOf(ReadOnlySpan<byte> payload) => TypeOf(new DumpReader(payload, 0))?.Level ?? 0;
+    /// <summary>The type of a payload; null if it is unknown.</summary>
+    public static DataType? TypeOf(ReadOnlySpan<byte> payload) => TypeOf(new DumpReader(payload, 0));
 
     /// <summary>
     /// Names the RDB type, module type or module feature that keeps Torc from loading a payload; null if there is none.
@@ -42,7 +42,9 @@ internal static class ValueDump
         ulong id = dump.Number();
         if (type is ModuleType module)
             return module.UnsupportedFeature(ref dump, id);
-        return dump.Failed ? null : $"module type {ModuleType.NameOf(id)} (encoding version {ModuleType.VersionOf(id)})";
+        return dump.Failed
+            ? null
+            : $"module type {ModuleType.NameOf(id)} (encoding version {ModuleType.VersionOf(id)})";
     }
 
     /// <summary>Takes a copy of the reader, so that the caller's position does not move.</summary>

@@ -68,7 +68,7 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
         }
     }
 
-    /// <summary>SASL PLAIN (RFC 4616): an optional identity to act as, the user and the password, split by zeros.</summary>
+    /// <summary>SASL PLAIN (RFC 4616): an optional identity, the user and the password, separated by zeros.</summary>
     private ReplyForm PrepareLogin(MemcachedRequest request, BinaryCall call)
     {
         ReadOnlySpan<byte> message = request.Value.Written;
@@ -77,7 +77,7 @@ internal sealed class BinaryRequests(Session session, CommandDraft draft, Pendin
         int first = message.IndexOf((byte)0), second = message.LastIndexOf((byte)0);
         ReadOnlySpan<byte> user = message[(first + 1)..second];
         if (first > 0 && !message[..first].SequenceEqual(user))
-            return Fail(call, BinaryStatus.AuthenticationFailed, "The authorization identity must be empty or the user");
+            return Fail(call, BinaryStatus.AuthenticationFailed, "The SASL identity must be empty or the user name");
         draft.Begin("auth"u8).Add(user).Add(message[(second + 1)..]);
         return ReplyForm.Login;
     }

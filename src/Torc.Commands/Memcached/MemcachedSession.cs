@@ -148,7 +148,8 @@ public sealed class MemcachedSession(Session session) : IDisposable
                 Run(_draft.Begin("flushdb"u8), ReplyForm.NoteUnlessError, isSilent, "OK\r\n"u8);
                 break;
             case MemcachedVerb.MemoryLimit:
-                _draft.Begin("config"u8).Add("set"u8).Add("maxmemory"u8).Add(request.MemoryLimitBytes);
+                _draft.Begin("config"u8).Add("set"u8).Add("maxmemory-scope"u8).Add("data"u8)
+                    .Add("maxmemory"u8).Add(request.MemoryLimitBytes);
                 Run(_draft, ReplyForm.NoteUnlessError, isSilent, "OK\r\n"u8);
                 break;
             case MemcachedVerb.Stats:

@@ -70,7 +70,8 @@ internal static class MemcachedStats
         }
         return stats;
 
-        void Add(string stat, object value) => stats.Add((stat, Convert.ToString(value, CultureInfo.InvariantCulture)!));
+        void Add(string stat, object value) =>
+            stats.Add((stat, Convert.ToString(value, CultureInfo.InvariantCulture)!));
 
         // Of a command's line the first: its calls.
         long Number(string name) => long.Parse(figures.GetValueOrDefault(name, "0").Split(',')[0].Split('=')[^1], CultureInfo.InvariantCulture);

@@ -1,5 +1,6 @@
 using Torc.Commands.Cluster;
 using Torc.Commands.Scripts;
+using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Siblings;
 using Torc.Core.Maps;
@@ -65,6 +66,7 @@ internal static class RestoreCommands
                 Make("long", -5, static () => new LongLoad(), "key head piece [piece ...]",
                     "Like TORC.LOAD, but for a value of any size.") with
                 {
+                    Check = static (request, reply) => CheckClusterLevel(request, request.Arguments[3], reply),
                     Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"], Categories = CategoryNames.Flush,
                     Complexity = "O(N) in the size of the value",
                 },
@@ -108,9 +110,13 @@ internal static class RestoreCommands
         else if (head.Kind != RowKind.String && !head.Takes(request.Arguments[3].ToArray()))
             reply.Error(ValueError);
         else
-            return true;
+            return CheckClusterLevel(request, request.Arguments[2], reply);
         return false;
     }
+
+    private static bool CheckClusterLevel(Request request, ReadOnlySpan<byte> encodedHead, ByteWriter reply) =>
+        !ValueHead.TryRead(encodedHead, out ValueHead head)
+        || (DataTypes.Find(head.Kind)?.CheckClusterLevel(request, reply) ?? true);
 
     private static void OnLoad(ref WriteContext context)
     {

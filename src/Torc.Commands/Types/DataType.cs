@@ -1,6 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Core.Cells;
-using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 using Torc.Scripts.Mapping;
 using Torc.Search.Definitions;
@@ -23,9 +23,6 @@ internal abstract class DataType(RowKind kind, string name)
 
     public string Name => name;
 
-    /// <summary>The cluster level from which RESTORE and backups may create a value of this type.</summary>
-    public virtual byte Level => ClusterLevel.Collections;
-
     /// <summary>The RDB types that RESTORE loads as this type.</summary>
     public virtual IReadOnlyList<DumpType> DumpTypes => [];
 
@@ -43,6 +40,9 @@ internal abstract class DataType(RowKind kind, string name)
 
     /// <summary>Converts a dumped value to the form that rows store. Returns false if the dump is malformed.</summary>
     public abstract bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value);
+
+    /// <summary>Checks that every node knows this type, before a value is restored. Writes an error if not.</summary>
+    public virtual bool CheckClusterLevel(Request request, ByteWriter reply) => true;
 
     /// <summary>Checks that untrusted bytes, from a backup for example, are a value in its stored form.</summary>
     public virtual bool IsValid(ReadOnlyMemory<byte> value) => PackedCheck.IsRight(Kind, value);

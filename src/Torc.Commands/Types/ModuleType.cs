@@ -20,8 +20,8 @@ internal abstract class ModuleType(RowKind kind, string name) : DataType(kind, n
         name.Aggregate(0UL, static (bits, letter) => bits << LetterBits | (uint)Alphabet.IndexOf(letter)) << VersionBits
         | (uint)version;
 
-    public static string NameOf(ulong dumpId) => string.Concat(
-        Enumerable.Range(0, NameLength).Select(at => Alphabet[(int)(dumpId << (at * LetterBits) >> (64 - LetterBits))]));
+    public static string NameOf(ulong dumpId) => string.Concat(Enumerable.Range(0, NameLength)
+        .Select(at => Alphabet[(int)(dumpId << (at * LetterBits) >> (64 - LetterBits))]));
 
     public static int VersionOf(ulong dumpId) => (int)(dumpId % (1 << VersionBits));
 

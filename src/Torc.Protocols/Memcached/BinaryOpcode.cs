@@ -1,6 +1,6 @@
 namespace Torc.Protocols.Memcached;
 
-/// <summary>The commands of memcached's binary protocol. A quiet read omits misses, and a quiet write successes.</summary>
+/// <summary>The commands of memcached's binary protocol. Quiet reads omit misses; quiet writes, successes.</summary>
 public enum BinaryOpcode : byte
 {
     Get = 0x00,

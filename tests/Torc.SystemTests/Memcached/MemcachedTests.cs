@@ -57,9 +57,13 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
     [SystemFact]
     public void The_tools_of_libmemcached_find_a_memcached()
     {
-        Tool.Run("memccapable", "-a", "-t", "30", "-h", "127.0.0.1", "-p", $"{shared.PortOf(1)}").ShouldSucceed().Output.ShouldContain("All tests passed");
+        Tool.Run("memccapable", "-t", "30", "-h", "127.0.0.1", "-p", $"{shared.PortOf(1)}").ShouldSucceed().Output
+            .ShouldContain("All tests passed");
         Tool.Run("memcstat", $"--servers=127.0.0.1:{shared.PortOf(2)}").ShouldSucceed().Output.ShouldContain($"pid: {shared.Cluster[2].Process.Id}");
     }
+
+    [SystemFact]
+    public void PHP_sessions_work_with_their_default_settings() => RunPhp($"{shared.PortOf(0)}");
 
     [SystemFact]
     public async Task A_pipeline_far_longer_than_any_buffer_is_answered_in_order()
@@ -90,6 +94,9 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
         redis.Text("AUTH", "sesame").ShouldBe("OK");
         using MemcachedClient client = LogIn(port);
         client.Call("mg kept c f").ShouldBe($"{stored} f12");
+        client.Call("cache_memlimit 50").ShouldBe("OK");
+        redis.Call("CONFIG", "GET", "maxmemory").Items[1].Text.ShouldBe($"{50 << 20}");
+        RunPhp($"{port}", "default", "sesame");
 
         redis.Text("CONFIG", "SET", "maxclients", "2").ShouldBe("OK");
         using var third = new MemcachedClient(MemcachedClient.Connect(port));
@@ -125,6 +132,10 @@ public sealed class MemcachedTests(MemcachedCluster shared) : IClassFixture<Memc
         using var client = new MemcachedClient(ssl);
         client.Call("set bill:1 3 0 1\r\nx\r\nget bill:1\r\nget other").ShouldStartWith("STORED|VALUE bill:1 3 1|x|END|CLIENT_ERROR NOPERM");
     }
+
+    private static void RunPhp(params string[] arguments) =>
+        Tool.Run("php", [Path.Combine(Tool.Scripts, "php/memcached.php"), .. arguments]).ShouldSucceed().Output.Trim()
+            .ShouldBe("ok");
 
     private static MemcachedClient LogIn(int port)
     {

@@ -22,8 +22,8 @@ internal static class SeriesDumpReader
             if (!isRead || dump.Failed)
                 return false;
         }
-        series.Finish(
-            new SeriesHead { Settings = header.Settings, Labels = header.Labels, Links = header.Links.Encode() }, value);
+        var head = new SeriesHead { Settings = header.Settings, Labels = header.Labels, Links = header.Links.Encode() };
+        series.Finish(head, value);
         return !dump.Failed;
     }
 
@@ -40,7 +40,8 @@ internal static class SeriesDumpReader
             version < SeriesEncoding.WithOptions || (dump.ReadNumberItem() & SeriesEncoding.UncompressedOption) != 0;
         if (version >= SeriesEncoding.WithChunks)
             dump.SkipItems(3); // The last sample and the sample count follow from the chunks.
-        long policy = version < SeriesEncoding.WithPolicy ? 0 : dump.ReadBoundedItem(SeriesEncoding.Policies.Length - 1);
+        long policy =
+            version < SeriesEncoding.WithPolicy ? 0 : dump.ReadBoundedItem(SeriesEncoding.Policies.Length - 1);
         if (version >= SeriesEncoding.WithChunks && dump.ReadNumberItem() != 0)
             links.Source = dump.ReadTextItem();
         var settings = new SeriesSettings(retentionMs, chunkBytes, SeriesEncoding.Policies[policy], isUncompressed);

@@ -11,8 +11,9 @@ internal static class SeriesDumpWriter
     private const int ChunkBytesMin = 48, ChunkBytesMax = 1 << 20;
 
     /// <summary>Prefers the older version, which RedisTimeSeries 1.8 can load.</summary>
-    public static int VersionFor(SeriesSettings settings) =>
-        settings is { IgnoredMs: 0, IgnoredDifference: 0 } ? SeriesEncoding.WithoutResetFlag : SeriesEncoding.WithIgnore;
+    public static int VersionFor(SeriesSettings settings) => settings is { IgnoredMs: 0, IgnoredDifference: 0 }
+        ? SeriesEncoding.WithoutResetFlag
+        : SeriesEncoding.WithIgnore;
 
     public static void Write(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {

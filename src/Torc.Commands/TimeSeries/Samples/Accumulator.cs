@@ -49,10 +49,11 @@ internal struct Accumulator(Aggregator kind)
         _ => Math.Sqrt(_squares / Math.Max(_count - 1, 1)),
     };
 
-    public static double Area(Sample one, Sample other) => (one.Value + other.Value) / 2 * Math.Abs(one.Time - other.Time);
+    public static double Area(Sample one, Sample other) =>
+        (one.Value + other.Value) / 2 * Math.Abs(one.Time - other.Time);
 
-    public static Sample Between(Sample earlier, Sample later, long time) =>
-        new(time, earlier.Value + ((later.Value - earlier.Value) * (time - earlier.Time) / (later.Time - earlier.Time)));
+    public static Sample Between(Sample earlier, Sample later, long time) => new(
+        time, earlier.Value + ((later.Value - earlier.Value) * (time - earlier.Time) / (later.Time - earlier.Time)));
 
     private readonly double OverTime(Sample? earlier, Sample? later, long from, long to)
     {

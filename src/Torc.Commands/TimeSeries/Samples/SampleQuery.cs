@@ -51,7 +51,7 @@ internal sealed record SampleQuery(long From, long To)
 
     private bool HasRoom(List<Sample> found) => found.Count < Count && found.Count <= SamplesMax;
 
-    /// <summary>Aggregates skip NaN, which marks a missing measurement in a series that was imported from Redis.</summary>
+    /// <summary>Aggregates skip NaN, which marks a missing measurement in a series imported from Redis.</summary>
     private bool Accepts(Sample sample) =>
         (Times is null || Array.BinarySearch(Times, sample.Time) >= 0)
         && (Values is not var (min, max) || (sample.Value >= min && sample.Value <= max))

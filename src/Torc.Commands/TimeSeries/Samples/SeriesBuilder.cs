@@ -10,7 +10,7 @@ internal sealed class SeriesBuilder : IDisposable
     private readonly ByteWriter _blocks = new(), _block = new();
     private int _blockCount;
 
-    /// <summary>False if the sample is out of order. A sample replaces the previous one if their times are equal.</summary>
+    /// <summary>False if the sample is out of order. Of two samples with the same time, the later wins.</summary>
     public bool TryAppend(Sample sample)
     {
         if (sample.Time < (_samples.Count == 0 ? 0 : _samples[^1].Time))

@@ -29,7 +29,16 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
     }
 
     /// <summary>Carries frames until all is answered.</summary>
-    public string Replies()
+    public string Replies() => RawReplies().Replace("\r\n", "|").TrimEnd('|');
+
+    /// <summary>Sends and receives bytes unchanged, for the binary protocol.</summary>
+    public byte[] Call(byte[] requests)
+    {
+        _input = new ReadOnlySequence<byte>(requests);
+        return Encoding.Latin1.GetBytes(RawReplies());
+    }
+
+    private string RawReplies()
     {
         for (int round = 0; ; round++)
         {
@@ -41,7 +50,7 @@ internal sealed class LoopMemcachedClient(LoopCluster cluster, int node)
             if (round % 50 == 49)
                 cluster.Elapse(100);
         }
-        string replies = _replies.ToString().Replace("\r\n", "|").TrimEnd('|');
+        string replies = _replies.ToString();
         _replies.Clear();
         return replies;
     }
