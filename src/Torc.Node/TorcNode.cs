@@ -53,6 +53,9 @@ public sealed record NodeIdentity(NodeInfo Self, ulong Incarnation, ClusterMap? 
 {
     /// <summary>The port that is advertised to cluster clients, or 0 if the node has none.</summary>
     public int ClusterPort { get; init; }
+
+    /// <summary>Null if the node has no Sentinel port.</summary>
+    public SentinelInfo? Sentinel { get; init; }
 }
 
 public sealed class TorcNode
@@ -125,6 +128,8 @@ public sealed class TorcNode
 
     /// <summary>The ports on which the other nodes accept cluster clients.</summary>
     public ClusterPorts ClusterPorts { get; } = new();
+
+    public SentinelPeers SentinelPeers { get; } = new();
 
     public ControlPlane Control { get; }
 
@@ -266,6 +271,7 @@ public sealed class TorcNode
         {
             Runs = Runs,
             ClusterPort = Identity.ClusterPort,
+            Sentinel = Identity.Sentinel,
             DistrustsLog = doubtsItsLog,
         };
     }

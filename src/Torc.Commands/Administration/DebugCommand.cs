@@ -84,7 +84,10 @@ internal static class DebugCommand
     }
 
     private static bool IsOfThisMachine(string address) =>
-        address.StartsWith("127.", StringComparison.Ordinal) || address.StartsWith("[::1]", StringComparison.Ordinal) || address.StartsWith("[::ffff:127.", StringComparison.Ordinal);
+        address.StartsWith('/') // a Unix socket
+        || address.StartsWith("127.", StringComparison.Ordinal)
+        || address.StartsWith("[::1]", StringComparison.Ordinal)
+        || address.StartsWith("[::ffff:127.", StringComparison.Ordinal);
 
     /// <summary>It begins a pause before it runs itself, so that it is held, too.</summary>
     private static bool TrySleep(Request request, ByteWriter reply)

@@ -1,3 +1,4 @@
+using Torc.Commands.Sentinel;
 using Torc.Node.Clients.Sessions;
 
 namespace Torc.Commands.Administration;
@@ -13,5 +14,6 @@ internal static class RedisVersion
     /// forbid SELECT and commands across slots, both of which work. Cluster clients that begin there go by CLUSTER SLOTS, SHARDS and NODES, and by
     /// cluster_enabled:1, which redis-py's RedisCluster insists on before 5.1, and no plain client minds.
     /// </summary>
-    public static string ModeOf(Session session) => session.IsClusterClient ? "cluster" : "standalone";
+    public static string ModeOf(Session session) =>
+        session.IsClusterClient ? "cluster" : SentinelClient.Of(session) is not null ? "sentinel" : "standalone";
 }

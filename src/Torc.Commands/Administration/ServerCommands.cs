@@ -1,3 +1,4 @@
+using Torc.Commands.Sentinel;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -21,6 +22,7 @@ internal static class ServerCommands
             Categories = ["read", "fast"], Group = "server", Since = "5.0.0", Syntax = "[VERSION version]",
             Summary = "Prints Torc's version, without any artwork.",
         },
+        SentinelCommand.Spec,
     ];
 
     private static void OnTime(in SessionContext context)

@@ -1,4 +1,5 @@
 using Torc.Commands.Administration;
+using Torc.Commands.Sentinel;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -86,7 +87,8 @@ internal static class AuthenticationCommands
             context.Reply.Error(WrongPassword);
             return;
         }
-        if (!context.Session.Login.IsAuthenticated)
+        bool requiresLogin = SentinelClient.Of(context.Session)?.Service.RequiresLogin ?? true;
+        if (requiresLogin && !context.Session.Login.IsAuthenticated)
         {
             context.Reply.Error(
                 "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"u8);
@@ -142,7 +144,8 @@ internal static class AuthenticationCommands
     {
         ByteWriter reply = context.Reply;
         Session session = context.Session;
-        reply.MapHeader(7, protocol);
+        bool hasRole = SentinelClient.Of(session) is null;
+        reply.MapHeader(hasRole ? 7 : 6, protocol);
         reply.Bulk("server"u8);
         reply.Bulk("redis"u8);
         reply.Bulk("version"u8);
@@ -153,8 +156,11 @@ internal static class AuthenticationCommands
         reply.Integer(session.Id);
         reply.Bulk("mode"u8);
         reply.Bulk(RedisVersion.ModeOf(session));
-        reply.Bulk("role"u8);
-        reply.Bulk("master"u8);
+        if (hasRole)
+        {
+            reply.Bulk("role"u8);
+            reply.Bulk("master"u8);
+        }
         reply.Bulk("modules"u8);
         Modules.Write(reply, protocol);
     }

@@ -1,3 +1,4 @@
+using Torc.Commands.Sentinel;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -53,13 +54,16 @@ internal static class ConnectionCommands
     {
         if (context.Arguments.Count > 2)
             context.Reply.Error(CommandErrors.WrongArgumentCount(context.Request.Spec));
-        else if (context.Session is { Protocol: RespProtocol.Resp2, Broker.Subscriber.All: > 0 })
+        else if (context.Session.Protocol == RespProtocol.Resp2 && IsSubscribed(context.Session))
             AnswerSubscriber(context);
         else if (context.Arguments.Count == 2)
             context.Reply.Bulk(context.Arguments[1]);
         else
             context.Reply.SimpleString("PONG"u8);
     }
+
+    private static bool IsSubscribed(Session session) =>
+        session.Broker.Subscriber is { All: > 0 } || SentinelClient.Of(session) is { IsSubscribed: true };
 
     /// <summary>To a RESP2 client among messages everything has their form.</summary>
     private static void AnswerSubscriber(in SessionContext context)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Microsoft.AspNetCore.Connections;
 using Torc.Commands;
+using Torc.Commands.Sentinel;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node;
@@ -70,7 +71,11 @@ internal sealed class NodeHost : IDisposable
         Identity identity = home.Identity;
         NodeInfo self = NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, home.NodeId, identity.Birth), home.Map);
         var node = new TorcNode(
-            new NodeIdentity(self, identity.Incarnation, home.Map, identity.ShardCount, home.Vote) { ClusterPort = settings.AdvertisedClusterPort(clusterPort) },
+            new NodeIdentity(self, identity.Incarnation, home.Map, identity.ShardCount, home.Vote)
+            {
+                ClusterPort = settings.AdvertisedClusterPort(clusterPort),
+                Sentinel = settings.AdvertisedSentinelPort is > 0 and int port ? new(port, HostClock.Now.WallMs) : null,
+            },
             NodeConfiguration.Formation(settings, home.Map is null ? null : identity.FirstNodes), NodeConfiguration.Options(settings),
             NodeConfiguration.Limits(settings), ProcessEnvironment, CommandFamilies.CreateTable());
         live.Changed += (_, now) => clients.LimitOutput(now.Get(SettingTable.OutputBufferLimit));
@@ -205,6 +210,7 @@ internal sealed class NodeHost : IDisposable
     internal ClientConnection OpenClient(ConnectionContext connection, long id, string address, string localAddress, bool isOfCluster)
     {
         Session session = _parts.Node.OpenSession(id, address, localAddress, isOfCluster);
+        connection.Features.Get<SentinelService>()?.Attach(session);
         if (connection.Features.Get<CertificateIdentity>() is { User: { } user })
             session.Login.TryLogInAs(user);
         OutputLimits limits = _live.Now.Get(SettingTable.OutputBufferLimit);

@@ -63,7 +63,10 @@ internal sealed class PeerListener(
             isOpen = true;
             isGuest = handshake.IsGuest;
             if (!isGuest)
+            {
                 node.ClusterPorts.Hear(greeting.Node, greeting.ClusterPort);
+                node.SentinelPeers[greeting.Node] = greeting.Sentinel;
+            }
         }
         catch (PeerRefusedException refused)
         {

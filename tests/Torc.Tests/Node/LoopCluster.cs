@@ -257,6 +257,7 @@ internal sealed class LoopCluster
         _links[(from, to)] = new Queue<byte[]>();
         ushort number = NumberOf(from, to);
         _nodes[from].Node.ClusterPorts.Hear(number, _nodes[to].Node.Identity.ClusterPort);
+        _nodes[from].Node.SentinelPeers[number] = _nodes[to].Node.Identity.Sentinel;
         _nodes[from].LinkUp(number);
     }
 }

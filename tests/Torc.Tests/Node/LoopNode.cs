@@ -37,7 +37,11 @@ internal sealed class LoopNode
         _cluster = cluster;
         Index = index;
         var info = new NodeInfo(joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host, 6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}", "", 1, birth);
-        var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount) { ClusterPort = 16379 + index };
+        var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount)
+        {
+            ClusterPort = 16379 + index,
+            Sentinel = new(26379 + index, cluster.WallMs),
+        };
         Disks = disks ?? [.. Enumerable.Range(0, cluster.ShardCount).Select(static _ => new CrashableDisk())];
         Node = new TorcNode(identity, joinsWith is { } partitions ? cluster.SettingsOfJoiner(partitions) : cluster.Settings, cluster.Options, RespLimits.Default, cluster.Surroundings, cluster.Commands);
         for (int shard = 0; shard < cluster.ShardCount; shard++)

@@ -12,11 +12,16 @@ internal sealed class CommandLookup(CommandTable table)
     private CommandSpec? _last;
     private int _length;
 
+    /// <summary>Null if the connection can use every command. Set it before the first lookup.</summary>
+    internal IPortCommands? Port { get; set; }
+
     internal CommandSpec? Find(ReadOnlySpan<byte> name)
     {
         if (_last is not null && name.SequenceEqual(_name.AsSpan(0, _length)))
             return _last;
         CommandSpec? spec = table.Find(name);
+        if (Port is not null && spec is not null)
+            spec = Port.Resolve(spec);
         if (spec is not null && name.Length <= NameBytesMax)
         {
             _last = spec;

@@ -4,7 +4,7 @@
 //   | settings digest u64 | incarnation u64 | oldest level u8 | newest level u8 | cluster's level u8 |
 //   | flags u8 (1: has secret, 2: doubts its log) | nonce 16 | recovered offset i64 |
 //   | log position of the other node | earlier runs u8, then that many log runs | port for cluster clients u16 |
-//   | additions of later versions | crc32c u32 |
+//   | optional: Sentinel port u16 (0: none), start time i64 | additions of later versions | crc32c u32 |
 //
 // The field "bytes" is the length of the whole greeting, and the checksum covers everything before it. A later version
 // adds its fields before the checksum, and an earlier version skips them. A peer is refused before any frame is read if
@@ -70,12 +70,16 @@ public sealed record PeerGreeting(
     /// <summary>The port for cluster clients, as they are told it; 0 without one, and from the first versions.</summary>
     public int ClusterPort { get; init; }
 
+    /// <summary>Null if the node has no Sentinel port.</summary>
+    public SentinelInfo? Sentinel { get; init; }
+
     public void Encode(ByteWriter to)
     {
         int start = to.Length;
         to.Write("TORCPEER"u8);
         to.WriteUInt16(ProtocolVersion);
-        to.WriteUInt16((ushort)(BytesMin + sizeof(byte) + Runs.Earlier.Length * LogRun.Bytes + sizeof(ushort)));
+        int length = BytesMin + sizeof(byte) + Runs.Earlier.Length * LogRun.Bytes + sizeof(ushort);
+        to.WriteUInt16((ushort)(Sentinel is null ? length : length + SentinelInfo.Bytes));
         to.WriteUInt16(Node);
         to.WriteUInt32((uint)ProcessId);
         to.WriteUInt64(ClusterId);
@@ -94,6 +98,7 @@ public sealed record PeerGreeting(
         foreach (LogRun run in Runs.Earlier)
             run.Encode(to);
         to.WriteUInt16((ushort)ClusterPort);
+        Sentinel?.Encode(to);
         to.WriteUInt32(Crc32C.Compute(to.Written[start..]));
     }
 
@@ -158,6 +163,7 @@ public sealed record PeerGreeting(
             LogOfPeer = logOfPeer,
             Runs = DecodeRuns(ref reader, new LogRun(incarnation, found)),
             ClusterPort = reader.Remaining >= sizeof(ushort) + sizeof(uint) ? reader.ReadUInt16() : 0,
+            Sentinel = reader.Remaining >= SentinelInfo.Bytes + sizeof(uint) ? SentinelInfo.Decode(ref reader) : null,
         };
     }
 

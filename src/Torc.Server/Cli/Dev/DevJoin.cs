@@ -1,4 +1,3 @@
-using System.Net;
 using Spectre.Console;
 using Torc.Protocols.Resp;
 using Torc.Server.Cli.Client;
@@ -53,7 +52,7 @@ internal sealed class DevJoin
     internal static IReadOnlyList<DevNodePlan> PlanNodes(DevOptions wish, IReadOnlyList<string> seeds, int first, int count)
     {
         int[] numbers = [.. Enumerable.Range(first, count)];
-        IPAddress bind = IPAddress.Parse(wish.Settings.Get(SettingTable.Bind));
+        IReadOnlyList<BindAddress> bind = wish.Settings.BindAddresses;
         return DevPlanner.PlanJoin(wish, seeds, numbers, DevPorts.Wanted(numbers, wish.Settings).Free(port => ListeningPorts.IsFree(bind, port), out _));
     }
 

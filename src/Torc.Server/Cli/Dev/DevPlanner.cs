@@ -44,6 +44,8 @@ internal static class DevPlanner
         // The port for cluster clients that the node finds by itself may be one which another node needs for something else.
         if (wish.Settings.Get(SettingTable.ClusterPort) < 0 && ports.All.Contains(SettingValues.AutomaticClusterPort(ports[SettingTable.Port, place])))
             options[SettingTable.ClusterPort.Name] = "off";
+        if (node > 0 && wish.Settings.Get(UnixSocketSettings.File) is { Length: > 0 } socket)
+            options[UnixSocketSettings.File.Name] = Text($"{socket}.{node}");
         if (others is { } told)
             options[told.Setting.Name] = told.Addresses;
         options.TryAdd(SettingTable.Rack.Name, Text($"rack{node + 1}"));

@@ -33,7 +33,7 @@ internal sealed class DevPorts
     internal static DevPorts Wanted(IReadOnlyList<int> nodes, SettingValues settings)
     {
         var owners = new Dictionary<int, string>();
-        Setting<int>[] kinds = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, .. new[] { SettingTable.ClusterPort, MemcachedSettings.Port, SqlSettings.Port }.Where(kind => settings.Get(kind) > 0)];
+        Setting<int>[] kinds = [.. SettingTable.Ports.Where(kind => settings.Get(kind) > 0)];
         foreach (Setting<int> kind in kinds)
         {
             foreach (int node in nodes)

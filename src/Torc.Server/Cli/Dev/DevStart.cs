@@ -1,4 +1,3 @@
-using System.Net;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Platform.Settings;
@@ -45,9 +44,10 @@ internal static class DevStart
 
     private static Func<int, bool> FreePorts(DevOptions wish)
     {
-        IPAddress address = IPAddress.Parse(wish.Settings.Get(SettingTable.Bind));
+        IReadOnlyList<BindAddress> bind = wish.Settings.BindAddresses;
         var known = new Dictionary<int, bool>();
-        return port => known.TryGetValue(port, out bool isFree) ? isFree : known[port] = ListeningPorts.IsFree(address, port);
+        return port =>
+            known.TryGetValue(port, out bool isFree) ? isFree : known[port] = ListeningPorts.IsFree(bind, port);
     }
 
     private static void RefuseOtherCluster(DevOptions wish, IEnumerable<int> taken)

@@ -1,8 +1,10 @@
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Torc.Node.Cluster.Links;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
+using Torc.Server.Platform.Data;
 using Torc.Server.Platform.Disks;
 using Torc.Server.Platform.Logging;
 using Torc.Server.Platform.Runtime;
@@ -58,6 +60,10 @@ internal static class ServerProcess
         log.Starts(BuildInfo.Version, home.NodeId == Torc.Core.Maps.NodeInfo.NoId ? "a node without a cluster" : $"node {home.NodeId}", Environment.ProcessId, home.Name);
         home.BeginStart();
         watch.TellStart(home);
+        if (home.Directory is { } directory && DataDirectory.FindRedisData(directory.Path) is { } redisData)
+            log.RedisDataIgnored(redisData);
+        foreach (BindAddress skipped in ports.Skipped)
+            log.BindAddressSkipped(skipped.Host);
         if (ports.ClusterPortProblem.Length > 0)
             log.NoClusterPort(ports.ClusterPortProblem);
         if (settings.Get(SettingTable.ProcessorPolicy) == ProcessorChoice.Batch && !CpuScheduling.TryWaitForTurns())
@@ -188,15 +194,15 @@ internal static class ServerProcess
             kestrel.AddServerHeader = false;
             kestrel.Limits.KeepAliveTimeout = HttpPatience;
             kestrel.Limits.RequestHeadersTimeout = HttpPatience;
-            kestrel.Listen(ports.ForHttp(), options => options.Use(next => connection => http.Serve(connection, next)).Use(next => connection => host.Tls.ServeHttp(connection, next)));
-            kestrel.Listen(ports.ForLoops(SettingTable.Port, listener.Limit), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: false))));
-            if (ports.ClusterPort > 0)
-                kestrel.Listen(ports.ForLoops(SettingTable.ClusterPort, listener.Limit), options => options.Run(host.Tls.Clients.Before(connection => listener.OnConnected(connection, isOfCluster: true))));
-            if (ports.Has(MemcachedSettings.Port))
-                kestrel.Listen(ports.ForLoops(MemcachedSettings.Port, listener.Limit), options => options.Run(host.Tls.AddListener(MemcachedPort.Tls).Before(connection => MemcachedPort.Serve(connection, listener))));
-            if (ports.Has(SqlSettings.Port))
-                kestrel.Listen(ports.ForLoops(SqlSettings.Port, listener.Limit), options => options.Run(new PostgresPort(sql, listener, host.Tls, host.PauseBarrier).Serve));
-            kestrel.Listen(ports.ForLoops(SettingTable.PeerPort, peers), options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
+            foreach (HttpEndPoint endpoint in ports.ForHttp())
+            {
+                kestrel.Listen(endpoint, options => options
+                    .Use(next => connection => http.Serve(connection, next))
+                    .Use(next => connection => host.Tls.ServeHttp(connection, next)));
+            }
+            ListenForClients(kestrel, ports, listener, host, sql);
+            foreach (LoopEndPoint endpoint in ports.ForLoops(SettingTable.PeerPort, peers))
+                kestrel.Listen(endpoint, options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
         });
         builder.Services.AddSingleton<IConnectionListenerFactory>(transport);
         builder.Services.AddSingleton<IConnectionListenerFactory>(http);
@@ -210,6 +216,34 @@ internal static class ServerProcess
         new CommandEndpoints(host, report, survey).Map(web);
         new WatchEndpoint(host, http.PlacesMax / 2).Map(web);
         return web;
+    }
+
+    private static void ListenForClients(
+        KestrelServerOptions kestrel, ListeningPorts ports, RespListener listener, NodeHost host, SqlRunner sql)
+    {
+        TlsListener tls = host.Tls.Clients;
+        Listen(SettingTable.Port, tls.Before(connection => listener.OnConnected(connection, isOfCluster: false)));
+        Listen(SettingTable.ClusterPort, tls.Before(connection => listener.OnConnected(connection, isOfCluster: true)));
+        Listen(UnixSocketSettings.File, connection => listener.OnConnected(connection, isOfCluster: false));
+        if (ports.Has(SentinelSettings.Port))
+        {
+            var sentinel = new SentinelPort(host.Parts.Node, host.Settings.Now, host.Clients, listener);
+            host.Ticked += sentinel.Tick;
+            Listen(SentinelSettings.Port, tls.Before(sentinel.Serve));
+        }
+        if (ports.Has(MemcachedSettings.Port))
+        {
+            TlsListener memcached = host.Tls.AddListener(MemcachedPort.Tls);
+            Listen(MemcachedSettings.Port, memcached.Before(connection => MemcachedPort.Serve(connection, listener)));
+        }
+        if (ports.Has(SqlSettings.Port))
+            Listen(SqlSettings.Port, new PostgresPort(sql, listener, host.Tls, host.PauseBarrier).Serve);
+
+        void Listen(Setting setting, Func<ConnectionContext, Task> serve)
+        {
+            foreach (LoopEndPoint endpoint in ports.ForLoops(setting, listener.Limit))
+                kestrel.Listen(endpoint, options => options.Run(serve));
+        }
     }
 
     /// <summary>Signals are this class's business, not the host's.</summary>

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Torc.Base;
 using Torc.Commands.Memcached;
+using Torc.Commands.Sentinel;
 using Torc.Node;
 using Torc.Node.Clients.Sessions;
 using Torc.Server.Hosting.Shards;
@@ -326,7 +327,8 @@ internal sealed class ClientConnection : IRequestSource
         _connection.Transport.Input.CancelPendingRead();
     }
 
-    private bool IsSubscriber => _session.Broker is { Subscriber.IsListening: true };
+    private bool IsSubscriber =>
+        _session.Broker is { Subscriber.IsListening: true } || SentinelClient.Of(_session) is { IsSubscribed: true };
 
     /// <summary>More waits for a subscriber than may.</summary>
     private bool EndIfSlow()

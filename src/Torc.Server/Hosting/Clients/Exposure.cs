@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Platform.Tls;
@@ -22,8 +23,7 @@ internal sealed class Exposure(Func<SettingValues> settings)
     internal IEnumerable<string> Warnings()
     {
         SettingValues now = settings();
-        string bind = now.Get(SettingTable.Bind);
-        if (IsLoopback(IPAddress.Parse(bind)))
+        if (now.BindAddresses.FirstOrDefault(static address => !address.IsLoopback)?.Host is not { } bind)
             yield break;
         bool areCertified = TlsSettings.ModeOf(now, TlsSettings.Clients) == TlsMode.Required && now.Get(TlsSettings.ClientCertificates) == CertificateRequirement.Yes;
         if (IsOpen() && !areCertified)
@@ -46,6 +46,7 @@ internal sealed class Exposure(Func<SettingValues> settings)
     /// <summary>Whether protected mode keeps a new client out.</summary>
     internal bool Denies(ConnectionContext client) =>
         settings().Get(TlsSettings.ProtectedMode) == SwitchChoice.On
+        && client.LocalEndPoint is not UnixDomainSocketEndPoint
         && !(client.RemoteEndPoint is IPEndPoint remote && IsLoopback(remote.Address))
         && client.Features.Get<CertificateIdentity>() is null
         && IsOpen();

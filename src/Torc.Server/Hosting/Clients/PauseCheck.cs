@@ -4,6 +4,9 @@
 // since. TCP does not distinguish a client that has left from one that only closed its sending side and still waits
 // for replies, so input is dropped only if it arrived before the node resumed. The kernel knows the arrival time,
 // which also covers connections that waited in the accept queue, however late a busy node gets to them.
+//
+// A Unix socket is the opposite: it shows that its client has left, but has no arrival time. Its input is dropped if
+// the client has left and the node resumed recently.
 
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections.Features;
@@ -24,6 +27,8 @@ internal sealed class PauseCheck(PauseBarrier barrier, IFeatureCollection connec
     private const int LastDataReceivedMsOffset = 52;
     private const byte Established = 1;
 
+    private const long RecentResumeMicros = 10_000 * Instant.MicrosPerMs;
+
     private long _checkedResumeMicros;
 
     /// <summary>The node was paused since the last check: call <see cref="WaitAndAdmit"/> before using input.</summary>
@@ -32,10 +37,27 @@ internal sealed class PauseCheck(PauseBarrier barrier, IFeatureCollection connec
     /// <summary>Waits until the node serves clients again. False: drop the input and end the connection.</summary>
     internal async Task<bool> WaitAndAdmit(CancellationToken cancelled)
     {
+        long readMicros = HostClock.MonotonicMicros;
         await barrier.WhenOpen().WaitAsync(cancelled);
         _checkedResumeMicros = barrier.ResumedMicros;
-        return connection.Get<IConnectionSocketFeature>()?.Socket is not { } socket
-            || !IsClosedWithoutDataSince(socket, _checkedResumeMicros);
+        if (connection.Get<IConnectionSocketFeature>()?.Socket is not { } socket)
+            return true;
+        return socket.AddressFamily == AddressFamily.Unix
+            ? readMicros - _checkedResumeMicros > RecentResumeMicros || AcceptsReplies(socket)
+            : !IsClosedWithoutDataSince(socket, _checkedResumeMicros);
+    }
+
+    private static bool AcceptsReplies(Socket unixSocket)
+    {
+        try
+        {
+            unixSocket.Send(ReadOnlySpan<byte>.Empty);
+            return true;
+        }
+        catch (Exception error) when (error is SocketException or ObjectDisposedException)
+        {
+            return false;
+        }
     }
 
     private static bool IsClosedWithoutDataSince(Socket socket, long sinceMicros)

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Torc.Server.Platform.Disks;
@@ -74,7 +74,8 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
             await LingeringClose.Say(connection.Transport, MemcachedPort.Has(connection) ? MemcachedPort.TooMany : TooMany);
             return;
         }
-        ClientConnection client = _open!(connection, id, Text(connection.RemoteEndPoint), Text(connection.LocalEndPoint), isOfCluster);
+        (string remote, string local) = AddressesOf(connection);
+        ClientConnection client = _open!(connection, id, remote, local, isOfCluster);
         clients.Add(client);
         try
         {
@@ -116,5 +117,12 @@ internal sealed class RespListener(ClientRegistry clients, Func<int> clientsMax,
         }
     }
 
-    private static string Text(EndPoint? endPoint) => endPoint?.ToString() ?? "";
+    /// <summary>As in Redis, both ends of a Unix socket are shown as its path with port 0.</summary>
+    private static (string Remote, string Local) AddressesOf(ConnectionContext connection)
+    {
+        if (connection.LocalEndPoint is not UnixDomainSocketEndPoint socket)
+            return ($"{connection.RemoteEndPoint}", $"{connection.LocalEndPoint}");
+        string address = $"{Path.GetFullPath(socket.ToString())}:0";
+        return (address, address);
+    }
 }

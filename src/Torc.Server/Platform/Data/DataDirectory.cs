@@ -179,6 +179,10 @@ public sealed class DataDirectory : IDisposable
                     or SpaceReserve.FileName or "lost+found"))
                 .Order(StringComparer.Ordinal)
                 .FirstOrDefault();
+            if (foreign is not null && FindRedisData(path) is { } redisData)
+                throw new DataDirectoryException(
+                    $"{path} contains Redis data, which Torc does not load at startup. Nothing was changed. Start the "
+                        + $"node with an empty or new --data directory, then run 'torc import {redisData}'.");
             if (foreign is not null)
                 throw new DataDirectoryException(
                     $"{path} is not a Torc data directory: it contains '{foreign}' but no {IdentityFile.FileName}. "
@@ -190,6 +194,15 @@ public sealed class DataDirectory : IDisposable
                 $"{path} cannot be read: {error.Message} Check its owner and permissions, or use another --data "
                 + "directory.");
         }
+    }
+
+    /// <summary>Prefers the append-only files, as Redis does, because they are newer than a snapshot.</summary>
+    internal static string? FindRedisData(string path)
+    {
+        string[] patterns = ["appendonlydir", "*.aof", "dump.rdb", "*.rdb"];
+        return patterns
+            .SelectMany(pattern => Directory.EnumerateFileSystemEntries(path, pattern).Order(StringComparer.Ordinal))
+            .FirstOrDefault();
     }
 
     private void Replace(Identity identity)

@@ -96,6 +96,19 @@ internal static partial class Libc
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     internal static partial int Lock(int file, int operation);
 
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static unsafe partial int Stat(int directory, string path, int flags, uint fields, byte* result);
+
+    /// <summary>Whether a path is a Unix socket. A symbolic link is not followed. See statx(2).</summary>
+    internal static unsafe bool IsSocket(string path)
+    {
+        const int workingDirectory = -100, noFollow = 0x100, typeField = 1;
+        const int resultBytes = 256, modeOffset = 28, typeMask = 0xF000, socketType = 0xC000;
+        byte* result = stackalloc byte[resultBytes];
+        return Stat(workingDirectory, path, noFollow, typeField, result) == 0
+            && (*(ushort*)(result + modeOffset) & typeMask) == socketType;
+    }
+
     [LibraryImport("libc", EntryPoint = "fstatvfs", SetLastError = true)]
     internal static partial int Space(int file, out FileSystemSpace space);
 

@@ -9,6 +9,14 @@ internal static partial class LogMessages
     [LoggerMessage(2, LogLevel.Information, "listening on {Bind}: clients {Port}, peers {PeerPort}, HTTP {HttpPort}, cluster clients {ClusterPort}")]
     internal static partial void Listens(this ILogger log, string bind, int port, int peerPort, int httpPort, string clusterPort);
 
+    [LoggerMessage(77, LogLevel.Information,
+        "skipping the optional bind address {Address}, because this machine does not have it")]
+    internal static partial void BindAddressSkipped(this ILogger log, string address);
+
+    [LoggerMessage(78, LogLevel.Warning,
+        "Torc does not load Redis data from its data directory. To load it, run 'torc import {Path}'")]
+    internal static partial void RedisDataIgnored(this ILogger log, string path);
+
     [LoggerMessage(70, LogLevel.Warning,
         "the cluster port is unavailable, so cluster clients use this node's ordinary client port instead. {Problem}")]
     internal static partial void NoClusterPort(this ILogger log, string problem);

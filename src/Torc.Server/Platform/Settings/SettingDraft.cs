@@ -9,14 +9,39 @@ public readonly record struct WrittenValue(object Value, string Place, string? E
 /// <summary>What was read so far, of all places; a later one overrules an earlier one.</summary>
 internal sealed class SettingDraft
 {
+    private bool _hasSuggestedConversion;
+
     internal Dictionary<string, WrittenValue> Written { get; } = new(StringComparer.Ordinal);
 
     /// <summary>For the log: what is not wrong enough to refuse.</summary>
     internal List<string> Warnings { get; } = [];
 
+    /// <summary>Collected instead of thrown, so that the user can correct all of them at once.</summary>
+    internal List<string> Mistakes { get; } = [];
+
+    /// <summary>The settings whose values were rejected.</summary>
+    internal HashSet<Setting> Invalid { get; } = [];
+
     internal void Add(string name, ValueText text, string place)
     {
-        Setting setting = SettingTable.Find(name) ?? throw new SettingException(Unknown(name, place));
+        if (SettingTable.Find(name) is not { } setting)
+        {
+            Mistakes.Add($"unknown setting {name} ({place}). {AdviceFor(name)}");
+            return;
+        }
+        try
+        {
+            Parse(setting, name, text, place);
+        }
+        catch (SettingException mistake)
+        {
+            Mistakes.Add(mistake.Message);
+            Invalid.Add(setting);
+        }
+    }
+
+    private void Parse(Setting setting, string name, ValueText text, string place)
+    {
         string meant = setting.IsSecret ? MeantSecret(setting, text, place) : MeantText(setting, text, place);
         object value = setting.Parse(meant) ?? throw new SettingException(
             $"{name} ({place}) is '{(setting.IsSecret ? "..." : WithoutLogin(meant))}'. Expected {setting.Range}.");
@@ -43,7 +68,7 @@ internal sealed class SettingDraft
         if (text.Comment.Length > 0)
             Warnings.Add(
                 $"{setting.Name} ({place}) begins with #, which is treated as part of the value. Write \"#...\" if "
-                + "that is intended, or put \"\" before the comment to leave {setting.Name} empty");
+                + $"that is intended, or put \"\" before the comment to leave {setting.Name} empty");
         return text.AsWritten;
     }
 
@@ -55,10 +80,20 @@ internal sealed class SettingDraft
         : throw new SettingException(
             $"{setting.Name} ({place}) begins with ~, but HOME is not set. Write the full path.");
 
-    private static string Unknown(string name, string place)
+    private string AdviceFor(string unknownName)
     {
-        Setting? meant = SettingSuggestion.Of(name);
-        string advice = meant is null ? "See 'torc serve --help' for all settings." : $"Did you mean {meant.Name}?";
-        return $"unknown setting {name} ({place}). {advice}";
+        if (unknownName == RedisDirectives.UnresolvedMarker)
+            return "It marks a line of redis.conf that could not be converted. Follow its advice, then remove it.";
+        if (RedisDirectives.Find(unknownName) is { } directive)
+        {
+            string hint = _hasSuggestedConversion
+                ? ""
+                : " To convert a redis.conf, run 'torc settings --from-redis FILE'.";
+            _hasSuggestedConversion = true;
+            return $"It is a Redis setting. {directive.Advice}{hint}";
+        }
+        return SettingSuggestion.Of(unknownName) is { } meant
+            ? $"Did you mean {meant.Name}?"
+            : "See 'torc serve --help' for all settings.";
     }
 }

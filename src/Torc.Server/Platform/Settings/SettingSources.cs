@@ -29,22 +29,23 @@ public static class SettingSources
         AddEnvironment(environment, draft);
         foreach ((string name, string text) in options.OrderBy(static option => option.Key, StringComparer.Ordinal))
             draft.Add(name, ValueText.Plain(text), $"option --{name}");
-        return SettingValues.From(draft.Written, configFile ?? "", draft.Warnings);
+        return SettingValues.From(draft, configFile ?? "");
     }
 
     private static void AddFile(string path, SettingDraft draft)
     {
         var seen = new Dictionary<string, int>(StringComparer.Ordinal);
-        foreach (SettingLine line in SettingsFile.Read(path, SettingsFile.Load(path)))
+        foreach (SettingLine line in SettingsFile.Read(path, SettingsFile.Load(path), draft.Mistakes))
         {
             string name = SettingTable.Find(line.Name)?.Name ?? line.Name;
-            if (!seen.TryAdd(name, line.Number))
-                throw new SettingException(
-                    $"{path}, line {line.Number}: {name} is already set on line {seen[name]}. Remove one of the two "
-                    + "lines.");
+            string place = $"{path}, line {line.Number}";
+            if (!seen.TryAdd(name, line.Number) && SettingTable.Find(name) is not null)
+                draft.Mistakes.Add(
+                    $"{place}: {name} is already set on line {seen[name]}. Remove one of the two lines.");
             if (line.Text.Value.Contains('\uFFFD', StringComparison.Ordinal))
-                throw new SettingException($"{path}, line {line.Number}: the value of {name} is not UTF-8. Save the file as UTF-8.");
-            draft.Add(line.Name, line.Text, $"{path}, line {line.Number}");
+                draft.Mistakes.Add($"{place}: the value of {name} is not UTF-8. Save the file as UTF-8.");
+            else
+                draft.Add(line.Name, line.Text, place);
         }
         if (seen.Count == 0)
             draft.Warnings.Add($"{path} contains no settings, so it has no effect");

@@ -1,4 +1,3 @@
-using System.Net;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Replication.Notifications;
@@ -48,9 +47,11 @@ public static class SettingTable
     public static readonly Setting<int> ClusterPort = PortOrNone(Network, "cluster-port",
         "Port for Redis clients in cluster mode. auto is the client port plus 10000, or minus 10000 if that would be "
         + "too high. This is a second client port, not the bus port of Redis Cluster.");
-    public static readonly Setting<string> Bind = Words(Network, "bind", "127.0.0.1", "an IP address",
-        "Address on which all ports listen. Use 0.0.0.0 for all interfaces.", static text =>
-        IPAddress.TryParse(text, out _));
+    public static readonly Setting<string> Bind = Words(Network, "bind", "127.0.0.1",
+        $"1 to {BindAddress.CountMax} IP addresses, separated by spaces",
+        "Addresses on which all ports listen. 0.0.0.0 or * means all IPv4 interfaces, and ::* all IPv6 interfaces. An "
+        + "address with a leading minus, such as -::1, is skipped if this machine does not have it.",
+        static text => BindAddress.ParseList(text) is not null);
     public static readonly Setting<int> EventLoops = Number(Network, "event-loops", 0, 0, EventLoopsMax,
         "; 0: one per two CPUs",
         "Number of threads that serve clients and peers. With 0, a node with two or three CPUs runs two if it "
@@ -61,7 +62,7 @@ public static class SettingTable
     public static readonly Setting<string> Advertise = Words(Network, "advertise", "",
         "a host name or an IP address, optionally with the client port, as in db1:16379 or [::1]:16379",
         "Host at which clients and other nodes reach this node, plus the client port if ports are mapped. Defaults to "
-        + "the --bind address.", static text =>
+        + "the first required --bind address, preferably not a loopback address.", static text =>
         text.Length == 0 || HostAndPort.TryParse(text, out _) || Uri.CheckHostName(text) != UriHostNameType.Unknown);
     public static readonly Setting<int> AdvertisePeerPort = Number(Network, "advertise-peer-port", 0, 0, 65535,
         "; 0: same as peer-port", "Port at which other nodes reach the peer port, if ports are mapped.");
@@ -292,8 +293,8 @@ public static class SettingTable
     public static readonly Setting<KeyEventKinds> KeyEvents = Letters(Operation, "notify-keyspace-events",
         "Keyspace notifications to publish, in Redis's letters. K and E select the channels __keyspace@0__ and "
         + "__keyevent@0__. The events are g generic, $ strings, l lists, s sets, h hashes, z sorted sets, x expired "
-        + "keys, A all of these, n new keys and m key misses. Setting it on one node applies it to all. Empty disables "
-        + "notifications.")
+        + "keys, A all of these, n new keys, m key misses, o overwritten keys and c changed types. Setting it on one "
+        + "node applies it to all. Empty disables notifications.")
         with
     { IsLive = true };
     public static readonly Setting<int> SlowLogSlowerThan = Number(Operation, "slowlog-log-slower-than", 10_000, -1,
@@ -321,7 +322,10 @@ public static class SettingTable
     /// <summary>All of them, in declaration order.</summary>
     public static IReadOnlyList<Setting> All { get; } =
     [
-        Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, Bind, EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
+        Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, Bind,
+        UnixSocketSettings.File, UnixSocketSettings.Permissions,
+        EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
+        .. SentinelSettings.All,
         FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCentre, Rack, Weight, Partitions, ReplicationFactor, LevelMax, HeartbeatIntervalMs, PeerDownMs, ClockSkewMaxMs,
         ReadConsistency, WriteConsistency, ReadTimeoutMs, WriteTimeoutMs, SpeculativeRetryMs, SloppyQuorum, HintBytesMax, HintLifetimeMinutes, RepairBytesPerSecondMax,
         Data, Durability, Storage, Shards, SegmentBytes, ResidentBytesMax, CompactionLivePercentMax, UnflushedBytesMax, TombstoneAgeMinutes,
@@ -342,6 +346,10 @@ public static class SettingTable
         .. TlsSettings.All,
         .. TelemetrySettings.All,
     ];
+
+    /// <summary>The TCP ports on which a node can listen.</summary>
+    internal static IReadOnlyList<Setting<int>> Ports { get; } =
+        [Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, SentinelSettings.Port];
 
     private static readonly Dictionary<string, Setting> ByName = All.ToDictionary(static setting => setting.Name, StringComparer.Ordinal);
 
@@ -364,6 +372,6 @@ public static class SettingTable
 
     private static string ShownSecret(string value) => value.Length == 0 ? "" : "(set)";
 
-    private static bool IsLabel(string text) =>
+    internal static bool IsLabel(string text) =>
         text.Length is >= 1 and <= 64 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
 }

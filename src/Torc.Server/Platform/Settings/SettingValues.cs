@@ -17,7 +17,7 @@ public sealed class SettingValues
     }
 
     /// <summary>Clients at one time that the system allows.</summary>
-    private int ClientsPossible { get; init; } = int.MaxValue;
+    internal int ClientsPossible { get; private init; } = int.MaxValue;
 
     /// <summary>The configuration file that was read, or empty.</summary>
     public string ConfigFile { get; }
@@ -30,7 +30,14 @@ public sealed class SettingValues
 
     /// <summary>The host that this node names to clients and peers; an IPv6 address without brackets.</summary>
     public string AdvertisedHost => HostAndPort.TryParse(Get(SettingTable.Advertise), out HostAndPort address) ? address.Host
-        : (Get(SettingTable.Advertise) is { Length: > 0 } host ? host.ToLowerInvariant() : Get(SettingTable.Bind)).Trim('[', ']');
+        : Get(SettingTable.Advertise) is { Length: > 0 } host ? host.ToLowerInvariant().Trim('[', ']')
+        : BindAddress.Preferred(BindAddresses).Host;
+
+    internal IReadOnlyList<BindAddress> BindAddresses => field ??= BindAddress.ParseList(Get(SettingTable.Bind))!;
+
+    /// <summary>The Sentinel port that is advertised to clients, or 0 if the node has none.</summary>
+    public int AdvertisedSentinelPort =>
+        Get(SentinelSettings.Port) is > 0 and int port ? AdvertisedPort(SentinelSettings.AdvertisedPort, port) : 0;
 
     /// <summary>The port that this node names to Redis clients.</summary>
     public int AdvertisedRespPort => HostAndPort.TryParse(Get(SettingTable.Advertise), out HostAndPort address) ? address.Port : Get(SettingTable.Port);
@@ -106,7 +113,7 @@ public sealed class SettingValues
         foreach ((string name, WrittenValue value) in changes)
             values[name] = value;
         var result = new SettingValues(values, ConfigFile, Warnings) { ClientsPossible = ClientsPossible };
-        result.CheckTogether();
+        SettingException.ThrowIfAny([.. SettingConflicts.Find(result).Select(result.Describe)]);
         return result;
     }
 
@@ -123,99 +130,32 @@ public sealed class SettingValues
     /// <summary>Where a setting's value comes from, for messages: an option, a variable, a line, or "default".</summary>
     public string PlaceOf(Setting setting) => _values[setting.Name].Place;
 
-    internal static SettingValues From(IReadOnlyDictionary<string, WrittenValue> written, string configFile, IReadOnlyList<string> warnings)
+    /// <exception cref="SettingException">Lists every mistake in the draft, and every conflict.</exception>
+    internal static SettingValues From(SettingDraft draft, string configFile)
     {
-        var values = new Dictionary<string, WrittenValue>(written, StringComparer.Ordinal);
+        var values = new Dictionary<string, WrittenValue>(draft.Written, StringComparer.Ordinal);
         foreach (Setting setting in SettingTable.All)
             values.TryAdd(setting.Name, new WrittenValue(setting.Parse(setting.Default)!, DefaultPlace));
-        var result = new SettingValues(values, configFile, warnings);
-        result.CheckTogether();
+        var result = new SettingValues(values, configFile, draft.Warnings);
+
+        // An invalid value was replaced by its default, and a conflict with that default is not the user's mistake.
+        IEnumerable<SettingConflict> conflicts = SettingConflicts.Find(result)
+            .Where(conflict => !draft.Invalid.Overlaps([conflict.Setting, .. conflict.Related]));
+        SettingException.ThrowIfAny([.. draft.Mistakes, .. conflicts.Select(result.Describe)]);
         return result;
-    }
-
-    private void CheckTogether()
-    {
-        CheckSeeds();
-        if (Get(SettingTable.MaxClients) > ClientsPossible)
-            throw Refused(SettingTable.MaxClients,
-                $"the open file limit allows only {ClientsPossible} clients. To allow more, start the node with a "
-                + "higher limit (ulimit -n)");
-        CheckPrevious(SettingTable.ClusterSecret, SettingTable.PreviousClusterSecret);
-        CheckPrevious(SettingTable.RequirePass, SettingTable.PreviousRequirePass);
-        int partitions = Get(SettingTable.Partitions);
-        if (!int.IsPow2(partitions))
-            throw Refused(SettingTable.Partitions,
-                $"{partitions} is not a power of two. Use "
-                + $"{(int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)partitions)}, for example");
-        CheckPorts();
-        CheckFirstNodes();
-        if (Get(SettingTable.PeerDownMs) < 2 * Get(SettingTable.HeartbeatIntervalMs))
-            throw Refused(SettingTable.PeerDownMs, $"it must be at least two heartbeats ({Get(SettingTable.HeartbeatIntervalMs)} ms each). Raise it, or lower heartbeat-interval-ms");
-        if (!long.IsPow2(Get(SettingTable.SegmentBytes)))
-            throw Refused(SettingTable.SegmentBytes, "it must be a power of two. Use 64mb, for example");
-        if (Get(BackupSettings.Destination).Length > 0 && Get(SettingTable.Storage) == StorageChoice.Memory)
-            throw Refused(BackupSettings.Destination,
-                "backups are made from the logs on disk, and storage = memory has none. Remove one of the two settings");
-        long bulkBytesMax = Math.Min(BulkBytesMax, Get(SettingTable.SegmentBytes) / 2);
-        if (CommandBytesMax < bulkBytesMax)
-            throw Refused(SettingTable.QueryBufferLimit,
-                $"it must be at least the maximum argument size, {bulkBytesMax} bytes. Raise it, or lower "
-                + "proto-max-bulk-len");
-    }
-
-    private void CheckSeeds()
-    {
-        AddressList seeds = Get(SettingTable.Seeds);
-        if (!seeds.IsEmpty && !Get(SettingTable.FirstNodes).IsEmpty)
-            throw Refused(SettingTable.Seeds,
-                "a node either creates a cluster or joins one. Set --first-nodes or --seeds, not both");
-        if (seeds.Addresses.Count == 1 && seeds.IndexOf(PeerAddress) == 0)
-            throw Refused(SettingTable.Seeds,
-                $"{PeerAddress} is this node's own peer address. List members of the cluster that it should join");
-    }
-
-    /// <summary>Alone it would leave open whether anything is asked for.</summary>
-    private void CheckPrevious(Setting<string> setting, Setting<string> previous)
-    {
-        if (Get(previous).Length > 0 && Get(setting).Length == 0)
-            throw Refused(previous, $"it requires {setting.Name}, which is empty. Set both, or remove both");
-    }
-
-    private void CheckPorts()
-    {
-        Setting<int>[] ports = [SettingTable.Port, SettingTable.PeerPort, SettingTable.HttpPort, SettingTable.ClusterPort, MemcachedSettings.Port, SqlSettings.Port];
-        for (int later = 1; later < ports.Length; later++)
-        {
-            for (int earlier = 0; earlier < later; earlier++)
-            {
-                if (Get(ports[later]) > 0 && Get(ports[later]) == Get(ports[earlier]))
-                    throw Refused(ports[later],
-                        $"{Get(ports[later])} is also used as {ports[earlier].Name}. Choose a different port for each");
-            }
-        }
-    }
-
-    private void CheckFirstNodes()
-    {
-        AddressList list = Get(SettingTable.FirstNodes);
-        if (list.IsEmpty)
-            return;
-        if (!IsReachable)
-            throw Refused(SettingTable.Advertise,
-                $"with --bind {AdvertisedHost}, the other nodes need a host at which to reach this node. Set "
-                + "--advertise to this node's host in --first-nodes");
     }
 
     /// <summary>For a node that is to make a cluster: its place among the first nodes is its id. A member has its id, and may be anywhere.</summary>
     internal void CheckPlaceAmongFirstNodes()
     {
         if (!Get(SettingTable.FirstNodes).IsEmpty && PlaceAmongFirstNodes < 0)
-            throw Refused(SettingTable.FirstNodes,
+            throw new SettingException(Describe(new SettingConflict(SettingTable.FirstNodes,
                 $"this node's peer address {PeerAddress} is not in {FirstNodes}. Add it, or set --advertise and "
-                + "--peer-port to match this node's entry");
+                + "--peer-port to match this node's entry")));
     }
 
     private int AdvertisedPort(Setting<int> setting, int listening) => Get(setting) is > 0 and int told ? told : listening;
 
-    private SettingException Refused(Setting setting, string why) => new($"{setting.Name} ({PlaceOf(setting)}): {why}.");
+    private string Describe(SettingConflict conflict) =>
+        $"{conflict.Setting.Name} ({PlaceOf(conflict.Setting)}): {conflict.Problem}.";
 }

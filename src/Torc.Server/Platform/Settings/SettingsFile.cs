@@ -21,33 +21,35 @@ internal static class SettingsFile
     private static readonly char[] Invisible = ['\uFEFF', '\u200B', '\u200C', '\u200D', '\u2060'];
 
     /// <summary>The file's text: UTF-8, or what its byte-order mark says.</summary>
-    internal static string Load(string path)
+    internal static string Load(string path, string option = "config")
     {
         try
         {
             var file = new FileInfo(path);
             if (Directory.Exists(path))
-                throw new SettingException($"config: {path} is a directory. Set --config to a file.");
+                throw new SettingException($"{option}: {path} is a directory. Set --{option} to a file.");
             if (!file.Exists)
                 throw new SettingException(
-                    $"config: the file {path} does not exist. Set --config to an existing file, or omit the option.");
+                    $"{option}: the file {path} does not exist. Set --{option} to an existing file, or omit the "
+                    + "option.");
             if (file.Length > BytesMax)
                 throw new SettingException(
-                    $"config: {path} has {file.Length} bytes, which is too large for a configuration file. Check the "
+                    $"{option}: {path} has {file.Length} bytes, which is too large for a configuration file. Check the "
                     + "path.");
             string text = File.ReadAllText(path);
             return text.Contains('\0', StringComparison.Ordinal)
                 ? throw new SettingException(
-                    $"config: {path} is not UTF-8 text (it may be UTF-16 without a byte-order mark). Save it as UTF-8.")
+                    $"{option}: {path} is not UTF-8 text (it may be UTF-16 without a byte-order mark). Save it as "
+                    + "UTF-8.")
                 : text;
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw new SettingException($"config: {path} cannot be read: {error.Message}");
+            throw new SettingException($"{option}: {path} cannot be read: {error.Message}");
         }
     }
 
-    internal static IEnumerable<SettingLine> Read(string path, string text)
+    internal static IEnumerable<SettingLine> Read(string path, string text, List<string> mistakes)
     {
         int number = 0;
         foreach (string line in TextLines.Split(text))
@@ -56,7 +58,7 @@ internal static class SettingsFile
             if (ReadLine(line, out string problem) is { } found)
                 yield return found with { Number = number };
             else if (problem.Length > 0)
-                throw new SettingException($"{path}, line {number}: {problem}");
+                mistakes.Add($"{path}, line {number}: {problem}");
         }
     }
 

@@ -77,7 +77,8 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
     private LoopConnection Adopt(Socket socket, Action closed)
     {
         uint next = (uint)Interlocked.Increment(ref _next);
-        socket.NoDelay = true;
+        if (socket.AddressFamily != AddressFamily.Unix)
+            socket.NoDelay = true;
         EndPoint? local = socket.LocalEndPoint, remote = socket.RemoteEndPoint;
         return new LoopConnection(new LoopSocket(_loops[next % (uint)_loops.Length], socket, closed), local, remote);
     }

@@ -117,6 +117,15 @@ public class PeerFrameTests
         PeerGreeting.TryDecode(writer.Written, out _).ShouldBe(greeting);
     }
 
+    [Fact]
+    public void A_greeting_carries_the_Sentinel_port()
+    {
+        using var writer = new ByteWriter();
+        var greeting = new PeerGreeting(3, 4711, 0xABCDEF, 9) { Sentinel = new SentinelInfo(26379, 1_800_000_000_000) };
+        greeting.Encode(writer);
+        PeerGreeting.TryDecode(writer.Written, out _).ShouldBe(greeting);
+    }
+
     /// <summary>The first version with this protocol.</summary>
     [Fact]
     public void A_greeting_that_says_nothing_of_earlier_runs_is_taken()

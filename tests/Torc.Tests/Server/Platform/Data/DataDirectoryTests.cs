@@ -19,6 +19,20 @@ public sealed class DataDirectoryTests : IDisposable
 
     public void Dispose() => _temporary.Dispose();
 
+    [Theory]
+    [InlineData("dump.rdb")]
+    [InlineData("appendonly.aof")]
+    public void A_directory_with_Redis_data_points_to_the_importer(string name)
+    {
+        using var redis = new TemporaryDirectory();
+        File.WriteAllText(redis.File(name), "");
+
+        Should.Throw<DataDirectoryException>(() => DataDirectory.Open(redis.Path, new("", 1, 1 << 20), new(1)))
+            .Message.ShouldContain($"'torc import {redis.File(name)}'");
+
+        Directory.GetFileSystemEntries(redis.Path).ShouldHaveSingleItem();
+    }
+
     [Fact]
     public void What_was_fixed_at_the_first_start_stays_and_each_start_has_its_own_incarnation()
     {

@@ -40,7 +40,10 @@ public sealed class SettingSourcesTests
     [InlineData("port", "x", "port (option --port) is 'x'. Expected 1 to 65535.")]
     [InlineData("prot", "1", "unknown setting prot (option --prot). Did you mean port?")]
     [InlineData("durability", "sometimes", "durability (option --durability) is 'sometimes'. Expected always | everysec | os.")]
-    [InlineData("bind", "localhost", "bind (option --bind) is 'localhost'. Expected an IP address.")]
+    [InlineData("bind", "localhost",
+        "bind (option --bind) is 'localhost'. Expected 1 to 16 IP addresses, separated by spaces.")]
+    [InlineData("unixsocketperm", "780",
+        "unixsocketperm (option --unixsocketperm) is '780'. Expected octal 0 to 777; 0: follow the umask.")]
     [InlineData("segment-bytes", "1kb", "segment-bytes (option --segment-bytes) is '1kb'. Expected 1mb to 1gb.")]
     [InlineData("first-nodes", "a", "first-nodes (option --first-nodes) is 'a'. Expected host:port,host:port,...")]
     [InlineData("first-nodes", "a:1,a:1", "first-nodes (option --first-nodes) is 'a:1,a:1'. Expected host:port,host:port,...")]
@@ -56,6 +59,9 @@ public sealed class SettingSourcesTests
     [InlineData("DB1.example:26379", "", "db1.example", 26379)]
     [InlineData("[::1]:26379", "", "::1", 26379)]
     [InlineData("::1", "", "::1", 6379)]
+    [InlineData("", "-::1 127.0.0.1", "127.0.0.1", 6379)]
+    [InlineData("", "127.0.0.1 192.0.2.1", "192.0.2.1", 6379)]
+    [InlineData("", "* -::*", "0.0.0.0", 6379)]
     [InlineData("", "[::1]", "::1", 6379)]
     public void What_is_told_of_a_node_may_have_a_port_and_names_ipv6_without_brackets(string advertise, string bind, string host, int port)
     {
@@ -78,6 +84,21 @@ public sealed class SettingSourcesTests
     [InlineData("6379", "off", 0)]
     public void The_port_for_cluster_clients_follows_the_other_one_unless_it_is_given(string port, string given, int expected) =>
         SettingSources.Read(new Dictionary<string, string> { ["port"] = port, ["cluster-port"] = given }, None, null).ClusterPort.ShouldBe(expected);
+
+    [Fact]
+    public void All_mistakes_are_reported_at_once_without_their_side_effects()
+    {
+        using var directory = new TemporaryDirectory();
+        string file = directory.File("torc.conf");
+        File.WriteAllText(file, "[main]\nport x\npeer-port 6379\nappendfsync no\ndc a\ndc b\npartitions 100\n");
+
+        string message = Should.Throw<SettingException>(() => SettingSources.Read(None, None, file)).Message;
+
+        message.ShouldStartWith("5 mistakes");
+        foreach (int line in new[] { 1, 2, 4, 6, 7 })
+            message.ShouldContain($"{file}, line {line}");
+        message.ShouldContain("Use durability. To convert a redis.conf");
+    }
 
     [Fact]
     public void A_password_is_never_shown_in_a_message() =>

@@ -38,6 +38,52 @@ public sealed class ListeningPortsTests
         (none.ClusterPort, none.ClusterPortProblem).ShouldBe((0, ""));
     }
 
+    [Fact]
+    public void Every_port_listens_on_every_address_and_only_optional_addresses_may_be_missing()
+    {
+        string[] expected = ["127.0.0.1", "127.0.0.2"];
+        using var ports = ListeningPorts.Take(OnFreePorts(("bind", "127.0.0.1 -127.0.0.2 -203.0.113.9 127.0.0.1")));
+
+        ports.ForLoops(SettingTable.Port, ConnectionLimit.Wide).Select(static at => $"{at.Address}").ShouldBe(expected);
+        ports.ForHttp().Select(static at => $"{at.Address}").ShouldBe(expected);
+        foreach (string bind in new[] { "127.0.0.1 203.0.113.9", "-203.0.113.9" })
+            Refusal("bind", bind).ShouldContain("this machine has no address 203.0.113.9");
+    }
+
+    [Theory]
+    [InlineData("::", "::", true)]
+    [InlineData("::*", "::", false)]
+    [InlineData("127.0.0.1 * :: ::1", "0.0.0.0 ::", false)]
+    public void Wildcards_do_not_overlap_other_addresses(string bind, string expected, bool isDualStack)
+    {
+        BindAddress[] addresses = [.. BindAddress.WithoutOverlaps(BindAddress.ParseList(bind)!)];
+
+        string.Join(' ', addresses.Select(static address => address.Host)).ShouldBe(expected);
+        addresses[^1].IsDualStack.ShouldBe(isDualStack);
+    }
+
+    [Fact]
+    public void The_Unix_socket_replaces_only_a_stale_socket()
+    {
+        using var directory = new TemporaryDirectory();
+        string path = directory.File("torc.sock"), stale = directory.File("stale.sock");
+        using (ListeningPorts.Take(OnFreePorts(("unixsocket", path))))
+        {
+            Refusal("unixsocket", path).ShouldContain("another process is listening");
+            File.Move(path, stale);
+        }
+        ListeningPorts.Take(OnFreePorts(("unixsocket", stale))).Dispose();
+        File.Exists(stale).ShouldBeFalse();
+
+        File.WriteAllText(path, "data");
+        Refusal("unixsocket", path).ShouldContain("is not a socket");
+        File.ReadAllText(path).ShouldBe("data");
+        Refusal("unixsocket", directory.File("missing/torc.sock")).ShouldContain("directory does not exist");
+    }
+
+    private static string Refusal(string name, string value) =>
+        Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts((name, value)))).Message;
+
     private static SettingValues OnFreePorts(params (string Name, string Value)[] others)
     {
         string[] names = [SettingTable.Port.Name, SettingTable.PeerPort.Name, SettingTable.HttpPort.Name];

@@ -1,0 +1,69 @@
+using Torc.Node;
+using Torc.Node.Clients.Sessions;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Links;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Commands.Sentinel;
+
+/// <summary>An event for the subscribers of the Sentinel port.</summary>
+/// <param name="Channel">For example, +switch-master.</param>
+/// <param name="Format">Builds the message, which can depend on the address that the client connected to.</param>
+public sealed record SentinelEvent(string Channel, Func<Session, string> Format);
+
+/// <summary>
+/// The state behind a node's Sentinel port. Replies and events come from the same snapshot, so a subscriber that was
+/// given a master always gets an event when that master is replaced.
+/// </summary>
+/// <param name="node">The local node.</param>
+/// <param name="masterNames">The names under which clients can ask for the master.</param>
+/// <param name="requiresLogin">Whether clients must authenticate as they do on the client port.</param>
+public sealed class SentinelService(TorcNode node, IReadOnlyList<string> masterNames, bool requiresLogin)
+{
+    private volatile SentinelTopology _topology = SentinelTopology.None;
+    private ClusterView? _view;
+    private SentinelInstance? _lastMaster;
+
+    internal IReadOnlyList<string> MasterNames => masterNames;
+
+    internal bool RequiresLogin => requiresLogin;
+
+    internal SentinelTopology Topology => _topology;
+
+    internal IReadOnlyDictionary<string, CommandSpec> Commands { get; } = SentinelPortCommands.Build(node.Commands);
+
+    /// <summary>Makes a new session a Sentinel connection. Call it before the session receives input.</summary>
+    public void Attach(Session session) => session.Lookup.Port = new SentinelClient(this, session);
+
+    /// <summary>Takes a new snapshot, and returns the events to publish. Call it from one thread.</summary>
+    public IReadOnlyList<SentinelEvent> Tick()
+    {
+        ClusterView view = node.View;
+        if (view == _view)
+            return [];
+        _view = view;
+        SentinelTopology before = _topology;
+        _topology = SentinelTopology.Of(view, id => InfoOf(view, id));
+        if (_topology.Master is not { } master)
+            return [];
+
+        var events = new List<SentinelEvent>();
+        foreach (string name in masterNames)
+        {
+            if (_lastMaster is { } old && old != master)
+                events.Add(new("+switch-master", to => $"{name} {Address(old, to)} {Address(master, to)}"));
+            foreach (SentinelInstance added in _topology.OtherSentinels.Except(before.OtherSentinels))
+            {
+                events.Add(new(
+                    "+sentinel", to => $"sentinel {added.Id} {Address(added, to)} @ {name} {Address(master, to)}"));
+            }
+        }
+        _lastMaster = master;
+        return events;
+    }
+
+    private SentinelInfo? InfoOf(ClusterView view, ushort id) =>
+        id == view.Self ? node.Identity.Sentinel : node.SentinelPeers[id];
+
+    private static string Address(SentinelInstance instance, Session to) => $"{instance.HostFor(to)} {instance.Port}";
+}

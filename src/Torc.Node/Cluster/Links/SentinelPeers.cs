@@ -1,0 +1,32 @@
+using System.Collections.Concurrent;
+
+namespace Torc.Node.Cluster.Links;
+
+/// <summary>The part of a <see cref="PeerGreeting"/> that describes the node's Sentinel port.</summary>
+/// <param name="Port">The advertised port.</param>
+/// <param name="StartedMs">When the node started, by its own wall clock.</param>
+public sealed record SentinelInfo(int Port, long StartedMs)
+{
+    internal const int Bytes = sizeof(ushort) + sizeof(long);
+
+    internal void Encode(ByteWriter to)
+    {
+        to.WriteUInt16((ushort)Port);
+        to.WriteInt64(StartedMs);
+    }
+
+    internal static SentinelInfo? Decode(ref ByteReader from) =>
+        new SentinelInfo(from.ReadUInt16(), from.ReadInt64()) is { Port: > 0 } info ? info : null;
+}
+
+/// <summary>Each peer's <see cref="SentinelInfo"/>, or null if it has no Sentinel port. Thread-safe.</summary>
+public sealed class SentinelPeers
+{
+    private readonly ConcurrentDictionary<ushort, SentinelInfo?> _peers = new();
+
+    public SentinelInfo? this[ushort node]
+    {
+        get => _peers.GetValueOrDefault(node);
+        set => _peers[node] = value;
+    }
+}

@@ -1,0 +1,87 @@
+using StackExchange.Redis;
+using Torc.SystemTests.Clients.Matrix;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+using Torc.SystemTests.Wire;
+
+namespace Torc.SystemTests.Clients;
+
+[Trait(Nightly.Trait, Nightly.Migration)]
+public sealed class SentinelClientTests
+{
+    private const string Password = "secret";
+
+    [SystemFact]
+    public async Task Sentinel_clients_keep_working_when_their_node_is_killed()
+    {
+        int[] ports = [.. Enumerable.Range(FreePorts.Take(3), 3)];
+        using var cluster = TorcCluster.Start(3, id => [$"--sentinel-port={ports[id]}"], $"--requirepass={Password}");
+        TorcNode master = AgreedMaster(cluster, ports);
+        string[] arguments = [Password, .. ports.Select(static port => $"{port}")];
+        using var ioredis = new ScriptClient(["node", "node/sentinel.js"], arguments);
+        using var redisPy = new ScriptClient([Tool.Python, "python/sentinel.py"], arguments);
+        string sentinels = string.Join(',', ports.Select(static port => $"127.0.0.1:{port}"));
+        using ConnectionMultiplexer stackExchange = await ConnectionMultiplexer.ConnectAsync(
+            $"{sentinels},serviceName=mymaster,password={Password},allowAdmin=true");
+        int writes = 0;
+        await WriteWithEachClient();
+
+        for (int round = 0; round < 2; round++)
+        {
+            TorcNode killed = master;
+            using RespClient subscriber = Connect(ports[(killed.Id + 1) % 3]);
+            subscriber.Call("SUBSCRIBE", "+switch-master");
+
+            killed.Kill();
+
+            master = AgreedMaster(cluster, ports);
+            subscriber.ReadReply().Items[2].Text.ShouldBe($"mymaster 127.0.0.1 {killed.Port} 127.0.0.1 {master.Port}");
+            await WriteWithEachClient();
+
+            killed.Restart();
+
+            AgreedMaster(cluster, ports).ShouldBe(master);
+            await WriteWithEachClient();
+        }
+
+        async Task WriteWithEachClient()
+        {
+            string member = $"{++writes}";
+            (await ioredis.AskAsync(member).WaitAsync(Wait.Patience)).ShouldBe($"{writes} {master.Port}");
+            (await redisPy.AskAsync(member).WaitAsync(Wait.Patience)).ShouldBe($"{writes} {master.Port}");
+            IDatabase database = stackExchange.GetDatabase();
+            Wait.Until("StackExchange.Redis to reconnect", () => database.IsConnected("dotnet"));
+            database.SetAdd("dotnet", member);
+            database.SetLength("dotnet").ShouldBe(writes);
+
+            // A client that alternated between two nodes would reorder its pipelined commands.
+            for (int i = 0; i < 4; i++)
+                database.IdentifyEndpoint("dotnet")!.ToString().ShouldEndWith($":{master.Port}");
+        }
+    }
+
+    private static TorcNode AgreedMaster(TorcCluster cluster, int[] sentinelPorts)
+    {
+        TorcNode[] running = [.. cluster.Nodes.Where(static node => node.IsRunning)];
+        TorcNode? master = null;
+        Wait.UntilHolds(() =>
+        {
+            string port = running.Select(node => MasterPort(sentinelPorts[node.Id])).Distinct().ShouldHaveSingleItem();
+            master = running.Where(node => $"{node.Port}" == port).ShouldHaveSingleItem();
+        });
+        return master!;
+    }
+
+    private static string MasterPort(int sentinelPort)
+    {
+        using RespClient client = Connect(sentinelPort);
+        return client.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").Items is [_, var port] ? port.Text : "";
+    }
+
+    private static RespClient Connect(int port)
+    {
+        var client = new RespClient(port);
+        client.Text("AUTH", Password).ShouldBe("OK");
+        return client;
+    }
+}
