@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Torc.Server.Cli.RedisConf;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Platform.Tls;
@@ -14,12 +15,33 @@ internal static class SettingsCommand
     {
         var command = new Command("settings",
             "Check the settings that 'torc serve' would use with the same options, variables and file, and show the "
-                + "source of each.");
+                + "source of each. It can also convert a redis.conf.");
         var settings = new SettingOptions(command);
         var secrets = new Option<bool>("--secrets") { Description = "Show passwords and secrets too." };
+        var fromRedis = new Option<string>("--from-redis")
+        {
+            Description = "Convert a redis.conf, and report the Torc equivalent of each line.",
+            HelpName = "FILE",
+        };
+        var output = new Option<string>("--output")
+        {
+            Description = "With --from-redis: write the converted settings to this new file.",
+            HelpName = "FILE",
+        };
         command.Add(secrets);
+        command.Add(fromRedis);
+        command.Add(output);
         command.SetAction(parsed =>
         {
+            if (parsed.GetValue(fromRedis) is { } source)
+            {
+                if (settings.ConfigFile(parsed) is not null || parsed.GetValue(secrets))
+                    throw new SettingException("--from-redis cannot be combined with --config or --secrets.");
+                return ConversionRun.Run(
+                    source, parsed.GetValue(output), settings.Given(parsed), parsed.InvocationConfiguration.Output);
+            }
+            if (parsed.GetValue(output) is not null)
+                throw new SettingException("--output requires --from-redis.");
             SettingValues values = settings.ReadAndWarn(parsed);
             TlsPolicy.Load(values);
             foreach (Setting setting in SettingTable.All)

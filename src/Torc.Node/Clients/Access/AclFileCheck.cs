@@ -1,0 +1,15 @@
+using System.Text;
+using Torc.Node.Replication.Contracts;
+
+namespace Torc.Node.Clients.Access;
+
+/// <summary>Validates the text of an ACL file without a running node.</summary>
+public static class AclFileCheck
+{
+    /// <summary>Returns what a node would object to, without any password, or null if the text is valid.</summary>
+    public static string? FindProblem(string text, string name, CommandTable commands)
+    {
+        byte[] file = Encoding.UTF8.GetBytes(text);
+        return RuleText.Read(file, name, commands, newHasAllChannels: false, out string why) is null ? why : null;
+    }
+}
