@@ -44,6 +44,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "instantaneous_output_repl_kbps", InfoSections.Decimal(traffic.Rates.PeerOutputBytes / bytesPerKilobyte, "F2"));
         InfoSections.Line(text, "rejected_connections", traffic.ConnectionsRejected);
         InfoSections.Line(text, "expired_subkeys", keys.ExpiredFields);
+        InfoSections.Line(text, "expired_fields", keys.ExpiredFields); // Valkey's name
         InfoSections.Line(text, "expired_keys", keys.Expired);
         InfoSections.Line(text, "evicted_keys", keys.Evicted);
         InfoSections.Line(text, "keyspace_hits", keys.Hits);

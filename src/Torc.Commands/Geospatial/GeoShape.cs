@@ -65,10 +65,10 @@ internal readonly record struct GeoShape(GeoPoint Center, bool IsBox, double Wid
     /// <summary>The centroid of a wide polygon can lie outside its bounds, and even off the map.</summary>
     private GeoCell CenterCellOfPolygon(in GeoBounds bounds)
     {
-        for (int steps = StepsFor(bounds.ReachFrom(Center)); steps > 1 && Center.IsOnMap; steps--)
+        for (int steps = StepsFor(bounds.ReachFrom(Center)); steps >= 1 && Center.IsOnMap; steps--)
         {
             var cell = GeoCell.At(Center, steps);
-            if (!bounds.Exceeds(cell))
+            if (!bounds.Exceeds(cell) || cell is { Steps: 1, Column: < 2, Row: < 2 })
                 return cell;
         }
         return new GeoCell(Column: 0, Row: 0, Steps: 1); // With its neighbors, this cell covers the whole map.

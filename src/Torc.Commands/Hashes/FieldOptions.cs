@@ -146,12 +146,10 @@ internal struct FieldOptions
     {
         if (!ArgumentText.TryInteger(request.Arguments[at], out long amount))
             return CommandErrors.NotInteger.Text();
-        if (amount < 0)
-            return "ERR invalid expire time, must be >= 0";
         if (amount == 0 && _command != FieldCommand.Expire)
             _redis8Feature = "an expiry time of 0";
         _unit = unit;
-        bool isInRange = ExpiryOption.TryMilliseconds(amount, unit, out _expiryMs);
+        bool isInRange = amount >= 0 && ExpiryOption.TryMilliseconds(amount, unit, out _expiryMs);
         return isInRange ? null : CommandErrors.InvalidExpiry(request.Spec);
     }
 
