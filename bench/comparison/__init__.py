@@ -7,6 +7,7 @@
     loads        the programs that load a server, and what they report
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run
+    imports      torc import against redis-cli --pipe
     startups     new nodes: the time to their first reply, and their speed before they are warm
     sizes        memory for each key, and the time to come back with millions of keys
     processes    a started process: its end, its processor time, its memory

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from typing import Any
 
 from comparison import (
-    backups, builds, caches, colds, contenders, contests, elements, giants, joins, larges, loops, machine, nodes,
-    report, scenarios, searches, sizes, startups, statements, strings)
+    backups, builds, caches, colds, contenders, contests, elements, giants, imports, joins, larges, loops, machine,
+    nodes, report, scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.processes import Trouble
 
@@ -38,6 +38,7 @@ scenarios:
   applications  counters, locks, hot keys, scripts and BullMQ on three nodes, against Redis 8.8 with two replicas
   strings     one node in memory against Redis 8.8 and Garnet 2.2: SET and GET, -P 16, 64; three nodes at QUORUM
   loops       the same loads on a node with two event loops against a node with one: CPU time per command
+  import      torc import of an RDB file against redis-cli --pipe, and the memory of the importer
   startup     three new nodes: the time to their first reply, and their first seconds beside their warm rate
   nodes       ten simulated nodes against three: the request rate within the same p99 latency (sim/Torc.Simulator)
   size        memory for each key, and the time to come back with millions of keys
@@ -82,7 +83,7 @@ def parse(arguments):
     parser.add_argument("--quiet-wait", type=float, default=machine.WAIT_MAX_S, metavar="S",
                         help=f"longest wait for a quiet machine before each (default {machine.WAIT_MAX_S})")
     parser.add_argument("--minutes", type=float, default=60, help="end after that long, with what was measured (default 60)")
-    parser.add_argument("--keys", type=int, default=5_000_000, help="size: how many keys (default 5000000)")
+    parser.add_argument("--keys", type=int, default=5_000_000, help="size, import: how many keys (default 5000000)")
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
     parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
     applications.add_options(parser)
@@ -141,9 +142,11 @@ def run(options):
         elif name == scenarios.LOOPS:
             hold_loads(name, loops.measure, options, settings, facts, quiet)
         elif name == scenarios.STARTUP:
-            hold_startup(settings, facts, quiet)
+            hold_figures(name, lambda: startups.measure(settings), startups.print_figures, facts, quiet)
         elif name == scenarios.NODES:
-            hold_nodes(settings, facts, quiet)
+            hold_figures(name, lambda: nodes.measure(settings), nodes.print_figures, facts, quiet)
+        elif name == scenarios.IMPORT:
+            hold_figures(name, lambda: imports.measure(settings, options.keys), imports.print_figures, facts, quiet)
         elif name == scenarios.ELEMENTS:
             facts["elements"] = report.elements_json(found := elements.measure_all(settings))
             if not quiet:
@@ -196,24 +199,15 @@ def hold_loads(scenario: str, measure: Callable[[argparse.Namespace, contests.Se
             skip(name, figures["failure"], facts)
 
 
-def hold_startup(settings: contests.Settings, facts: dict[str, Any], quiet: bool) -> None:
+def hold_figures(name: str, measure: Callable[[], Any], print_figures: Callable[[Any], None], facts: dict[str, Any],
+                 quiet: bool) -> None:
     try:
-        facts[scenarios.STARTUP] = startups.measure(settings)
+        facts[name] = measure()
     except (Trouble, OSError) as trouble:
-        skip(scenarios.STARTUP, str(trouble), facts)
+        skip(name, str(trouble), facts)
         return
     if not quiet:
-        startups.print_figures(facts[scenarios.STARTUP])
-
-
-def hold_nodes(settings: contests.Settings, facts: dict[str, Any], quiet: bool) -> None:
-    try:
-        facts[scenarios.NODES] = nodes.measure(settings)
-    except Trouble as trouble:
-        skip(scenarios.NODES, str(trouble), facts)
-        return
-    if not quiet:
-        nodes.print_figures(facts[scenarios.NODES])
+        print_figures(facts[name])
 
 
 def hold_builds(options, settings, facts, quiet):

@@ -188,8 +188,9 @@ STRINGS = "strings"
 LOOPS = "loops"
 STARTUP = "startup"
 NODES = "nodes"
+IMPORT = "import"
 NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE,
-         SEARCH, SQL)
+         SEARCH, SQL, IMPORT)
 
 
 def programs(name):

@@ -16,6 +16,7 @@ using Torc.Commands.Keys;
 using Torc.Commands.Lists;
 using Torc.Commands.MapReduce;
 using Torc.Commands.Memcached;
+using Torc.Commands.Migration;
 using Torc.Commands.PrefixIndexes;
 using Torc.Commands.PrefixWatches;
 using Torc.Commands.PubSub;
@@ -125,6 +126,8 @@ public static class CommandFamilies
         .. RenameCommands.Specs,
         .. CopyCommand.Specs,
         .. DumpCommands.Specs,
+        .. MigrateCommands.Specs,
+        .. TransferCommands.Specs,
         .. MoveCommand.Specs,
         .. ScanCommand.Specs,
         .. KeysCommand.Specs,

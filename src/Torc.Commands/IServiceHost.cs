@@ -1,4 +1,5 @@
 using Torc.Commands.Backups;
+using Torc.Commands.Migration;
 using Torc.Commands.Sql;
 using Torc.Node;
 
@@ -15,4 +16,7 @@ public interface IServiceHost
 
     /// <summary>Null if no backup destination is configured.</summary>
     IBackupDispatcher? Backups { get; }
+
+    /// <summary>Null if MIGRATE and SYNC are not available.</summary>
+    ITransferRunner? Transfers { get; }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using Torc.Commands;
 using Torc.Commands.Backups;
+using Torc.Commands.Migration;
 using Torc.Commands.Sql;
 using Torc.Node;
 using Torc.Node.Clients.Monitoring;
@@ -33,6 +34,12 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
 
     /// <summary>Set once the node is made, which needs these surroundings first.</summary>
     internal NodeMetrics? Metrics { get; set; }
+
+    public IReadOnlyList<LinkDescription> PeerLinks => Links?.Describe() ?? [];
+
+    public void ReleaseMemory() => IdleMemoryTrimmer.CollectSoon();
+
+    public ITransferRunner? Transfers { get; set; }
 
     internal NodeEncryption? Encryption { get; init; }
 

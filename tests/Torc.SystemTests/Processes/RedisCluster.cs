@@ -4,7 +4,7 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>A Redis Cluster of three masters with a replica each, made of Debian's redis-server: what Torc is compared with as a cluster.</summary>
+/// <summary>A Redis Cluster of three masters with a replica each: what Torc is compared with as a cluster.</summary>
 internal sealed class RedisCluster : IDisposable
 {
     private const int Masters = 3;
@@ -15,9 +15,13 @@ internal sealed class RedisCluster : IDisposable
     // Long enough for a busy machine, and short enough that a test can wait for a replica to take over.
     private const int NodeTimeoutMs = 2_000;
     private readonly List<RedisServer> _nodes = [];
+    private readonly RedisBuild _build;
+    private readonly string[] _options;
 
-    internal RedisCluster()
+    internal RedisCluster(RedisBuild build = RedisBuild.Debian, params string[] options)
     {
+        _build = build;
+        _options = options;
         try
         {
             for (int node = 0; node < 2 * Masters; node++)
@@ -63,7 +67,11 @@ internal sealed class RedisCluster : IDisposable
 
     private RedisServer StartNode()
     {
-        var node = new RedisServer("--cluster-enabled", "yes", "--cluster-port", $"{FreePorts.Take()}", "--cluster-node-timeout", $"{NodeTimeoutMs}");
+        var node = new RedisServer(_build,
+        [
+            "--cluster-enabled", "yes", "--cluster-port", $"{FreePorts.Take()}",
+            "--cluster-node-timeout", $"{NodeTimeoutMs}", .. _options,
+        ]);
         _nodes.Add(node);
         node.Connect().Dispose();
         return node;

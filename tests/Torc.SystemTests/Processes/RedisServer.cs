@@ -4,16 +4,29 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Processes;
 
-/// <summary>Debian's redis-server on loopback, with everything in memory: what Torc's replies are compared with.</summary>
+/// <summary>A Redis or Valkey server on loopback, with everything in memory: what Torc's replies are compared with.</summary>
 internal sealed class RedisServer : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly Process _process;
 
     internal RedisServer(params string[] options)
+        : this(RedisBuild.Debian, options)
     {
+    }
+
+    internal RedisServer(RedisBuild build, params string[] options)
+    {
+        string cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME")
+            ?? $"{Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)}/.cache";
+        string program = Tool.Find(build switch
+        {
+            RedisBuild.Redis8 => $"{cache}/torc-redis/bin/redis-server",
+            RedisBuild.Valkey9 => $"{cache}/torc-valkey/bin/valkey-server",
+            _ => "redis-server",
+        });
         string[] arguments = ["--port", $"{Port}", "--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", _directory.Path, .. options];
-        _process = Process.Start(new ProcessStartInfo(Tool.Find("redis-server"), arguments) { RedirectStandardOutput = true })!;
+        _process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
         _ = _process.StandardOutput.ReadToEndAsync();
     }
 

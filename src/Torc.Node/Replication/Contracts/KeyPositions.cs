@@ -15,7 +15,10 @@ namespace Torc.Node.Replication.Contracts;
 /// <param name="FindLast">
 /// Finds one more key in the options of the command that starts at a given index, or returns 0.
 /// </param>
-public readonly record struct KeyPositions(int First, int Last, int Step, int CountAt = 0, string? Word = null, int WordFrom = 0, Func<CommandBuffer, int, int>? FindLast = null)
+/// <param name="FindRange">Replaces <c>First</c> and <c>Last</c> if options decide where the keys are.</param>
+public readonly record struct KeyPositions(
+    int First, int Last, int Step, int CountAt = 0, string? Word = null, int WordFrom = 0,
+    Func<CommandBuffer, int, int>? FindLast = null, Func<CommandBuffer, int, (int, int)>? FindRange = null)
 {
     public static readonly KeyPositions None = new(0, 0, 0);
     public static readonly KeyPositions One = new(1, 1, 1);
@@ -61,6 +64,8 @@ public readonly record struct KeyPositions(int First, int Last, int Step, int Co
             _countedLast = -1;
             if (keys.Word is not null)
                 (_next, _last, _step) = FindBehindWord(keys, arguments, from);
+            if (keys.FindRange is not null)
+                (_next, _last) = keys.FindRange(arguments, from);
             _found = keys.FindLast?.Invoke(arguments, from) ?? 0;
             if (keys.CountAt == 0 || keys.CountAt >= count || !ArgumentText.TryInteger(arguments[from + keys.CountAt], out long counted))
                 return;

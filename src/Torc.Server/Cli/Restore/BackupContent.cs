@@ -4,6 +4,7 @@ using Torc.Server.Platform.Encryption;
 using Torc.Server.Platform.Text;
 using Torc.Server.Services.Backups.Destinations;
 using Torc.Server.Services.Backups.Repository;
+using Torc.Server.Services.Migration;
 using Torc.Storage;
 
 namespace Torc.Server.Cli.Restore;
@@ -31,7 +32,7 @@ internal sealed class BackupContent : IDisposable
         .. _point.Absent,
         .. _logs.Where(static log => log.Damages.Count > 0).Select(static log => $"node {log.Shard.Node}, shard {log.Shard.Shard}: {Describe(log.Damages)}"),
         .. Cluster.LostKeys.Select(static lost =>
-            $"no replica has all chunks of the last value of {RestoreText.Key(lost.Key)} in database {lost.Keyspace}"),
+            $"no replica has all chunks of the last value of {KeyText.Of(lost.Key)} in database {lost.Keyspace}"),
     ];
 
     /// <summary>Partitions that may lack acknowledged writes. A copy in a damaged log counts for nothing here, although what can be read of it is used.</summary>

@@ -2,6 +2,7 @@ using Torc.Base;
 using Torc.Commands.Restore.Reading;
 using Torc.Protocols.Resp;
 using Torc.Server.Cli.Client;
+using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
@@ -10,11 +11,7 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
 {
     private const int BatchKeysMax = 512, BatchBytesMax = 4 << 20;
 
-    /// <summary>A longer value goes in pieces, and the node checks it outside of its event loop.</summary>
-    private const int PieceBytesMax = 256 << 10;
-
     private readonly ByteWriter _output = new();
-    private readonly int _pieceBytes = Math.Min(PieceBytesMax, target.ArgumentBytes);
     private List<(byte Keyspace, SavedValue Value)> _next = [], _sent = [];
     private long _nextBytes;
 
@@ -63,27 +60,15 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
         {
             if (Selects(index))
                 _output.Command("SELECT", $"{keyspace}");
-            Write(value);
+            LoadCommand.Write(_output, value, target.ArgumentBytes, FlushIfFull);
         }
         Flush();
     }
 
-    private void Write(SavedValue value)
+    private void FlushIfFull()
     {
-        bool isShort = value.Key.Length + value.Bytes.Length <= _pieceBytes;
-        int pieces = Math.Max(1, (value.Bytes.Length + _pieceBytes - 1) / _pieceBytes);
-        _output.ArrayHeader(isShort ? 4 : 4 + pieces);
-        _output.Bulk(isShort ? "TORC.LOAD"u8 : "TORC.RESTORE"u8);
-        if (!isShort)
-            _output.Bulk("LONG"u8);
-        _output.Bulk(value.Key);
-        _output.Bulk(value.Head.Encode());
-        for (int piece = 0, start = 0; piece < pieces; piece++, start += _pieceBytes)
-        {
-            _output.Bulk(value.Bytes.AsSpan(start, Math.Min(_pieceBytes, value.Bytes.Length - start)));
-            if (_output.Length >= BatchBytesMax)
-                Flush();
-        }
+        if (_output.Length >= BatchBytesMax)
+            Flush();
     }
 
     private void Flush()
@@ -105,7 +90,7 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
             error = RestoreTarget.MayPass(reply.Text)
                 ? reply.Text
                 : throw new RestoreException(
-                    $"the cluster refuses {RestoreText.Key(value.Key)} in database {keyspace}: {reply.Text}");
+                    $"the cluster refuses {KeyText.Of(value.Key)} in database {keyspace}: {reply.Text}");
             failed.Add((keyspace, value));
         }
         _sent = failed;

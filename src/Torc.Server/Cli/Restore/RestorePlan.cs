@@ -4,6 +4,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Platform.Text;
+using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
@@ -98,7 +99,7 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
                     (root, bytes) = (root + ContentRoot.Of(value.Key, value.Head, value.Bytes), bytes + value.Key.Length + value.Bytes.Length);
                     if (!value.Head.Takes(value.Bytes) && malformed++ == 0)
                         Console.Out.WriteLine(
-                            $"The value of {RestoreText.Key(value.Key)} in database {keyspace} is malformed.");
+                            $"The value of {KeyText.Of(value.Key)} in database {keyspace} is malformed.");
                 }
             }
         }

@@ -13,6 +13,7 @@ using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Text;
+using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
@@ -100,7 +101,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             {
                 cancelled.ThrowIfCancellationRequested();
                 if (!SavedCluster.HasEnded(value, target.NowMs) && limits.WhyRefused(value) is { } why)
-                    throw new RestoreException($"the cluster would refuse {RestoreText.Key(value.Key)}, of {ByteSize.Format(value.Bytes.Length)}: {why}. Nothing was changed");
+                    throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key)}, of {ByteSize.Format(value.Bytes.Length)}: {why}. Nothing was changed");
             }
         }
     }

@@ -14,14 +14,24 @@ internal sealed record ValueLimits(int RecordBytes, int PartedBytes, int Command
     /// <summary>A piece has a kilobyte or more, and a command counts a few bytes for each.</summary>
     private const int OverheadOneIn = 128;
 
+    private const string SegmentSetting = "segment-bytes";
+
     /// <summary>Null: the cluster takes it. Otherwise the reason, and what to do.</summary>
-    internal string? WhyRefused(SavedValue value)
+    internal string? WhyRefused(SavedValue value) => ExceededSetting(value) switch
+    {
+        null => value.Head.Takes(value.Bytes) ? null : "its value in the backup is malformed",
+        SegmentSetting => $"it is too long for the cluster's {SegmentSetting}. Restore into a cluster whose segments "
+            + "are as large as those of the backup",
+        string setting => $"it is too long for the node's {setting}. Raise that limit",
+    };
+
+    /// <summary>The name of the setting that is too small for a value, if any.</summary>
+    internal string? ExceededSetting(SavedValue value)
     {
         long bytes = value.Key.Length + value.Bytes.LongLength + HeadBytes;
-        if (bytes - HeadBytes > RecordBytes && !(value.Head.MayBeInParts(value.Bytes) && value.Bytes.Length <= PartedBytes))
-            return "it is too long for the cluster's segment-bytes. Restore into a cluster whose segments are as large as those of the backup";
-        if (bytes + (bytes / OverheadOneIn) > CommandBytes)
-            return "it is too long for the node's client-query-buffer-limit. Raise that limit";
-        return value.Head.Takes(value.Bytes) ? null : "its value in the backup is malformed";
+        if (bytes - HeadBytes > RecordBytes
+            && !(value.Head.MayBeInParts(value.Bytes) && value.Bytes.Length <= PartedBytes))
+            return SegmentSetting;
+        return bytes + (bytes / OverheadOneIn) > CommandBytes ? "client-query-buffer-limit" : null;
     }
 }

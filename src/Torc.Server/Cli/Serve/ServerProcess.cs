@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Torc.Node.Cluster.Links;
+using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
@@ -14,6 +15,7 @@ using Torc.Server.Platform.Tls;
 using Torc.Server.Services.Backups;
 using Torc.Server.Services.Health;
 using Torc.Server.Services.Http;
+using Torc.Server.Services.Migration;
 using Torc.Server.Services.Monitoring;
 using Torc.Server.Services.Scaling;
 using Torc.Server.Services.Sql;
@@ -90,6 +92,7 @@ internal static class ServerProcess
         EmbeddedSqlite.Offer();
         var sql = new SqlRunner(live, clients, host.OpenClient);
         host.ProcessEnvironment.Sql = sql;
+        host.ProcessEnvironment.Transfers = new TransferRunner(clients, host.OpenClient, SocketChannel.Connect, log);
         exposure.IsOpen = () => host.Parts.Node.Access.IsOpen;
         WebApplication web = MakeWeb(ports, provider, listener, host, sql, new ConnectionLimit(shares.Peers, []), transport, http, report, survey);
 

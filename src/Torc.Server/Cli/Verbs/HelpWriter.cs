@@ -83,6 +83,8 @@ internal sealed class HelpWriter : SynchronousCommandLineAction
         ["hotkeys"] = HotKeysCommand.Examples,
         ["backup"] = BackupCommand.Examples,
         ["restore"] = RestoreCommand.Examples,
+        ["import"] = ImportCommand.Examples,
+        ["export"] = ExportCommand.Examples,
         ["inspect"] = InspectCommand.Examples,
         ["bench"] =
         [

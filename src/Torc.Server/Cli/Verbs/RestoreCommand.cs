@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Torc.Core.Maps;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Restore;
 using Torc.Server.Cli.Terminal;
@@ -27,12 +26,12 @@ internal sealed class RestoreCommand
         Arity = ArgumentArity.ZeroOrOne,
     };
     private readonly Option<string> _node = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
-    private readonly Option<string> _backup = Text("--backup", "ID",
+    private readonly Option<string> _backup = VerbOptions.Text("--backup", "ID",
         "The backup, as 'torc backup list' shows it. Default: the newest complete backup.");
-    private readonly Option<string> _moment = Text("--moment", "TIME",
+    private readonly Option<string> _moment = VerbOptions.Text("--moment", "TIME",
         "Restore this point in time from the continuous archive: "
             + $"2026-12-26T06:00:00.250Z, Unix milliseconds, or {BackupChoice.Latest}.");
-    private readonly Option<string> _cluster = Text("--cluster", "ID",
+    private readonly Option<string> _cluster = VerbOptions.Text("--cluster", "ID",
         "The source cluster, if the destination has backups of several clusters.");
     private readonly Option<string> _keyspace = new("--db", "--keyspace")
     {
@@ -40,26 +39,23 @@ internal sealed class RestoreCommand
         HelpName = "NUMBER",
     };
 
-    private readonly Option<string> _into = Text("--into", "NUMBER",
+    private readonly Option<string> _into = VerbOptions.Text("--into", "NUMBER",
         "With --db: the database to restore into. Default: the same database.");
-    private readonly Option<string> _work = Text("--work-dir", "DIRECTORY",
+    private readonly Option<string> _work = VerbOptions.Text("--work-dir", "DIRECTORY",
         "Where to keep a temporary copy of the backup. Default: TMPDIR, or /var/tmp.");
-    private readonly Option<bool> _replace = Switch("--replace",
+    private readonly Option<bool> _replace = VerbOptions.Switch("--replace",
         "First delete the data in the cluster, or with --db in the target database.");
-    private readonly Option<bool> _users = Switch("--users",
+    private readonly Option<bool> _users = VerbOptions.Switch("--users",
         "Also restore the users, with their passwords and permissions.");
-    private readonly Option<bool> _acceptLoss = Switch("--accept-loss",
+    private readonly Option<bool> _acceptLoss = VerbOptions.Switch("--accept-loss",
         "Restore even if the backup may lack acknowledged writes.");
-    private readonly Option<bool> _plan = Switch("--plan", "Only show the plan.");
-    private readonly Option<bool> _check = Switch("--check", "Only compare every replica of the cluster with the backup.");
-    private readonly Option<bool> _verify = Switch("--verify",
+    private readonly Option<bool> _plan = VerbOptions.Switch("--plan", "Only show the plan.");
+    private readonly Option<bool> _check = VerbOptions.Switch("--check",
+        "Only compare every replica of the cluster with the backup.");
+    private readonly Option<bool> _verify = VerbOptions.Switch("--verify",
         "Only read every value of the backup. This needs no running cluster.");
 
     internal static Command Make() => new RestoreCommand().Describe();
-
-    private static Option<string> Text(string name, string value, string meaning) => new(name) { Description = meaning, HelpName = value };
-
-    private static Option<bool> Switch(string name, string meaning) => new(name) { Description = meaning, Arity = ArgumentArity.Zero };
 
     private Command Describe()
     {
@@ -100,7 +96,7 @@ internal sealed class RestoreCommand
     {
         (Option<bool> Option, RestoreMode Mode)[] modes = [(_plan, RestoreMode.Plan), (_check, RestoreMode.Check), (_verify, RestoreMode.Verify)];
         modes = Array.FindAll(modes, mode => parsed.GetValue(mode.Option));
-        (byte? from, byte? into) = (KeyspaceOf(parsed, _keyspace), KeyspaceOf(parsed, _into));
+        (byte? from, byte? into) = (VerbOptions.Database(parsed, _keyspace), VerbOptions.Database(parsed, _into));
         if (modes.Length > 1)
             throw new SettingException($"{modes[0].Option.Name} and {modes[1].Option.Name} cannot be used together.");
         if (from is null && into is not null)
@@ -117,13 +113,4 @@ internal sealed class RestoreCommand
             AcceptsLoss = parsed.GetValue(_acceptLoss),
         };
     }
-
-    private static byte? KeyspaceOf(ParseResult parsed, Option<string> option) => parsed.GetValue(option) switch
-    {
-        null => null,
-        string text when byte.TryParse(text, out byte number) && number < KeyspaceSettings.UserKeyspacesMax => number,
-        string text => throw new SettingException(
-            $"{option.Name} '{text}' is not a database. "
-                + $"Use a number from 0 to {KeyspaceSettings.UserKeyspacesMax - 1}."),
-    };
 }

@@ -74,6 +74,8 @@ public static class TorcCommands
             RepairCommand.Make(),
             AutoscaleCommand.Make(),
             RestoreCommand.Make(),
+            ImportCommand.Make(),
+            ExportCommand.Make(),
             InspectCommand.Make(),
             BenchCommand.Make(),
         };

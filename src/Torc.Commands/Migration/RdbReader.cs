@@ -1,0 +1,156 @@
+using System.Buffers.Binary;
+using Torc.Commands.Dumps;
+using Torc.Commands.Types;
+
+namespace Torc.Commands.Migration;
+
+/// <summary>
+/// Reads an RDB file of Redis or Valkey, holding one key in memory at a time:
+/// <code>
+///  "REDIS" and four digits, or "VALKEY" and three | items | 255 | since version 5: CRC-64, or 0 for none
+///  item: an <see cref="RdbOpcode"/> and its operands, or a <see cref="DumpType"/>, a key and its value
+/// </code>
+/// A newer version is read as long as all of its items are known. Failures are those of <see cref="SourceInput"/>.
+/// </summary>
+public sealed class RdbReader(SourceInput input) : IDisposable
+{
+    private const int HeaderBytes = 9, FirstVersionWithChecksum = 5, MetadataClassBytes = 4;
+
+    private readonly RdbScanner _scanner = new(input);
+    private readonly ByteWriter _payload = new();
+    private readonly long _start = input.Offset;
+    private ulong _checksum;
+    private long _database, _deadlineMs;
+    private bool _isValkey;
+
+    /// <summary>Where the current item begins.</summary>
+    public long Offset { get; private set; }
+
+    /// <summary>The key that is being read, or else the last one.</summary>
+    public byte[]? Key { get; private set; }
+
+    /// <summary>Whether the current item is the value of <see cref="Key"/>.</summary>
+    public bool IsInValue { get; private set; }
+
+    /// <summary>The database that is selected in the replication stream after this snapshot.</summary>
+    public int StreamDatabase { get; private set; }
+
+    public static bool IsRdb(ReadOnlySpan<byte> start) => start.StartsWith("REDIS"u8) || start.StartsWith("VALKEY"u8);
+
+    public IEnumerable<SourceRecord> Read()
+    {
+        input.Release();
+        int version = ReadHeader();
+        for (RdbOpcode opcode = BeginItem(); opcode != RdbOpcode.End; opcode = BeginItem())
+        {
+            if (ReadItem(opcode) is { } record)
+                yield return record;
+        }
+        ulong computed = DumpChecksum.Of(input.Retained, _checksum);
+        if (version >= FirstVersionWithChecksum && (ulong)ReadInt64() is not 0 and var stored && stored != computed)
+            throw new InvalidDataException("the checksum is wrong, so the data is damaged");
+    }
+
+    public void Dispose() => _payload.Dispose();
+
+    private int ReadHeader()
+    {
+        ReadOnlySpan<byte> header = input.Take(HeaderBytes);
+        _isValkey = header[0] == 'V';
+        return IsRdb(header) && int.TryParse(header[(_isValkey ? ^3 : ^4)..], out int version) && version > 0
+            ? version
+            : throw new InvalidDataException("the data does not begin with an RDB header");
+    }
+
+    private RdbOpcode BeginItem()
+    {
+        _checksum = DumpChecksum.Of(input.Retained, _checksum);
+        input.Release();
+        Offset = input.Offset - _start;
+        IsInValue = false;
+        return (RdbOpcode)input.ReadByte();
+    }
+
+    private SourceRecord? ReadItem(RdbOpcode opcode)
+    {
+        switch (opcode)
+        {
+            case RdbOpcode.SelectDatabase:
+                _database = long.CreateSaturating(_scanner.ReadNumber());
+                return null;
+            case RdbOpcode.ExpiryMs:
+                _deadlineMs = Math.Max(1, ReadInt64());
+                return null;
+            case RdbOpcode.ExpirySeconds:
+                _deadlineMs = Math.Max(1, 1_000L * BinaryPrimitives.ReadUInt32LittleEndian(input.Take(sizeof(uint))));
+                return null;
+            case RdbOpcode.Frequency:
+                input.ReadByte();
+                return null;
+            case RdbOpcode.IdleTime:
+                _scanner.ReadNumber();
+                return null;
+            case RdbOpcode.DatabaseSizes or RdbOpcode.SlotSizes:
+                _scanner.SkipNumbers(opcode == RdbOpcode.SlotSizes ? 3 : 2);
+                return null;
+            case RdbOpcode.Auxiliary:
+                return ReadAuxiliary();
+            case RdbOpcode.Function:
+                return new FunctionRecord(_scanner.ReadText());
+            case RdbOpcode.ModuleData:
+                return ReadModuleData();
+            case RdbOpcode.KeyMetadata:
+                return ReadKeyMetadata();
+            default:
+                return ReadKey((DumpType)opcode);
+        }
+    }
+
+    private ScriptRecord? ReadAuxiliary()
+    {
+        byte[] name = _scanner.ReadText(), value = _scanner.ReadText();
+        if (name.SequenceEqual("repl-stream-db"u8) && int.TryParse(value, out int database))
+            StreamDatabase = Math.Max(database, 0);
+        return name.SequenceEqual("lua"u8) ? new ScriptRecord(value) : null;
+    }
+
+    /// <summary>A module that is loaded but unused saves only counts, so only strings deserve a warning.</summary>
+    private WarningRecord? ReadModuleData()
+    {
+        string module = ModuleType.NameOf(_scanner.ReadNumber());
+        return _scanner.SkipModuleItems()
+            ? new WarningRecord($"the module type {module} has data outside of keys, which is not imported. If you use "
+                + "search indexes, create them again with FT.CREATE")
+            : null;
+    }
+
+    private WarningRecord ReadKeyMetadata()
+    {
+        if (_isValkey)
+            throw new InvalidDataException("the snapshot was taken during a slot migration. Take another one after it");
+        for (ulong classes = _scanner.ReadNumber(); classes > 0; classes--)
+        {
+            input.Take(MetadataClassBytes);
+            _scanner.SkipModuleItems();
+        }
+        return new WarningRecord("a module has attached metadata to some keys, which are imported without it");
+    }
+
+    private SourceRecord ReadKey(DumpType type)
+    {
+        Key = _scanner.ReadText();
+        IsInValue = true;
+        long deadlineMs = _deadlineMs;
+        _deadlineMs = 0;
+        int start = input.Retained.Length;
+        _scanner.SkipValue(type);
+        _payload.Clear();
+        _payload.WriteByte((byte)type);
+        _payload.Write(input.Retained[start..]);
+        return RdbValues.TryDecode(Key, deadlineMs, _payload.Written, out string problem) is { } value
+            ? new KeyRecord(_database, value)
+            : new UnsupportedRecord(_database, Key, problem);
+    }
+
+    private long ReadInt64() => BinaryPrimitives.ReadInt64LittleEndian(input.Take(sizeof(long)));
+}

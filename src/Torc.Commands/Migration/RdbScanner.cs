@@ -1,0 +1,195 @@
+using System.Buffers.Binary;
+using Torc.Commands.Dumps;
+
+namespace Torc.Commands.Migration;
+
+/// <summary>
+/// Finds where a value in an RDB file ends. The file has no length for a whole value, so the scanner follows the
+/// value's structure without decoding it. <see cref="ValueDump"/> then decodes those bytes, as it does for RESTORE.
+/// </summary>
+internal sealed class RdbScanner(SourceInput input)
+{
+    private const int StreamIdBytes = 16;
+
+    /// <summary>This length of a score and the two above it stand for NaN and the infinities.</summary>
+    private const byte FirstSpecialScore = 253;
+
+    private enum ModuleItem : ulong
+    {
+        End,
+        Signed,
+        Unsigned,
+        Float,
+        Double,
+        Text,
+    }
+
+    public ulong ReadNumber() => NumberFrom(input.ReadByte());
+
+    public byte[] ReadText()
+    {
+        int start = input.Retained.Length;
+        SkipText();
+        var reader = new DumpReader(input.Retained[start..], SourceInput.RecordBytesMax);
+        byte[] text = reader.Text();
+        return reader.IsComplete ? text : throw new InvalidDataException("a compressed string is damaged");
+    }
+
+    public void SkipNumbers(int count)
+    {
+        for (; count > 0; count--)
+            ReadNumber();
+    }
+
+    public void SkipValue(DumpType type)
+    {
+        switch (type)
+        {
+            case DumpType.String or DumpType.ZipMap or DumpType.ZipList or DumpType.IntegerSet
+                or DumpType.ZipListSortedSet or DumpType.ZipListHash or DumpType.ListPackHash
+                or DumpType.ListPackSortedSet or DumpType.ListPackSet:
+                SkipText();
+                break;
+            case DumpType.ListPackHashWithDeadlines:
+                input.Take(sizeof(long));
+                SkipText();
+                break;
+            case DumpType.List or DumpType.Set or DumpType.OldSortedSet or DumpType.Hash or DumpType.SortedSet
+                or DumpType.ZipLists or DumpType.ListPacks or DumpType.ValkeyHashWithDeadlines:
+                SkipElements(type);
+                break;
+            case DumpType.HashWithDeadlines:
+                input.Take(sizeof(long));
+                SkipElements(type);
+                break;
+            case DumpType.OldStream or DumpType.Stream or DumpType.StreamWithActivity or DumpType.StreamWithProducers
+                or DumpType.StreamWithReleased:
+                SkipStream(type);
+                break;
+            case DumpType.Module:
+                ReadNumber();
+                SkipModuleItems();
+                break;
+            default:
+                throw new InvalidDataException($"RDB type {(byte)type} is unknown, so the rest cannot be read. If the "
+                    + "key has a type that Torc lacks, such as an array, delete it from the source");
+        }
+    }
+
+    /// <summary>Returns whether there was a string among the items.</summary>
+    public bool SkipModuleItems()
+    {
+        bool hasText = false;
+        while (true)
+        {
+            switch ((ModuleItem)ReadNumber())
+            {
+                case ModuleItem.End:
+                    return hasText;
+                case ModuleItem.Signed or ModuleItem.Unsigned:
+                    ReadNumber();
+                    break;
+                case ModuleItem.Float:
+                    input.Take(sizeof(float));
+                    break;
+                case ModuleItem.Double:
+                    input.Take(sizeof(double));
+                    break;
+                case ModuleItem.Text:
+                    SkipText();
+                    hasText = true;
+                    break;
+                default:
+                    throw new InvalidDataException("a module's data is damaged");
+            }
+        }
+    }
+
+    private void SkipElements(DumpType type)
+    {
+        for (ulong left = ReadNumber(); left > 0; left--)
+        {
+            if (type is DumpType.ListPacks or DumpType.HashWithDeadlines)
+                ReadNumber();
+            SkipText();
+            if (type is DumpType.Hash or DumpType.HashWithDeadlines or DumpType.ValkeyHashWithDeadlines)
+                SkipText();
+            if (type is DumpType.SortedSet or DumpType.ValkeyHashWithDeadlines)
+                input.Take(sizeof(long));
+            if (type == DumpType.OldSortedSet && input.ReadByte() is < FirstSpecialScore and var length)
+                input.Take(length);
+        }
+    }
+
+    /// <summary><see cref="StreamDump"/> draws this format.</summary>
+    private void SkipStream(DumpType type)
+    {
+        SkipElements(DumpType.Hash); // pairs of an ID and a listpack
+        SkipNumbers(type == DumpType.OldStream ? 3 : 8);
+        for (ulong groups = ReadNumber(); groups > 0; groups--)
+            SkipGroup(type);
+        if (type < DumpType.StreamWithProducers)
+            return;
+        SkipNumbers(2);
+        for (ulong producers = ReadNumber(); producers > 0; producers--)
+        {
+            SkipText();
+            for (ulong entries = ReadNumber(); entries > 0; entries--)
+            {
+                SkipText();
+                SkipNumbers(2);
+            }
+        }
+        SkipNumbers(2);
+    }
+
+    private void SkipGroup(DumpType type)
+    {
+        SkipText();
+        SkipNumbers(type == DumpType.OldStream ? 2 : 3);
+        for (ulong pending = ReadNumber(); pending > 0; pending--)
+        {
+            input.Take(StreamIdBytes + sizeof(long));
+            ReadNumber();
+        }
+        for (ulong consumers = ReadNumber(); consumers > 0; consumers--)
+        {
+            SkipText();
+            input.Take(type < DumpType.StreamWithActivity ? sizeof(long) : 2UL * sizeof(long));
+            SkipStreamIds();
+        }
+        if (type == DumpType.StreamWithReleased)
+            SkipStreamIds();
+    }
+
+    private void SkipStreamIds()
+    {
+        for (ulong left = ReadNumber(); left > 0; left--)
+            input.Take(StreamIdBytes);
+    }
+
+    private void SkipText()
+    {
+        byte first = input.ReadByte();
+        ulong length = first switch
+        {
+            DumpReader.OneByteInteger => sizeof(byte),
+            DumpReader.TwoByteInteger => sizeof(short),
+            DumpReader.FourByteInteger => sizeof(int),
+            DumpReader.Compressed => ReadNumber(),
+            _ => NumberFrom(first),
+        };
+        if (first == DumpReader.Compressed)
+            ReadNumber();
+        input.Take(length);
+    }
+
+    private ulong NumberFrom(byte first) => first switch
+    {
+        < 0x40 => first,
+        < 0x80 => (ulong)((first & 0x3F) << 8 | input.ReadByte()),
+        DumpReader.FourBytes => BinaryPrimitives.ReadUInt32BigEndian(input.Take(sizeof(uint))),
+        DumpReader.EightBytes => BinaryPrimitives.ReadUInt64BigEndian(input.Take(sizeof(ulong))),
+        _ => throw new InvalidDataException("a length is damaged"),
+    };
+}

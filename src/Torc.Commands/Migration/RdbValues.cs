@@ -1,0 +1,66 @@
+using Torc.Commands.Dumps;
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Commands.Types;
+using Torc.Core.Cells;
+
+namespace Torc.Commands.Migration;
+
+/// <summary>Converts between stored values and Redis's encoding of them, outside a node.</summary>
+public static class RdbValues
+{
+    /// <summary>Decodes a payload of DUMP. Returns null, with the reason, if Torc cannot store it.</summary>
+    public static SavedValue? TryRestore(byte[] key, long deadlineMs, ReadOnlySpan<byte> dump, out string problem)
+    {
+        problem = "the DUMP payload has a wrong checksum";
+        return DumpReader.TryOpen(dump, 0, out _)
+            ? TryDecode(key, deadlineMs, dump[..^DumpReader.FooterBytes], out problem)
+            : null;
+    }
+
+    /// <summary>Encodes a value as DUMP does.</summary>
+    public static byte[] Dump(SavedValue value)
+    {
+        using var dump = new ByteWriter();
+        DumpWriter.End(dump, Encode(dump, value));
+        return dump.Written.ToArray();
+    }
+
+    /// <summary>The name that TYPE returns.</summary>
+    public static string TypeName(RowKind kind) => DataTypes.NameOf(kind);
+
+    /// <summary>Converts JSON text to its stored form, or returns null if JSON.SET would refuse it.</summary>
+    public static byte[]? TryCompactJson(ReadOnlySpan<byte> text)
+    {
+        using var compact = new ByteWriter();
+        try
+        {
+            Torc.Search.Json.JsonText.Compact(text, compact);
+            return compact.Written.ToArray();
+        }
+        catch (Torc.Search.Json.JsonRefusalException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Writes the RDB type and the value, and returns the oldest RDB version that can read them.</summary>
+    internal static ushort Encode(ByteWriter to, SavedValue value) => DataTypes.Of(value.Head.Kind) switch
+    {
+        ModuleType module => module.DumpKey(to, value.Key, value.Bytes),
+        var type => type.Dump(to, value.Bytes, wallMs: 0),
+    };
+
+    internal static SavedValue? TryDecode(byte[] key, long deadlineMs, ReadOnlySpan<byte> encoded, out string problem)
+    {
+        using var value = new ByteWriter();
+        var reader = new DumpReader(encoded, SourceInput.RecordBytesMax);
+        problem = "";
+        if (ValueDump.TryRead(ref reader, value, out RowKind kind))
+            return new SavedValue(key, new ValueHead(kind, deadlineMs), value.Written.ToArray());
+        problem = ValueDump.UnsupportedType(encoded) is { } type
+            ? $"Torc does not support {type}"
+            : "the value is damaged or empty";
+        return null;
+    }
+}

@@ -1,0 +1,117 @@
+using Torc.Commands.Dumps;
+using Torc.Commands.Restore.Reading;
+using Torc.Commands.Types;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Streams;
+
+namespace Torc.Commands.Migration;
+
+/// <summary>
+/// Writes the format that <see cref="RdbReader"/> describes. The header always has the version of Redis 7.0, because a
+/// server refuses a newer header but accepts any type that it knows. Only a key of a newer type needs a newer server.
+/// </summary>
+public sealed class RdbWriter : IExportWriter
+{
+    private const int FlushBytes = 256 << 10;
+    private const ushort Redis7Version = 10;
+
+    private readonly Action<ReadOnlyMemory<byte>> _output;
+    private readonly bool _isForValkey;
+    private readonly ByteWriter _pending = new(), _value = new();
+    private readonly SortedDictionary<string, long> _requirements = new(StringComparer.Ordinal);
+    private ulong _checksum;
+    private int _database = -1;
+
+    /// <param name="output">Receives the file in pieces.</param>
+    /// <param name="isForValkey">Writes the format of Valkey 9, whose field TTLs differ from those of Redis.</param>
+    public RdbWriter(Action<ReadOnlyMemory<byte>> output, bool isForValkey)
+    {
+        _output = output;
+        _isForValkey = isForValkey;
+        _pending.Write(isForValkey ? "VALKEY080"u8 : "REDIS0010"u8);
+    }
+
+    /// <summary>What a server needs beyond Redis 7.0 to load the file, with the number of keys that need it.</summary>
+    public IReadOnlyDictionary<string, long> Requirements => _requirements;
+
+    public void WriteKey(int database, SavedValue value)
+    {
+        if (database != _database)
+        {
+            _database = database;
+            _pending.WriteByte((byte)RdbOpcode.SelectDatabase);
+            DumpWriter.Number(_pending, (ulong)database);
+        }
+        if (value.Head.DeadlineMs != 0)
+        {
+            _pending.WriteByte((byte)RdbOpcode.ExpiryMs);
+            _pending.WriteInt64(value.Head.DeadlineMs);
+        }
+        _value.Clear();
+        if (_isForValkey && value.Head.HasFieldDeadlines(value.Bytes))
+            ElementDump.WriteValkeyHash(_value, value.Bytes);
+        else
+            NoteRequirement(value, RdbValues.Encode(_value, value));
+        _pending.WriteByte(_value.Written[0]);
+        DumpWriter.Text(_pending, value.Key);
+        _pending.Write(_value.Written[1..]);
+        if (_pending.Length >= FlushBytes)
+            Flush();
+    }
+
+    public bool TryWriteFunction(ReadOnlySpan<byte> code)
+    {
+        _pending.WriteByte((byte)RdbOpcode.Function);
+        DumpWriter.Text(_pending, code);
+        return true;
+    }
+
+    public void Finish()
+    {
+        _pending.WriteByte((byte)RdbOpcode.End);
+        _pending.WriteUInt64(DumpChecksum.Of(_pending.Written, _checksum));
+        Flush();
+    }
+
+    public void Dispose()
+    {
+        _pending.Dispose();
+        _value.Dispose();
+    }
+
+    /// <summary>Redis 7.0 and 8.8 disagree on how a listpack item of these lengths ends. No form suits both.</summary>
+    private static bool HasBoundaryLength(StreamView stream)
+    {
+        for (StreamEntries entries = stream.Entries(StreamId.Zero, StreamId.Max); entries.MoveNext();)
+        {
+            for (StreamFields fields = entries.Fields; fields.MoveNext();)
+            {
+                if (IsBoundary(fields.Name.Length) || IsBoundary(fields.Value.Length))
+                    return true;
+            }
+        }
+        return false;
+
+        static bool IsBoundary(int length) => length is 16_378 or 2_097_146 or 268_435_450;
+    }
+
+    private void NoteRequirement(SavedValue value, ushort version)
+    {
+        RowKind kind = value.Head.Kind;
+        string? requirement = DataTypes.Of(kind) is ModuleType module ? $"the module for {module.Name}"
+            : kind == RowKind.Stream && HasBoundaryLength(new StreamView(value.Bytes))
+                ? "Redis 8.8 or Valkey 9.1 for a stream field of a length that Redis 7.0 misreads"
+            : version <= Redis7Version ? null
+            : kind == RowKind.Hash ? "Redis 7.4 for field TTLs (for Valkey 9, use --format valkey)"
+            : "Redis 8.8 for XNACK or idempotent stream producers";
+        if (requirement is not null)
+            _requirements[requirement] = _requirements.GetValueOrDefault(requirement) + 1;
+    }
+
+    private void Flush()
+    {
+        _checksum = DumpChecksum.Of(_pending.Written, _checksum);
+        _output(_pending.WrittenMemory);
+        _pending.Clear();
+    }
+}

@@ -1,0 +1,80 @@
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Commands.Migration;
+
+/// <summary>The commands that <c>torc import</c> and <c>torc export</c> need besides those of a restore.</summary>
+internal static class TransferCommands
+{
+    public static IEnumerable<CommandSpec> Specs =>
+    [
+        new()
+        {
+            Name = "torc.read", Arity = 4, Kind = CommandKind.Read, OnRead = OnRead, Level = ClusterLevel.Redis8,
+            Flags = CommandFlags.ReadOnly | CommandFlags.Passive | CommandFlags.NoScript | CommandFlags.NoMulti,
+            Keys = KeyPositions.One, KeyUses = ["RO access"], Categories = CategoryNames.KeyspaceReadSlow,
+            Syntax = "key offset count", Complexity = "O(N) in the number of bytes returned",
+            Summary = "Returns a key's header, version and length, and a range of its value in the form that TORC.LOAD "
+                + "accepts. Used by torc export.",
+        },
+        new()
+        {
+            Name = "torc.unhold", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnUnhold,
+            Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript | CommandFlags.NoMulti,
+            Keys = KeyPositions.One, KeyUses = ["RW update"], Categories = CategoryNames.Flush, Syntax = "key",
+            Complexity = "O(1), or O(N) for a hash with field TTLs",
+            Summary = "Restores the real expiry times of a key that an import kept from expiring. Used by torc import.",
+        },
+    ];
+
+    private static void OnRead(in ReadContext context)
+    {
+        ByteWriter reply = context.Reply;
+        if (!ArgumentText.TryInteger(context.Arguments[2], out long offset) || offset < 0
+            || !ArgumentText.TryInteger(context.Arguments[3], out long count)
+            || count is < 0 or > FullValueLimit.BytesMax)
+        {
+            reply.Error($"ERR the offset must be at least 0, and the count from 0 to {FullValueLimit.BytesMax}");
+            return;
+        }
+        if (!context.IsLive)
+        {
+            reply.Null(context.Request.Protocol);
+            return;
+        }
+        var large = context.Row.Large as LargeRow;
+        ReadOnlySpan<byte> front = large is null ? ValueHead.ValueOf(context.Row) : large.Header;
+        int length = front.Length + (large?.TextLength ?? 0), start = (int)Math.Min(offset, length);
+        reply.ArrayHeader(4);
+        reply.Bulk(ValueHead.Of(context.Row).Encode());
+        reply.Bulk(context.Row.MaxVersion.ToString());
+        reply.Integer(length);
+        Span<byte> piece = reply.BulkToFill((int)Math.Min(count, length - start));
+        int inFront = Math.Clamp(front.Length - start, 0, piece.Length);
+        front.Slice(Math.Min(start, front.Length), inFront).CopyTo(piece);
+        large?.CopyText(Math.Max(start - front.Length, 0), piece[inFront..]);
+    }
+
+    private static void OnUnhold(ref WriteContext context)
+    {
+        context.Reply.Ok();
+        if (!context.IsLive)
+            return;
+        long deadlineMs = HeldExpiry.Release(context.Row.DeadlineMs);
+        byte[]? fields = context.Row.HasFieldDeadlines
+            ? HeldExpiry.Release(new SavedValue([], ValueHead.Of(context.Row), context.Row.Value.ToArray())).Bytes
+            : null;
+        if ((deadlineMs != 0 && deadlineMs <= context.Now.WallMs)
+            || (fields is not null && !ElementReader.HasLive(fields, context.Now.WallMs)))
+            context.Delete();
+        else if (fields is not null && !context.Row.Value.SequenceEqual(fields))
+            context.SetValue(RowKind.Hash, deadlineMs).Write(fields);
+        else if (deadlineMs != context.Row.DeadlineMs)
+            context.SetDeadline(deadlineMs);
+    }
+}

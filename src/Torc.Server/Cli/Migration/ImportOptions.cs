@@ -1,0 +1,40 @@
+using Torc.Commands.Migration;
+using Torc.Server.Cli.Migration.Target;
+using Torc.Server.Platform.Settings;
+using Torc.Server.Services.Migration;
+
+namespace Torc.Server.Cli.Migration;
+
+/// <summary>What an import does with a key that the cluster already has.</summary>
+internal enum ExistingKeys
+{
+    Refuse,
+    Replace,
+    Skip,
+
+    /// <summary>All keys and functions are deleted first.</summary>
+    Flush,
+}
+
+/// <param name="Existing">What happens to existing keys.</param>
+/// <param name="SkipsUnsupported">Whether a key that Torc cannot store is reported instead of being an error.</param>
+/// <param name="OnlyDatabase">The one database of the source to import, and its number in the cluster.</param>
+internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupported, (long From, int Into)? OnlyDatabase)
+{
+    /// <summary>Commands may read or delete any key, so they give the same result only in an empty cluster.</summary>
+    internal void PrepareReplay(ICommandChannel cluster)
+    {
+        if (OnlyDatabase is not null)
+            throw new SettingException("--db cannot be used with --follow or an append-only file.");
+        var sweeps = new ClusterSweeps(cluster);
+        if (Existing == ExistingKeys.Flush)
+        {
+            sweeps.Flush();
+        }
+        else if (!sweeps.IsEmpty)
+        {
+            throw new MigrationException("--follow and append-only files replay commands, which requires an empty "
+                + "cluster. Add --flush to delete all of the cluster's keys and functions first");
+        }
+    }
+}

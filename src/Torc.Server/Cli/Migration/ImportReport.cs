@@ -1,0 +1,47 @@
+using System.Collections.Concurrent;
+using Torc.Server.Cli.Restore;
+
+namespace Torc.Server.Cli.Migration;
+
+/// <summary>Counts what an import has done, and prints its warnings. Thread-safe.</summary>
+internal sealed class ImportReport
+{
+    private readonly ConcurrentDictionary<string, bool> _warnings = new();
+    private readonly long[] _counts = new long[Enum.GetValues<Counter>().Length];
+
+    internal enum Counter
+    {
+        Keys,
+        Functions,
+        Commands,
+        Expired,
+        Existing,
+        Unsupported,
+    }
+
+    internal long this[Counter counter] => Interlocked.Read(ref _counts[(int)counter]);
+
+    internal void Add(Counter counter, long count = 1) => Interlocked.Add(ref _counts[(int)counter], count);
+
+    internal void WarnOnce(string text)
+    {
+        if (_warnings.TryAdd(text, true))
+            Console.Error.WriteLine($"torc: warning: {text}.");
+    }
+
+    internal void Print()
+    {
+        Console.WriteLine($"Imported {RestoreText.Of(this[Counter.Keys], "key")}.");
+        Print(Counter.Functions, "Imported", "function library", "function libraries");
+        Print(Counter.Commands, "Replayed", "command");
+        Print(Counter.Expired, "Skipped", "expired key");
+        Print(Counter.Existing, "Skipped", "existing key");
+        Print(Counter.Unsupported, "Skipped", "unsupported key or command", "unsupported keys or commands");
+    }
+
+    private void Print(Counter counter, string verb, string one, string? several = null)
+    {
+        if (this[counter] > 0)
+            Console.WriteLine($"{verb} {RestoreText.Of(this[counter], one, several)}.");
+    }
+}

@@ -1,0 +1,27 @@
+using Torc.Commands.Migration;
+using Torc.Server.Cli.Client;
+using Torc.Server.Cli.Terminal;
+
+namespace Torc.Server.Cli.Migration;
+
+/// <summary>Turns the expected failures of an import or export into a message and an exit code.</summary>
+internal static class MigrationFailure
+{
+    /// <param name="run">Returns whether it succeeded. Its token is canceled by the first Ctrl-C.</param>
+    /// <param name="aftermath">Describes the state that a failure leaves behind.</param>
+    internal static Task<int> Guard(Func<CancellationToken, bool> run, Func<string> aftermath) =>
+        Interruption.Watch(cancelled =>
+        {
+            try
+            {
+                return Task.FromResult(run(cancelled) ? ExitCode.Done : ExitCode.Failed);
+            }
+            catch (Exception error) when (error is MigrationException or RefusedException or IOException
+                or InvalidDataException or UnauthorizedAccessException or OperationCanceledException)
+            {
+                string cause = error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.');
+                Console.Error.WriteLine($"torc: {TerminalEscaping.Text(cause)}.\n{aftermath()}");
+                return Task.FromResult(ExitCode.Failed);
+            }
+        });
+}

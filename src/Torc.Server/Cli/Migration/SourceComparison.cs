@@ -1,0 +1,120 @@
+using Torc.Base;
+using Torc.Commands.Migration;
+using Torc.Commands.Restore.Reading;
+using Torc.Server.Cli.Migration.Sources;
+using Torc.Server.Cli.Migration.Target;
+using Torc.Server.Cli.Restore;
+using Torc.Server.Platform.Runtime;
+using Torc.Server.Platform.Settings;
+using Torc.Server.Services.Migration;
+
+namespace Torc.Server.Cli.Migration;
+
+/// <summary>Compares a snapshot with the cluster, and changes neither.</summary>
+internal sealed class SourceComparison : IDisposable
+{
+    private const int ShownMax = 20;
+
+    /// <summary>A key that expires this soon may be gone on one side only, because the clocks differ.</summary>
+    private const int ClockSkewMs = 1_000;
+
+    private readonly FailoverChannel _cluster;
+    private readonly ClusterReader _reader;
+    private readonly KeyBatcher _batcher;
+    private readonly ImportOptions _options;
+    private readonly bool _isHeld;
+
+    /// <summary>The hashes of the source's key names, which reveal the keys that only the cluster has.</summary>
+    private readonly HashSet<ulong> _names = [];
+
+    private readonly HashSet<byte[]> _functions = new(BytesComparer.Instance);
+    private long _compared, _differences;
+
+    internal SourceComparison(TargetCluster target, ImportOptions options)
+    {
+        _cluster = new FailoverChannel(target);
+        _reader = new ClusterReader(_cluster);
+        _batcher = new KeyBatcher(
+            options, target.Limits, Compare, static key => Console.Error.WriteLine($"torc: skipped {key}."));
+        _options = options;
+        _isHeld = Checkpoint.Read(_cluster, firstSlot: 0) is not null;
+    }
+
+    private static long HorizonMs => HostClock.Now.WallMs + ClockSkewMs;
+
+    /// <summary>Prints the differences and a summary, and returns whether both sides are equal.</summary>
+    internal bool Run(IImportSource source, CancellationToken cancelled)
+    {
+        source.Read("comparing", Add, cancelled);
+        _batcher.Flush();
+        foreach (int database in _options.OnlyDatabase is { } only ? [only.Into] : ClusterReader.Databases)
+            FindExtraKeys(database, cancelled);
+        byte[][] present = [.. _reader.Functions().Values];
+        foreach (byte[] code in _functions.Except(present, BytesComparer.Instance))
+            Report($"the function library {KeyText.Of(code)} is missing in Torc");
+        foreach (byte[] code in present.Except(_functions, BytesComparer.Instance))
+            Report($"the function library {KeyText.Of(code)} exists only in Torc");
+        Console.WriteLine($"Compared {RestoreText.Of(_compared, "key")}: "
+            + (_differences == 0 ? "no differences." : $"{RestoreText.Of(_differences, "difference")}."));
+        return _differences == 0;
+    }
+
+    public void Dispose() => _cluster.Dispose();
+
+    private static string? DifferenceOf(SavedValue? expected, SavedValue? actual, long nowMs) =>
+        expected is null ? (actual is null ? null : "exists only in Torc")
+        : actual is null ? "is missing in Torc"
+        : expected.Head.Kind != actual.Head.Kind ? "has another type in Torc"
+        : ValueFingerprint.Of(expected, nowMs) != ValueFingerprint.Of(actual, nowMs) ? "has another value in Torc"
+        : expected.Head.DeadlineMs != actual.Head.DeadlineMs ? "has another expiry time in Torc"
+        : null;
+
+    private static SavedValue? IfLive(SavedValue? value, long nowMs) =>
+        value is null || KeyBatcher.HasExpired(value, nowMs) ? null : value;
+
+    private void Add(SourceRecord record)
+    {
+        if (record is CommandRecord)
+            throw new SettingException("--verify cannot read an append-only file. Use the server or an RDB file.");
+        if (record is FunctionRecord function)
+            _functions.Add(function.Code);
+        _batcher.Add(record);
+    }
+
+    private void Compare(int database, List<SavedValue> values)
+    {
+        IEnumerable<byte[]> keys = values.Select(static value => value.Key);
+        foreach ((SavedValue expected, SavedValue? actual) in values.Zip(_reader.Read(database, keys)))
+        {
+            _names.Add(StableHash.Hash64(expected.Key, seed: (ulong)database));
+            Compare(database, expected.Key, expected, actual);
+        }
+    }
+
+    private void Compare(int database, byte[] key, SavedValue? expected, SavedValue? actual)
+    {
+        long nowMs = HorizonMs;
+        actual = _isHeld && actual is not null ? HeldExpiry.Release(actual) : actual;
+        _compared++;
+        if (DifferenceOf(IfLive(expected, nowMs), IfLive(actual, nowMs), nowMs) is { } difference)
+            Report($"{KeyText.Of(key, database)} {difference}");
+    }
+
+    private void FindExtraKeys(int database, CancellationToken cancelled)
+    {
+        foreach (byte[][] keys in _reader.Scan(database))
+        {
+            cancelled.ThrowIfCancellationRequested();
+            IEnumerable<byte[]> extra = keys.Where(key =>
+                !_names.Contains(StableHash.Hash64(key, seed: (ulong)database)) && !Checkpoint.IsKey(database, key));
+            foreach (SavedValue actual in _reader.Read(database, extra).OfType<SavedValue>())
+                Compare(database, actual.Key, expected: null, actual);
+        }
+    }
+
+    private void Report(string difference)
+    {
+        if (++_differences <= ShownMax)
+            Console.WriteLine(difference);
+    }
+}

@@ -1,0 +1,90 @@
+using System.Text;
+using Torc.Commands.Migration;
+using Torc.Server.Cli.Migration.Text;
+using Torc.Server.Cli.Restore;
+
+namespace Torc.Server.Cli.Migration.Sources;
+
+/// <summary>An RDB file, an append-only file or directory, or a CSV or JSON Lines file.</summary>
+/// <param name="path">The file or directory.</param>
+/// <param name="format">Null to choose by the file's first bytes and its extension.</param>
+internal sealed class FileSource(string path, FileFormat? format) : IImportSource
+{
+    public string Name => path;
+
+    public bool IsFile => true;
+
+    public void Read(string step, Action<SourceRecord> take, CancellationToken cancelled)
+    {
+        bool hasManifest = Directory.Exists(path) || path.EndsWith(AofManifest.Extension, StringComparison.Ordinal);
+        string[] files = hasManifest ? AofManifest.FilesOf(path) : [path];
+        if (Array.Find(files, static file => !File.Exists(file)) is { } missing)
+            throw new MigrationException($"there is no file {missing}. For a running server, use redis://HOST:PORT");
+        using var progress = new ProgressLine(step, files.Sum(static file => new FileInfo(file).Length));
+        foreach ((int index, string name) in files.Index())
+        {
+            using FileStream file = File.OpenRead(name);
+            if (!file.CanSeek)
+                throw new MigrationException($"{name} is a pipe, but it has to be read twice. Save it to a file first");
+            if (file.Length == 0 && !hasManifest)
+                throw new MigrationException($"{name} is empty");
+            long shown = 0;
+            ReadFile(file, name, isIncrement: index > 0, record =>
+            {
+                cancelled.ThrowIfCancellationRequested();
+                take(record);
+                if (file.Position > shown)
+                    progress.Add(file.Position - shown);
+                shown = file.Position;
+            });
+        }
+    }
+
+    private static void ReadCommands(SourceInput input, string name, Action<SourceRecord> take)
+    {
+        long offset = input.Offset;
+        bool isInTransaction = false;
+        try
+        {
+            for (; input.Peek() >= 0; offset = input.Offset)
+            {
+                if (input.ReadCommand() is not { } command)
+                    continue;
+                isInTransaction |= Ascii.EqualsIgnoreCase(command[0], "MULTI"u8);
+                isInTransaction &= !Ascii.EqualsIgnoreCase(command[0], "EXEC"u8);
+                take(new CommandRecord(command));
+            }
+            if (isInTransaction)
+                throw new EndOfStreamException();
+        }
+        catch (Exception error) when (error is InvalidDataException or EndOfStreamException)
+        {
+            throw new MigrationException($"{name}, offset {offset}: " + (error is InvalidDataException
+                ? error.Message
+                : "the file ends inside a command or transaction. To drop it, run redis-check-aof --fix on a copy"));
+        }
+    }
+
+    private void ReadFile(FileStream file, string name, bool isIncrement, Action<SourceRecord> take)
+    {
+        byte[] start = new byte[Math.Min(file.Length, 8)];
+        file.ReadExactly(start);
+        file.Position = 0;
+        FileFormat? chosen = format ?? FileFormats.OfPath(name);
+        bool hasSnapshot = !isIncrement && RdbReader.IsRdb(start);
+        if (chosen is FileFormat.Csv or FileFormat.Jsonl)
+        {
+            TextImport.Read(file, name, chosen.Value, take);
+            return;
+        }
+        if (!hasSnapshot && start is not ([] or [(byte)'*' or (byte)'#', ..]))
+        {
+            throw new MigrationException($"{name} is neither an RDB file nor an append-only file. Unpack it if it is "
+                + "compressed, or add --format csv or --format jsonl");
+        }
+        var input = new SourceInput(file);
+        if (hasSnapshot)
+            RdbSnapshot.Read(input, name, isFile: true, take);
+        ReadCommands(input, name, take);
+    }
+}

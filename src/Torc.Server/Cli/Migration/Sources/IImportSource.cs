@@ -1,0 +1,19 @@
+using Torc.Commands.Migration;
+
+namespace Torc.Server.Cli.Migration.Sources;
+
+/// <summary>A file or a server whose contents can be imported.</summary>
+internal interface IImportSource
+{
+    /// <summary>Names the source in messages, without a password.</summary>
+    string Name { get; }
+
+    /// <summary>Whether reading the source twice is cheap and gives the same records.</summary>
+    bool IsFile { get; }
+
+    /// <summary>Reads all records, and shows the progress of this step.</summary>
+    /// <param name="step">Names the step, such as "importing".</param>
+    /// <param name="take">May throw <see cref="InvalidDataException"/>, to which the source adds its position.</param>
+    /// <param name="cancelled">Ends the reading with an exception.</param>
+    void Read(string step, Action<SourceRecord> take, CancellationToken cancelled);
+}

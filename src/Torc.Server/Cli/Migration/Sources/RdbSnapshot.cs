@@ -1,0 +1,31 @@
+using Torc.Commands.Migration;
+using Torc.Server.Services.Migration;
+
+namespace Torc.Server.Cli.Migration.Sources;
+
+/// <summary>Reads an RDB snapshot from a file or a server, and names the key and the offset of an error.</summary>
+internal static class RdbSnapshot
+{
+    /// <summary>Returns the database that is selected after the snapshot.</summary>
+    /// <param name="input">Is positioned at the header.</param>
+    /// <param name="name">The file or the server.</param>
+    /// <param name="isFile">If false, an early end is a lost connection, which the caller may retry.</param>
+    /// <param name="take">Receives the records.</param>
+    internal static int Read(SourceInput input, string name, bool isFile, Action<SourceRecord> take)
+    {
+        using var reader = new RdbReader(input);
+        try
+        {
+            foreach (SourceRecord record in reader.Read())
+                take(record);
+            return reader.StreamDatabase;
+        }
+        catch (Exception error) when (error is InvalidDataException || (isFile && error is EndOfStreamException))
+        {
+            string relation = reader.IsInValue ? "key" : "after key";
+            string key = reader.Key is null ? "" : $", {relation} {KeyText.Of(reader.Key)}";
+            string cause = error is InvalidDataException ? error.Message : "the file is truncated or damaged";
+            throw new MigrationException($"{name}, offset {reader.Offset}{key}: {cause}");
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using System.Collections;
+using Torc.Core.Maps;
+using Torc.Server.Cli.Restore;
+using Torc.Server.Services.Migration;
+
+namespace Torc.Server.Cli.Migration.Target;
+
+/// <summary>The steps of an import that visit every key of the cluster.</summary>
+internal sealed class ClusterSweeps(ICommandChannel cluster)
+{
+    private readonly ClusterReader _reader = new(cluster);
+
+    internal bool IsEmpty => ClusterReader.Databases.All(HasNoKeys) && _reader.Functions().Count == 0;
+
+    internal long CountKeys(IEnumerable<int> databases) =>
+        databases.Sum(database => cluster.Require(database, "DBSIZE").Integer);
+
+    internal bool HasNoKeys(int database) => !_reader.Scan(database).Any();
+
+    internal void Flush()
+    {
+        cluster.Require(0, "FLUSHALL");
+        cluster.Require(0, "FUNCTION", "FLUSH");
+    }
+
+    /// <summary>Deletes the keys that came from one primary of a Redis Cluster.</summary>
+    internal void DeleteSlots(BitArray slots, IEnumerable<int> databases)
+    {
+        foreach (int database in databases)
+        {
+            foreach (byte[][] keys in _reader.Scan(database))
+                RunOnEach("DEL", database, keys.Where(key => slots[Slots.Of(key)] && !Checkpoint.IsKey(database, key)));
+        }
+    }
+
+    /// <summary>Releases the held expiry times, and deletes the checkpoints.</summary>
+    internal void FinishReplay()
+    {
+        // Keys expire by themselves from now on, so the import must never resume, even if this step is interrupted.
+        cluster.Require(0, "SET", Checkpoint.KeyOf(0), new Checkpoint("a source that is no longer followed"));
+        List<byte[]> checkpoints = [];
+        using var progress = new ProgressLine("restoring expiry times", CountKeys(ClusterReader.Databases));
+        foreach (int database in ClusterReader.Databases)
+        {
+            foreach (byte[][] keys in _reader.Scan(database))
+            {
+                checkpoints.AddRange(keys.Where(key => Checkpoint.IsKey(database, key)));
+                RunOnEach("TORC.UNHOLD", database, keys);
+                progress.Add(keys.Length);
+            }
+        }
+        cluster.Require(0, ["DEL", Checkpoint.KeyOf(0), .. checkpoints]);
+    }
+
+    private void RunOnEach(string command, int database, IEnumerable<byte[]> keys)
+    {
+        using var batch = CommandBatch.In(database);
+        foreach (byte[] key in keys)
+            batch.Add(command, key);
+        cluster.Require(batch);
+    }
+}

@@ -1,0 +1,86 @@
+using System.Globalization;
+using System.Text;
+using Torc.Commands.Migration;
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Core.Cells;
+using Torc.Server.Services.Backups.Repository;
+using Torc.Server.Services.Migration;
+
+namespace Torc.Server.Cli.Migration.Text;
+
+/// <summary>
+/// One key as the fields that CSV and JSON Lines share; null is a field that is absent. A value that has no text form,
+/// such as a stream or a binary string, is a DUMP payload in Base64, so an export loses nothing.
+/// </summary>
+internal sealed record TextRow(
+    string? Database, string? Key, string? Type, string? ExpiresAt, string? Value, string? KeyBase64, string? Dump)
+{
+    /// <summary>A smaller number could also be Unix seconds, or a TTL.</summary>
+    private const long UnixMsMin = 100_000_000_000;
+
+    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF";
+
+    /// <summary>The names of the <see cref="Fields"/>.</summary>
+    internal static readonly string[] Names = ["db", "key", "type", "expires_at", "value", "key_base64", "dump"];
+
+    internal string?[] Fields => [Database, Key, Type, ExpiresAt, Value, KeyBase64, Dump];
+
+    internal static TextRow FromFields(Func<string, string?> field) => new(
+        field("db"), field("key"), field("type"), field("expires_at"), field("value"), field("key_base64"),
+        field("dump"));
+
+    internal static TextRow Of(int database, SavedValue value)
+    {
+        string? key = value.Key.Length > 0 ? TextValue.TryText(value.Key) : null, text = TextValue.TryFormat(value);
+        return new TextRow(
+            $"{database}", key, TextValue.NameOf(value.Head.Kind), FormatTime(value.Head.DeadlineMs), text,
+            key is null ? (value.Key.Length > 0 ? Convert.ToBase64String(value.Key) : "=") : null,
+            text is null ? Convert.ToBase64String(RdbValues.Dump(value)) : null);
+    }
+
+    /// <exception cref="InvalidDataException">A field is wrong.</exception>
+    internal KeyRecord ToRecord()
+    {
+        if (!uint.TryParse(Database ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out uint database))
+            throw new InvalidDataException($"db {Quote(Database!)} is not a database number");
+        if ((Key is null) == (KeyBase64 is null))
+            throw new InvalidDataException("a row must have either key or key_base64");
+        if ((Value is null) == (Dump is null))
+            throw new InvalidDataException("a row must have either value or dump");
+        byte[] key = Key is null ? FromBase64(KeyBase64!, "key_base64") : Encoding.UTF8.GetBytes(Key);
+        if (Dump is not null)
+        {
+            SavedValue? value = RdbValues.TryRestore(key, ParseTime(), FromBase64(Dump, "dump"), out string problem);
+            return new KeyRecord(database, value ?? throw new InvalidDataException(problem));
+        }
+        RowKind kind = TextValue.KindOf(Type ?? "string");
+        var head = new ValueHead(kind, ParseTime());
+        return new KeyRecord(database, new SavedValue(key, head, TextValue.Parse(kind, Value!)));
+    }
+
+    internal static string Quote(string text) => KeyText.Of(Encoding.UTF8.GetBytes(text));
+
+    private static string? FormatTime(long unixMs) => unixMs == 0 ? null
+        : unixMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? $"{unixMs}"
+        : DateTimeOffset.FromUnixTimeMilliseconds(unixMs).ToString(TimeFormat + "'Z'", CultureInfo.InvariantCulture);
+
+    /// <summary>Padding alone stands for no bytes, because an empty cell is an absent field.</summary>
+    private static byte[] FromBase64(string text, string field) => text == "=" ? []
+        : System.Buffers.Text.Base64.IsValid(text) ? Convert.FromBase64String(text)
+        : throw new InvalidDataException($"{field} is not Base64");
+
+    private long ParseTime()
+    {
+        if (ExpiresAt is null)
+            return 0;
+        if (long.TryParse(ExpiresAt, NumberStyles.None, CultureInfo.InvariantCulture, out long ms) && ms >= UnixMsMin)
+            return ms;
+        return DateTimeOffset.TryParseExact(
+            ExpiresAt.Replace(' ', 'T'), [TimeFormat + "'Z'", TimeFormat + "zzz"], CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+            ? Math.Max(1, time.ToUnixTimeMilliseconds())
+            : throw new InvalidDataException($"expires_at {Quote(ExpiresAt)} is neither Unix milliseconds nor a time "
+                + "with a zone, such as 2030-01-31T12:00:00Z");
+    }
+}

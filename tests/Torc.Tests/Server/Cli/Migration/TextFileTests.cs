@@ -1,0 +1,84 @@
+using System.Text;
+using Torc.Base;
+using Torc.Commands.Migration;
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Core.Cells;
+using Torc.Server.Cli.Migration.Text;
+
+namespace Torc.Tests.Server.Cli.Migration;
+
+public sealed class TextFileTests
+{
+    [Fact]
+    public void Random_keys_survive_a_round_trip()
+    {
+        for (ulong seed = 0; seed < 200; seed++)
+        {
+            KeyRecord[] keys = RandomKeys.Make(new SeededRandom(seed), 20);
+            byte[] csv = RandomKeys.Export(keys, static file => new CsvRowWriter(file, ','));
+            byte[] lines = RandomKeys.Export(keys, static file => new JsonRowWriter(file));
+
+            RandomKeys.Describe(Read(csv, FileFormat.Csv)).ShouldBe(RandomKeys.Describe(keys), $"seed {seed}");
+            RandomKeys.Describe(Read(lines, FileFormat.Jsonl)).ShouldBe(RandomKeys.Describe(keys), $"seed {seed}");
+        }
+    }
+
+    [Theory]
+    [InlineData("key,value\na,'é\n")]
+    [InlineData("\uFEFFKey;Value\r\n\r\n;\r\na;'é")]
+    [InlineData("My keys\n\nvalue\tkey\t\n'é\ta\t\n")]
+    [InlineData("sep=|\n\"key\"|\"value\"\n\"a\"|\"'é\"\n")]
+    [InlineData("key, value\na, 'é\n")]
+    public void Other_spellings_of_a_table_give_the_same_key(string text)
+    {
+        SavedValue value = Read(Encoding.UTF8.GetBytes(text), FileFormat.Csv).OfType<KeyRecord>().Single().Value;
+
+        (Encoding.UTF8.GetString(value.Key), Encoding.UTF8.GetString(value.Bytes)).ShouldBe(("a", "'é"));
+    }
+
+    [Theory]
+    [InlineData("a,1\n", "line 1: there is no header")]
+    [InlineData("key,value,ttl\n", "line 1: the column \"ttl\"")]
+    [InlineData("key,value\na,1\n\na,2\n", "line 4: an earlier row has the same key")]
+    [InlineData("key,value\na,1,5\n", "line 2: a cell has no column")]
+    [InlineData("key,value\na\n", "line 2: the row has only 1 of 2")]
+    [InlineData("key,value\na,\"1\nb,2\n", "line 2: a quote")]
+    [InlineData("key,value\na,é\n", "not UTF-8")]
+    [InlineData("key,value,expires_at\na,1,01/02/2030\n", "line 2: expires_at")]
+    [InlineData("key,value,expires_at\na,1,1900000000\n", "line 2: expires_at")]
+    [InlineData("""{"key":"a","value":{"b":1}}""", "line 1: ")]
+    [InlineData("""{"key":"a","type":"set","value":[]}""", "cannot be empty")]
+    [InlineData("""{"key":"a","type":"zset","value":{"m":"1,5"}}""", "the score")]
+    [InlineData("""{"key":"a","value":"1","ttl":5}""", "the field \"ttl\"")]
+    public void An_error_names_its_cause(string text, string expected)
+    {
+        FileFormat format = text[0] == '{' ? FileFormat.Jsonl : FileFormat.Csv;
+
+        Should.Throw<MigrationException>(() => Read(Encoding.Latin1.GetBytes(text), format))
+            .Message.ShouldContain(expected);
+    }
+
+    [Theory]
+    [InlineData("=1+1")]
+    [InlineData("@SUM(A1)")]
+    [InlineData("-2")]
+    [InlineData("007")]
+    [InlineData("MARCH1")]
+    [InlineData("true")]
+    public void A_spreadsheet_cannot_convert_exported_text(string text)
+    {
+        byte[] bytes = Encoding.UTF8.GetBytes(text);
+        KeyRecord key = new(0, new SavedValue(bytes, new ValueHead(RowKind.String, 0), bytes));
+
+        Encoding.UTF8.GetString(RandomKeys.Export([key], static file => new CsvRowWriter(file, ',')))
+            .ShouldEndWith($"0,'{text},string,,'{text},,,yes\r\n");
+    }
+
+    private static List<SourceRecord> Read(byte[] file, FileFormat format)
+    {
+        List<SourceRecord> records = [];
+        TextImport.Read(new MemoryStream(file), "keys", format, records.Add);
+        return records;
+    }
+}
