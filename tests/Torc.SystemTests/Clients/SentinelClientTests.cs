@@ -66,7 +66,8 @@ public sealed class SentinelClientTests
         TorcNode? master = null;
         Wait.UntilHolds(() =>
         {
-            string port = running.Select(node => MasterPort(sentinelPorts[node.Id])).Distinct().ShouldHaveSingleItem();
+            string[] answers = [.. running.Select(node => MasterPort(sentinelPorts[node.Id]))];
+            string port = answers.Distinct().ShouldHaveSingleItem();
             master = running.Where(node => $"{node.Port}" == port).ShouldHaveSingleItem();
         });
         return master!;
