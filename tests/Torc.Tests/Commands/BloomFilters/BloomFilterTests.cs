@@ -17,6 +17,18 @@ public sealed class BloomFilterTests
     private readonly LoopCluster _cluster = ChunkedCluster.Of(3);
 
     [Fact]
+    public void A_filter_has_the_bytes_that_RedisBloom_dumps_after_the_same_command()
+    {
+        _cluster[0].Call("BF.INSERT", "f", "CAPACITY", "2", "ITEMS", "a", "a longer item", "third");
+
+        _cluster[0].Dump("f").ShouldBe(Convert.FromBase64String(
+            """
+            B4EwFuWiib74BAIDAgICBQICAgIEexSuR+F6dD8CCATphi+yNQ4mQAJAQAIABQgCRAyIgBMBcAICAgQEexSuR+F6ZD8CCQRK99Se3vAo
+            QAJAQAIABQgAAEAVAACgKgIBAAkAbCPblUAK6Ug=
+            """));
+    }
+
+    [Fact]
     public void A_growing_filter_forgets_nothing_and_keeps_its_error_rate()
     {
         var random = new SeededRandom(1);

@@ -59,6 +59,44 @@ public sealed class SeriesDumpTests
         }
     }
 
+    /// <summary>RedisTimeSeries 8.8 wrote this payload, and accepted the dump whose checksum is frozen here.</summary>
+    [Fact]
+    public void A_series_from_Redis_loads_and_its_dump_is_frozen()
+    {
+        byte[] payload = Convert.FromBase64String(
+            """
+            B4FNIMH5Ng8QCQUBcwIAAkBgAgICgQAAABdIdugCBAAAAAAAABhAAgkCAQIAAgAEAAAAAAAAAAACAQUEcm9vbQUEaGFsbAIGBQNhdmcC
+            QGQCBwIEAoEAAAAXSHbnowIBBAAAAAAAACRABAAAAAAAAABAAgAFA3N1bQJAZAIHAgMCgQAAABdIduejAgEEAAAAAAAAJEAFA21pbgJA
+            ZAIHAgECgQAAABdIduejAgEE////////7/8EAAAAAAAAEEAFBWZpcnN0AkBkAgcCBgKBAAAAF0h256MCAQQAAAAAAAAQQAIABQVzdGQu
+            cAJAZAIHAgkCgQAAABdIduejAgEEAAAAAAAAJEAEAAAAAAAASkACAgUDdHdhAkBkAgcCDQKBAAAAF0h256MCAQQpToD//993QAKBAAAA
+            F0h26AIEAAAAAAAAGEACgQAAABdIduejAoEAAAAXSHboBwKBAAAAF0h256MCgQAAABdIdugCAgACAgIAAgECQGACCQJB0QKBP/gAAAAA
+            AAACAQKBAAAAF0h26AICAgKBQBgAAAAAAAACDAIzBcNAQUBgCwUOy/8PbAa8kR36ZmAABuz/kX4GfjNAAB6z9P9DwHcA8EMqYiFdAAAA
+            DJoB8BfSwrxF////nwEBIBHgFwABAAAACQBScIGNmMUsww==
+            """);
+
+        _node.Restore("s", payload).ShouldBe("OK");
+
+        _node.Samples("TS.RANGE s - +").ShouldBe(
+        [
+            (1, 1.5), (2, 1.5), (3, 2), (100, 3), (1_000, 0.1), (10_000, -7), (1_000_000, -7), (100_000_000_000, 4),
+            (100_000_000_002, 6),
+        ]);
+        Convert.ToHexString(_node.Dump("s")[^8..]).ShouldBe("E1B2BE72C3A963E2");
+    }
+
+    [Fact]
+    public void A_comparison_ignores_rules_and_expired_samples()
+    {
+        Run("TS.CREATE s RETENTION 10", "TS.CREATE t", "TS.CREATERULE s t AGGREGATION sum 5", "TS.MADD s 1 1 s 50 2");
+        Run("TS.ADD same 50 2 RETENTION 10", "TS.ADD other 50 3 RETENTION 10");
+
+        Comparable("same").ShouldBe(Comparable("s"));
+        Comparable("other").ShouldNotBe(Comparable("s"));
+
+        byte[] Comparable(string key) =>
+            [.. DataTypes.Of(RowKind.Series).Comparable(ModuleDumps.Load(_node.Dump(key)))];
+    }
+
     [Fact]
     public void A_payload_of_a_released_Torc_loads()
     {
