@@ -70,9 +70,24 @@ public sealed class TypesTwinTests(SharedCluster shared)
         Compare(protocol, seed, new RandomGeoCommands(seed).Next);
     }
 
-    private void Compare(int protocol, int seed, Func<string[]> next)
+    [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Migration)]
+    public void Consumer_groups_report_the_lag_that_redis_8_reports()
     {
-        using var redis = new RedisServer();
+        int seed = Random.Shared.Next();
+        var commands = new RandomStreamCommands(seed);
+        Compare(protocol: 2, seed, Next, RedisBuild.Redis8);
+
+        string[] Next() => commands.Next() switch
+        {
+            ["XINFO", "STREAM", string key] => ["XINFO", "GROUPS", key],
+            string[] command => command,
+        };
+    }
+
+    private void Compare(int protocol, int seed, Func<string[]> next, RedisBuild build = RedisBuild.Debian)
+    {
+        using var redis = new RedisServer(build);
         using RespClient right = redis.Connect();
         RespClient[] nodes = [.. shared.Cluster.Nodes.Select(static node => node.Connect())];
         foreach (RespClient client in nodes.Append(right))
@@ -83,7 +98,8 @@ public sealed class TypesTwinTests(SharedCluster shared)
         for (int sent = 0; sent < Commands / 2 && different.Count < Shown; sent += InPipeline)
         {
             string[][] pipeline = [.. Enumerable.Range(0, InPipeline).Select(_ => next())];
-            string[] expected = Run(right, pipeline), came = Run(nodes[sent / InPipeline % nodes.Length], pipeline);
+            string[] expected = Run(right, pipeline, build);
+            string[] came = Run(nodes[sent / InPipeline % nodes.Length], pipeline, build);
             int first = Enumerable.Range(0, InPipeline).FirstOrDefault(at => came[at] != expected[at], -1);
             if (first < 0)
                 continue;
@@ -95,15 +111,15 @@ public sealed class TypesTwinTests(SharedCluster shared)
         different.ShouldBeEmpty($"seed {seed}");
     }
 
-    private static string[] Run(RespClient client, string[][] pipeline)
+    private static string[] Run(RespClient client, string[][] pipeline, RedisBuild build)
     {
         foreach (string[] command in pipeline)
             client.Append(command);
         client.Flush();
-        return [.. pipeline.Select(command => TextOf(client.ReadReply(), command))];
+        return [.. pipeline.Select(command => TextOf(client.ReadReply(), command, build))];
     }
 
-    private static string TextOf(RespValue reply, string[] command)
+    private static string TextOf(RespValue reply, string[] command, RedisBuild build)
     {
         // Of two mistakes in one command each server may name another one.
         if (reply.IsError)
@@ -112,7 +128,7 @@ public sealed class TypesTwinTests(SharedCluster shared)
             return string.Join(' ', reply.Items.Select(static entry => string.Join(',', entry.Items.Where(static (_, at) => at != IdleAt).Select(Plain))));
         if (command[0] == "XINFO" && command[1] == "STREAM")
             return Without(reply, OfTree);
-        if (command[0] == "XINFO" && command[1] == "GROUPS")
+        if (command[0] == "XINFO" && command[1] == "GROUPS" && build == RedisBuild.Debian)
             return string.Join(';', reply.Items.Select(static group => Without(group, GroupCounters)));
         if (reply.Items.Count == 0 || !Unordered.Contains(command[0]))
             return Plain(reply);

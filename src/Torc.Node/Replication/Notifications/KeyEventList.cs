@@ -1,8 +1,8 @@
 namespace Torc.Node.Replication.Notifications;
 
 /// <summary>
-/// Up to seven keyspace notifications of one write, in order. They are numbers from <see cref="KeyEvents"/>, packed into
-/// an integer so that a write allocates nothing.
+/// Up to seven keyspace notifications of one write, in order. They are numbers from <see cref="KeyEvents"/>, packed
+/// into an integer so that a write allocates nothing.
 /// </summary>
 internal readonly struct KeyEventList(ulong numbers)
 {

@@ -82,7 +82,10 @@ internal sealed class RemoteCommands(int rowBytes)
         reader.ArrayHeader();
         _answers.Clear();
         for (_tried = 0; _tried < _commands.Count; _tried++)
-            _answers.Add(new Answer(reader.Bulk().ToArray(), new KeyEventList(reader.BulkNumber()), (RowKind)reader.BulkNumber()));
+        {
+            _answers.Add(new Answer(
+                reader.Bulk().ToArray(), new KeyEventList(reader.BulkNumber()), (RowKind)reader.BulkNumber()));
+        }
         _changes = reader.BulkNumber() != 0;
         (_head, _value) = (reader.Bulk().ToArray(), reader.Bulk().ToArray());
         return _tried > 0;
