@@ -29,7 +29,19 @@ proc ::${::outside::client}::__dispatch__ {id method args} {
             && [regexp $::outside::encoding_settings [lindex $args 1]]} {
         return OK
     }
+    # If the server refuses a setting that a group of tests asks for, they run without it instead of ending the unit.
+    if {$failed && $method eq "config" && [info level] > 2
+            && [lindex [info level -2] 0] eq "run_external_server_test"} {
+        return OK
+    }
     return -code $failed $reply
+}
+
+# Undoes what a test that failed halfway may have left in effect.
+proc ::outside::restore {} {
+    foreach command {{readraw 0} {deferred 0} discard {client unpause} {config set maxmemory 0}} {
+        catch {r {*}$command}
+    }
 }
 
 # A failed test leaves its clients behind, and blocked ones would consume the data of later tests.
@@ -40,6 +52,7 @@ proc test {args} {
     set failures $::num_failed
     set code [catch {uplevel 1 [list original_test {*}$args]} result options]
     if {$::num_failed > $failures} {
+        ::outside::restore
         for {set id $first} {$id <= [set ::${client}::id]} {incr id} {
             if {![string match "*Handle$id" [srv 0 client]]} {
                 catch {::${client}::${client}Handle$id close}

@@ -11,6 +11,7 @@ FILE = Path(__file__).with_name("reasons.txt")
 class Reason:
     text: str
     is_for_good: bool  # the tests never pass
+    is_not_run: bool  # the tests would stall their unit; they count as not passed
 
 
 def read(suite: str, nodes: int) -> dict[tuple[str, str], Reason]:
@@ -28,7 +29,8 @@ def read(suite: str, nodes: int) -> dict[tuple[str, str], Reason]:
         named = re.findall(r"(?:redis|valkey)-\d+", condition)
         if named and suite not in named:
             continue
+        is_for_good = "at times" not in condition and "not yet" not in condition
         for test in tests:
             unit, _, name = test.partition(": ")
-            found[unit, name] = Reason(text, "at times" not in condition and "not yet" not in condition)
+            found[unit, name] = Reason(text, is_for_good, "not run" in condition)
     return found

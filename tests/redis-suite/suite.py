@@ -7,6 +7,7 @@ import subprocess
 import sys
 import zlib
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -42,12 +43,13 @@ def units(suite: Suite) -> list[str]:
             if name.startswith("unit/") and not name.startswith(("unit/cluster/", "unit/moduleapi/"))]
 
 
-def run(suite: Suite, unit: str, port: int, log: Path) -> Outcome:
+def run(suite: Suite, unit: str, port: int, log: Path, skipped: Iterable[str] = ()) -> Outcome:
     """Runs a unit against the server at the port, which it empties."""
     log.parent.mkdir(parents=True, exist_ok=True)
     own = servers.free_ports([-32, 1])  # the suite's two processes talk to each other there
     with log.open("wb") as out:
         command = ["./runtest", "--host", "127.0.0.1", "--port", str(port), "--baseport", str(own), "--single", f"unit/{unit}", *OPTIONS]
+        command += [word for name in skipped for word in ("--skiptest", name)]
         runner = subprocess.Popen(command, cwd=suite.folder, env=environment(suite), stdin=subprocess.DEVNULL,
                                   stdout=out, stderr=subprocess.STDOUT, start_new_session=True)
     try:
