@@ -187,6 +187,8 @@ internal static class CommandCommand
             context.Reply.Error("ERR The command has no key arguments"u8);
         else if (!spec.AcceptsArgumentCount(count))
             context.Reply.Error("ERR Invalid number of arguments specified for command"u8);
+        else if (spec is { IsScript: false, Keys.CountAt: > 0 } && !IsKeyCountValid(arguments, 2 + spec.Keys.CountAt))
+            context.Reply.Error("ERR Invalid arguments specified for command"u8);
         else
         {
             foreach (int place in spec.Keys.Of(arguments, from: 2))
@@ -198,4 +200,8 @@ internal static class CommandCommand
         }
         return keys.Count > 0;
     }
+
+    private static bool IsKeyCountValid(CommandBuffer arguments, int at) =>
+        at < arguments.Count && ArgumentText.TryInteger(arguments[at], out long count)
+        && count >= 0 && count < arguments.Count - at;
 }

@@ -26,7 +26,9 @@ internal static class CommandDescriptions
         reply.Integer(spec.Keys.Last);
         reply.Integer(spec.Keys.First > 0 ? spec.Keys.Step : 0);
         WriteWords(reply, spec.Categories.Select(category => "@" + category), protocol);
-        WriteWords(reply, spec.Tips, protocol);
+        reply.SetHeader(spec.Tips.Count, protocol);
+        foreach (string tip in spec.Tips)
+            reply.Bulk(tip);
         WriteKeySpecifications(reply, spec, protocol);
         reply.SetHeader(spec.Subcommands.Count, protocol);
         foreach (CommandSpec subcommand in spec.Subcommands)

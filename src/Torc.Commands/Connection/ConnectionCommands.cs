@@ -27,9 +27,9 @@ internal static class ConnectionCommands
         Command("reset", 1, "6.2.0", OnReset, Plain | BeforeLogin | CommandFlags.WhileSubscribed, "",
             "Restores this connection's initial protocol, database, name, subscriptions, consistency levels and user.")
             with { Traits = CommandTraits.NotQueued },
-        Command("readonly", 1, "3.0.0", OnOk, Plain, "", "Accepted for Redis Cluster clients. Every replica already "
-            + "serves reads, at the connection's consistency level."),
-        Command("readwrite", 1, "3.0.0", OnOk, Plain, "",
+        Command("readonly", 1, "3.0.0", OnReadMode, Plain, "", "Accepted for Redis Cluster clients. Every replica "
+            + "already serves reads, at the connection's consistency level."),
+        Command("readwrite", 1, "3.0.0", OnReadMode, Plain, "",
             "Accepted for Redis Cluster clients. Every node already accepts writes."),
         Command("asking", 1, "3.0.0", OnOk, CommandFlags.Fast, "",
             "Accepted for Redis Cluster clients. Torc never sends an ASK redirection."),
@@ -111,9 +111,16 @@ internal static class ConnectionCommands
         session.WriteLevel = null;
         session.NoEvict = false;
         session.NoTouch = false;
+        session.IsReadOnly = false;
         session.EndTransaction();
         session.Login.Reset();
         context.Reply.SimpleString("RESET"u8);
+    }
+
+    private static void OnReadMode(in SessionContext context)
+    {
+        context.Session.IsReadOnly = context.Arguments[0].Is("READONLY"u8);
+        context.Reply.Ok();
     }
 
     private static void OnOk(in SessionContext context) => context.Reply.Ok();

@@ -45,11 +45,12 @@ internal sealed class FunctionTable
     {
         var libraries = new List<FunctionLibrary>();
         using var machine = new ScriptMachine(new ScriptLimits());
+        var known = before.Libraries.ToDictionary(static library => library.Source.ToArray(), BytesComparer.Instance);
         var sources = new ElementReader(RowKind.Hash, packed, 0);
         while (sources.MoveNext())
         {
             byte[] source = sources.Value.ToArray();
-            FunctionLibrary? library = before.Libraries.FirstOrDefault(known => known.Source.Span.SequenceEqual(source));
+            FunctionLibrary? library = known.GetValueOrDefault(source);
             if (library is not null || FunctionLibrary.TryLoad(source, machine, out library, out _))
                 libraries.Add(library);
         }

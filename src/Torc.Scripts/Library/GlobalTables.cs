@@ -69,12 +69,17 @@ internal sealed class GlobalTables
 
     private static LuaTable CreateForLoading(LuaState state)
     {
-        var redis = new LibraryTable(state).Add("register_function", RegisterFunction.Run);
-        RedisLibrary.AddLog(redis);
-        Guard(state, redis.Table);
-        LuaTable globals = new LibraryTable(state).Add("redis", redis.Table).Add("server", redis.Table).Table;
-        Guard(state, globals);
-        return globals;
+        var globals = new LibraryTable(state);
+        foreach (string name in (string[])["redis", "server"])
+        {
+            var register = new RegisterFunction($"{name}.register_function");
+            var api = new LibraryTable(state).Add("register_function", register.Run);
+            RedisLibrary.AddLog(api);
+            Guard(state, api.Table);
+            globals.Add(name, api.Table);
+        }
+        Guard(state, globals.Table);
+        return globals.Table;
     }
 
     /// <summary>Makes a table read-only, and its missing names errors.</summary>

@@ -39,6 +39,16 @@ public sealed class NewerScriptFeatureTests
     }
 
     [Fact]
+    public void A_library_can_register_functions_through_the_server_object()
+    {
+        const string register = "#!lua name=lib\nserver.register_function";
+        _cluster[0].Call("FUNCTION", "LOAD", register + "()").ShouldEndWith("arguments to server.register_function");
+        _cluster[0].Call("FUNCTION", "LOAD", register + "('f', function() return server.call('ping') end)");
+
+        _cluster[1].Call("FCALL", "f", "0").ShouldBe("+PONG");
+    }
+
+    [Fact]
     public void Every_node_shows_a_loaded_script()
     {
         string hash = _cluster[0].Call("SCRIPT", "LOAD", "return 1").Split(' ')[1];

@@ -572,7 +572,7 @@ public sealed class Session
     /// <summary>Whether all earlier commands have had their replies written to the output.</summary>
     internal bool IsNext(Request request) => _queue.Peek() == request;
 
-    /// <summary>The ticket of the oldest unanswered command if it may write or publish without blocking, or 0.</summary>
+    /// <summary>The ticket of the oldest pending command if it may write or publish without blocking, or 0.</summary>
     internal long RunningWriteTicket =>
         _queue.TryPeek(out Request? head) && head.Spec is { } spec && !IsWaiting && !IsBlocked
         && (spec.IsForReplicas || spec.IsScript || spec.Has(CommandTraits.RunsTransaction))

@@ -14,7 +14,7 @@ internal sealed class TrackedReads(Session session)
 
     private readonly Queue<Command> _commands = new(); // whose replies have not left, and that may read
     private readonly HashSet<byte[]> _transactionKeys = new(new NameComparer(session.Node.Identity.Incarnation)); // read by commands of the unit or script under way
-    private bool _tracksReads, _hasAllOfScript;
+    private bool _tracksReads;
 
     /// <summary>CLIENT CACHING was called for the next command.</summary>
     public bool IsCachingGiven { get; set; }
@@ -46,18 +46,10 @@ internal sealed class TrackedReads(Session session)
     public void OnCachingInTransaction(Tracking tracking) => _tracksReads = tracking.OptsIn;
 
     /// <summary>A command of a unit or a script reads a key.</summary>
-    /// <param name="read">The command.</param>
-    /// <param name="call">That the client sent.</param>
-    public void OnReadInTransaction(Request read, Request call)
+    public void OnReadInTransaction(Request read)
     {
-        if (!_tracksReads)
-            return;
-        Add(read.Key);
-        if (_hasAllOfScript || !call.Spec.IsScript)
-            return;
-        _hasAllOfScript = true; // as in Redis, who reads anything has read all keys that the script was given
-        foreach (int place in call.Spec.Keys.Of(call.Arguments))
-            Add(call.Arguments[place]);
+        if (_tracksReads)
+            _transactionKeys.GetAlternateLookup<ReadOnlySpan<byte>>().Add(read.Key);
     }
 
     /// <summary>A reply leaves, in the order of the commands.</summary>
@@ -80,11 +72,5 @@ internal sealed class TrackedReads(Session session)
 
     private static bool IsTransaction(CommandSpec spec) => spec.IsScript || spec.Has(CommandTraits.RunsTransaction);
 
-    private void BeginTransaction()
-    {
-        _transactionKeys.Clear();
-        _hasAllOfScript = false;
-    }
-
-    private void Add(ReadOnlySpan<byte> key) => _transactionKeys.GetAlternateLookup<ReadOnlySpan<byte>>().Add(key);
+    private void BeginTransaction() => _transactionKeys.Clear();
 }

@@ -93,7 +93,7 @@ internal sealed class TransactionExecutor(Transaction unit)
         TransactionRow row = unit.Find(request.Keyspace, request.Key);
         row.LastCommand = ++_commands;
         if (request.Kind == CommandKind.Read)
-            Session.Broker.Reads?.OnReadInTransaction(request, unit.Context.Call);
+            Session.Broker.Reads?.OnReadInTransaction(request);
         KeyEventList events =
             unit.Workspace?.Run(row, request, reply) ?? row.Run(request, unit.Now, Session.Node.Shards[0], reply);
         if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)

@@ -345,6 +345,7 @@ public static class SettingTable
         .. ScalingSettings.All,
         .. TlsSettings.All,
         .. TelemetrySettings.All,
+        .. CommandLogSettings.All,
     ];
 
     /// <summary>The TCP ports on which a node can listen.</summary>

@@ -28,8 +28,7 @@ public static class TelemetrySettings
         "One in this many commands is traced, in addition to slow commands. 0 samples none. -1 uses "
         + "OTEL_TRACES_SAMPLER if it is set, and otherwise one in 10,000.");
 
-    public static IReadOnlyList<Setting> All { get; } =
-        [Endpoint, Protocol, Headers, IntervalMs, SampleOneIn, .. CommandLogSettings.All];
+    public static IReadOnlyList<Setting> All { get; } = [Endpoint, Protocol, Headers, IntervalMs, SampleOneIn];
 
     internal static Uri? AddressOf(string text) =>
         Uri.TryCreate(text, UriKind.Absolute, out Uri? address) && address is { Scheme: "http" or "https", UserInfo: "" } ? address : null;
