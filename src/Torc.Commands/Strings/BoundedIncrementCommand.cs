@@ -54,7 +54,7 @@ internal static class BoundedIncrementCommand
 
     private static void OnIncrement(ref WriteContext context)
     {
-        IncrementOptions.TryParse(context.Arguments, out IncrementOptions options);
+        _ = IncrementOptions.TryParse(context.Arguments, out IncrementOptions options);
         if (options.IsFloat)
             AddFloat(ref context, options);
         else
