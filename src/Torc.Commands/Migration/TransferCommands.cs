@@ -24,7 +24,7 @@ internal static class TransferCommands
         },
         new()
         {
-            Name = "torc.unhold", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnUnhold,
+            Name = "torc.unhold", Arity = 2, Kind = CommandKind.ReadModifyWrite, OnWrite = OnUnhold, Event = "expire",
             Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript | CommandFlags.NoMulti,
             Keys = KeyPositions.One, KeyUses = ["RW update"], Categories = CategoryNames.Flush, Syntax = "key",
             Complexity = "O(1), or O(N) for a hash with field TTLs",

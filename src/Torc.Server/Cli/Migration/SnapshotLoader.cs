@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using Torc.Base;
 using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;

@@ -1,6 +1,5 @@
 using System.Collections;
 using Torc.Commands.Migration;
-using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 
 namespace Torc.Server.Cli.Migration.Sources;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -16,6 +17,9 @@ internal sealed partial class CsvRowWriter : IExportWriter
 {
     internal const string EscapedColumn = "escaped", Escaped = "yes";
 
+    /// <summary>A spreadsheet may split at any of the usual separators.</summary>
+    private static readonly SearchValues<char> NeedQuotes = SearchValues.Create(" ,;|\t\r\n\"");
+
     private readonly CsvWriter _csv;
 
     internal CsvRowWriter(Stream output, char separator)
@@ -23,8 +27,7 @@ internal sealed partial class CsvRowWriter : IExportWriter
         var settings = new CsvConfiguration(CultureInfo.InvariantCulture)
         {
             Delimiter = $"{separator}",
-            // A spreadsheet may split at any of the usual separators.
-            ShouldQuote = static cell => cell.Field.AsSpan().ContainsAny(" ,;|\t\r\n\""),
+            ShouldQuote = static cell => cell.Field.AsSpan().ContainsAny(NeedQuotes),
         };
         // Excel needs the byte order mark to recognize UTF-8.
         _csv = new CsvWriter(new StreamWriter(output, Encoding.UTF8, leaveOpen: true), settings);

@@ -4,7 +4,6 @@ using Torc.Commands.Migration;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Cells;
-using Torc.Server.Services.Backups.Repository;
 using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration.Text;

@@ -317,7 +317,11 @@ public sealed class LinkHandshakeTests
     [InlineData(true)]
     public void A_longer_greeting_of_a_later_version_is_taken_and_proved_as_it_was_sent(bool withSecret)
     {
-        PeerGreeting later = Greeting(1, hasSecret: withSecret) with { NewestLevel = ClusterLevel.Newest + 1 };
+        PeerGreeting later = Greeting(1, hasSecret: withSecret) with
+        {
+            NewestLevel = ClusterLevel.Newest + 1,
+            Sentinel = new SentinelInfo(26379, 1), // Later fields follow all of today's, including optional ones.
+        };
         byte[] longer = Longer(later, added: 100);
         Side dialler = Dialler(withSecret ? Secret : null);
         byte[] sent = dialler.Sent();
