@@ -12,7 +12,7 @@ internal static class CommandDescriptions
         (CommandFlags.NoScript, "noscript"), (CommandFlags.Loading, "loading"), (CommandFlags.Stale, "stale"), (CommandFlags.Fast, "fast"),
         (CommandFlags.NoAuth, "no_auth"), (CommandFlags.MovableKeys, "movablekeys"), (CommandFlags.Blocking, "blocking"), (CommandFlags.AllowBusy, "allow_busy"), (CommandFlags.NoMulti, "no_multi"),
         (CommandFlags.NoMandatoryKeys, "no_mandatory_keys"), (CommandFlags.SkipMonitor, "skip_monitor"), (CommandFlags.SkipSlowLog, "skip_slowlog"),
-        (CommandFlags.NoAsyncLoading, "no_async_loading"),
+        (CommandFlags.NoAsyncLoading, "no_async_loading"), (CommandFlags.Asking, "asking"),
     ];
 
     /// <summary>COMMAND INFO's ten elements: name, arity, flags, first key, last key, step, categories, tips, key specifications, subcommands.</summary>
@@ -111,13 +111,7 @@ internal static class CommandDescriptions
         KeyPositions keys = spec.Keys;
         int counted = keys.CountAt > 0 ? 1 : 0, unknown = spec.KeyUses.Count(static use => use[0] == KeySpecFlags.UnknownPlace);
         int plain = keys.First == 0 ? 0 : Math.Max(spec.KeyUses.Count - counted - unknown, 1);
-        if (keys.Word is not null)
-        {
-            reply.SetHeader(1, protocol);
-            WriteKeysBehindWord(reply, spec, protocol);
-            return;
-        }
-        reply.SetHeader(plain + counted + unknown, protocol);
+        reply.SetHeader(plain + counted + unknown + (keys.Word is null ? 0 : 1), protocol);
         for (int place = 0; place < plain; place++)
         {
             bool isLast = place == plain - 1;
@@ -128,6 +122,8 @@ internal static class CommandDescriptions
             WriteKeySpecification(reply, KeySpecFlags.Declared(spec, plain), keys.CountAt, "keynum", ["keynumidx", "firstkey", "keystep"], [0, 1, Math.Max(keys.Step, 1)], protocol);
         for (int place = plain + counted; place < plain + counted + unknown; place++)
             WriteUnknownKeys(reply, KeySpecFlags.Declared(spec, place)[1..], protocol);
+        if (keys.Word is not null)
+            WriteKeysBehindWord(reply, spec, protocol);
     }
 
     private static void WriteUnknownKeys(ByteWriter reply, string[] flags, RespProtocol protocol)
@@ -147,12 +143,14 @@ internal static class CommandDescriptions
 
     private static void WriteKeysBehindWord(ByteWriter reply, CommandSpec spec, RespProtocol protocol)
     {
-        BeginKeySpecification(reply, KeySpecFlags.Declared(spec), "keyword", protocol);
+        bool isExact = spec.Keys.FindRange is null;
+        string[] flags = KeySpecFlags.Declared(spec);
+        BeginKeySpecification(reply, isExact ? flags : [.. flags, "incomplete"], "keyword", protocol);
         reply.MapHeader(2, protocol);
         WritePair(reply, "keyword", spec.Keys.Word!);
         reply.Bulk("startfrom"u8);
         reply.Integer(spec.Keys.WordFrom);
-        WriteKeyRange(reply, "range", ["lastkey", "keystep", "limit"], [-1, 1, 2], protocol);
+        WriteKeyRange(reply, "range", ["lastkey", "keystep", "limit"], [-1, 1, isExact ? 2 : 0], protocol);
     }
 
     private static void WriteKeySpecification(

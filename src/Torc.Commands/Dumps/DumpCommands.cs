@@ -36,7 +36,7 @@ internal static class DumpCommands
         Check = Check,
         Event = "restore",
         Level = name == "restore" ? ClusterLevel.Collections : ClusterLevel.Redis8,
-        Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory,
+        Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory | (name == "restore" ? 0 : CommandFlags.Asking),
         Keys = KeyPositions.One,
         KeyUses = ["OW update"],
         Categories = CategoryNames.Flush,

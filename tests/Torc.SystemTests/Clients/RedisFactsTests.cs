@@ -52,8 +52,8 @@ public sealed class RedisFactsTests(SharedCluster shared)
         foreach (string name in AllowedInScripts)
             expected[name] = Regex.Replace(expected[name], ",?noscript", "");
         expected["swapdb"] = expected["swapdb"].Replace("[fast,write]", "[fast,noscript,write]", StringComparison.Ordinal); // it changes the cluster's map
-        expected["restore-asking"] = expected["restore-asking"].Replace("[asking,", "[", StringComparison.Ordinal);
-        expected.Remove("migrate"); // it cannot run in a transaction, and its description omits the KEYS form
+        // A transaction cannot wait for another server.
+        expected["migrate"] = expected["migrate"].Replace("movablekeys,", "movablekeys,no_multi,noscript,");
         string[] both = [.. described.Keys.Where(expected.ContainsKey).Except(ChangedSince).Except(StoresBehindWord)];
 
         both.Length.ShouldBeGreaterThan(100);

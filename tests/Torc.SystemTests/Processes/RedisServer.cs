@@ -17,8 +17,7 @@ internal sealed class RedisServer : IDisposable
 
     internal RedisServer(RedisBuild build, params string[] options)
     {
-        string cache = Environment.GetEnvironmentVariable("XDG_CACHE_HOME")
-            ?? $"{Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)}/.cache";
+        string cache = $"{Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)}/.cache";
         string program = Tool.Find(build switch
         {
             RedisBuild.Redis8 => $"{cache}/torc-redis/bin/redis-server",

@@ -69,6 +69,9 @@ public enum CommandFlags
     /// (<see cref="Torc.Core.Cells.Large.LargeText"/>).
     /// </summary>
     UpdatesRange = 1 << 22,
+
+    /// <summary>Implies ASKING in a Redis Cluster. Torc never sends ASK, so only COMMAND shows it.</summary>
+    Asking = 1 << 23,
 }
 
 public delegate void SessionHandler(in SessionContext context);
