@@ -90,6 +90,8 @@ internal sealed class LongLoad : CommandPlan
             context.Reply.Error(RestoreCommands.ValueError);
             yield break;
         }
+        if (!RestoreCommands.CheckClusterLevel(context.Call, _head.Kind, _value, context.Reply))
+            yield break;
         for (int next = 0, offset = HeaderBytes; next < _parts.Count;)
         {
             for (; next < _parts.Count && context.Outstanding < ChunkCommand.InFlightMax; offset += _parts[next++].Length)

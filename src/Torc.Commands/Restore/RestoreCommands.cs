@@ -3,6 +3,7 @@ using Torc.Commands.Scripts;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Siblings;
+using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node;
@@ -66,7 +67,6 @@ internal static class RestoreCommands
                 Make("long", -5, static () => new LongLoad(), "key head piece [piece ...]",
                     "Like TORC.LOAD, but for a value of any size.") with
                 {
-                    Check = static (request, reply) => CheckClusterLevel(request, request.Arguments[3], reply),
                     Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"], Categories = CategoryNames.Flush,
                     Complexity = "O(N) in the size of the value",
                 },
@@ -110,13 +110,15 @@ internal static class RestoreCommands
         else if (head.Kind != RowKind.String && !head.Takes(request.Arguments[3].ToArray()))
             reply.Error(ValueError);
         else
-            return CheckClusterLevel(request, request.Arguments[2], reply);
+            return CheckClusterLevel(request, head.Kind, request.Arguments[3], reply);
         return false;
     }
 
-    private static bool CheckClusterLevel(Request request, ReadOnlySpan<byte> encodedHead, ByteWriter reply) =>
-        !ValueHead.TryRead(encodedHead, out ValueHead head)
-        || (DataTypes.Find(head.Kind)?.CheckClusterLevel(request, reply) ?? true);
+    /// <summary>Checks that every node can read a valid value, and writes an error if not.</summary>
+    internal static bool CheckClusterLevel(Request request, RowKind kind, ReadOnlySpan<byte> value, ByteWriter reply) =>
+        kind == RowKind.Stream && new StreamView(value).UsesRedis8Format()
+            ? Redis8Options.Check(request, "restoring a stream that has used XNACK or idempotency", reply)
+            : DataTypes.Find(kind)?.CheckClusterLevel(request, reply) ?? true;
 
     private static void OnLoad(ref WriteContext context)
     {

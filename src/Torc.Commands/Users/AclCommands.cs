@@ -141,7 +141,7 @@ internal static class AclCommands
         else if (!spec.AcceptsArgumentCount(arguments.Count - from))
             context.Reply.Error(CommandErrors.WrongArgumentCount(spec));
         else if (user.Authorize(spec, arguments, from) is { IsNone: false } denial)
-            Write(context.Reply, denial.Explain(user, spec, arguments));
+            Write(context.Reply, denial.Explain(spec, arguments));
         else
             context.Reply.Ok();
     }

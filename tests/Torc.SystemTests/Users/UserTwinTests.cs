@@ -30,8 +30,6 @@ public sealed class UserTwinTests
             {
                 string[] call = calls.Next();
                 (string expected, string came) = (Reply(right, call), Reply(own, call));
-                if (call is ["ACL", _, string user, ..]) // Redis names the user since 7.2
-                    expected = expected.Replace("This user has", $"User {user} has", StringComparison.Ordinal);
                 replies.AddOrUpdate($"{call[0]} {expected.Split(' ')[0]} {(expected[0] == 'B' ? expected.Split(' ')[^1] : "")}".Trim(), 1, static (_, times) => times + 1);
                 if (came != expected)
                     different.Enqueue($"{string.Join(' ', call)}: {came}; redis: {expected}; {string.Join("; ", own.Call("ACL", "LIST").Items.Select(static line => line.Text).Where(line => line.Contains(call[2])))}");

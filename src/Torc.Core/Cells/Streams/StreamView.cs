@@ -82,6 +82,18 @@ public readonly ref struct StreamView
     /// <summary>The idempotency IDs that have not expired at a Unix time in milliseconds.</summary>
     public StreamProducers Producers(long nowMs) => new(GroupList.Trailer(), nowMs);
 
+    /// <summary>Whether the stream has producers or released entries, which nodes below level 7 cannot read.</summary>
+    public bool UsesRedis8Format()
+    {
+        for (StreamGroups groups = GroupList; groups.MoveNext();)
+        {
+            using StreamGroup group = groups.Open();
+            if (group.ReleasedEntries().Length > 0)
+                return true;
+        }
+        return !GroupList.Trailer().IsEmpty;
+    }
+
     /// <summary>From one id to another, both included.</summary>
     public StreamEntries Entries(StreamId from, StreamId to) => new(Blocks, from, to);
 

@@ -51,9 +51,9 @@ internal readonly record struct Denial(DenialReason Reason, int Place = 0)
             ? $"User {Login.Truncate(Names.Bytes(user.Name))} has no permissions to run the '{spec.Name}' command"
             : $"No permissions to access a {Word}");
 
-    /// <summary>The reply of ACL DRYRUN, which also names the key or channel.</summary>
-    public string Explain(User user, CommandSpec spec, CommandBuffer arguments) =>
-        $"User {user.Name} has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
+    /// <summary>The reply of ACL DRYRUN, which names the key or channel. It keeps the released wording.</summary>
+    public string Explain(CommandSpec spec, CommandBuffer arguments) =>
+        $"This user has no permissions to {(Reason == DenialReason.Command ? "run" : "access")} "
         + $"the '{Names.Of(ObjectOf(spec, arguments))}' {Word}";
 
     /// <summary>For a command that uses all keys of a prefix.</summary>

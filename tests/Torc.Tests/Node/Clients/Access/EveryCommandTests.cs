@@ -90,7 +90,7 @@ public sealed class EveryCommandTests
         string[] call = [.. name, .. Enumerable.Repeat(Secret, count - name.Length)];
         if (spec.Keys.CountAt > 0)
             call[spec.Keys.CountAt] = "1";
-        if (spec.Keys.Word is { } word)
+        if (spec.Keys is { First: 0, Word: { } word })
             call[^3] = word;
         return call;
     }
