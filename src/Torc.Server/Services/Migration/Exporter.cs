@@ -6,7 +6,7 @@ namespace Torc.Server.Services.Migration;
 
 /// <summary>Writes a cluster's keys and functions, for <c>torc export</c> and for SYNC.</summary>
 /// <param name="cluster">The connection that reads the keys.</param>
-/// <param name="onKeys">Is told the size of each batch, and may throw to cancel the export.</param>
+/// <param name="onKeys">Receives the size of each batch, and may throw to cancel the export.</param>
 internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys)
 {
     private readonly ClusterReader _reader = new(cluster);
