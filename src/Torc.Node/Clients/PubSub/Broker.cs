@@ -39,6 +39,7 @@ public sealed class Broker
     private readonly KeyNotifications _notifications;
     private readonly Tracker _tracker;
     private readonly Revocations _revocations;
+    private readonly SubscriptionMemory _memory = new();
     private readonly Queue<Entry> _entries = new();
     private readonly List<Entry> _newEntries = []; // of this turn
     private readonly List<Topic> _matches = [];
@@ -193,16 +194,34 @@ public sealed class Broker
             EndReply(request);
             return;
         }
+        if (!_memory.Fits(BytesOfNewNames(request, kind, subscriber), _node.Options.MaxMemoryBytes))
+        {
+            BeginReply().Error(CommandErrors.MemoryFull);
+            EndReply(request);
+            return;
+        }
         for (int i = 1; i < request.Arguments.Count; i++)
         {
             Topic topic = _topics.Of(kind).FindOrAdd(request.Arguments[i]);
             if (topic.Subscribers.Contains(subscriber))
                 continue;
+            _memory.Add(topic);
             topic.PendingCount++;
             coming.Add(topic);
             _announcements.Note(topic);
         }
         _newEntries.Add(new Entry(request, subscriber, [.. coming]));
+    }
+
+    private long BytesOfNewNames(Request request, TopicKind kind, Subscriber subscriber)
+    {
+        long bytes = 0;
+        for (int i = 1; i < request.Arguments.Count; i++)
+        {
+            if (_topics.Of(kind).Find(request.Arguments[i])?.Subscribers.Contains(subscriber) != true)
+                bytes += SubscriptionMemory.BytesOf(request.Arguments[i]);
+        }
+        return bytes;
     }
 
     /// <summary>CLIENT TRACKING, whose options are in order. ON is confirmed as a subscription is.</summary>
@@ -277,6 +296,7 @@ public sealed class Broker
         if (!topic.Subscribers.Remove(subscriber))
             return;
         subscriber.Remove(topic);
+        _memory.Remove(topic);
         _topics.Receivers.OnChanged(topic);
         if (topic.Subscribers.Count == 0)
             _wantedHere[(int)topic.Kind]--;
@@ -301,6 +321,7 @@ public sealed class Broker
         foreach (Topic topic in entry.Topics)
         {
             topic.PendingCount--;
+            _memory.Remove(topic);
             _announcements.Note(topic);
         }
         if (subscriber.HasLeft)
@@ -321,6 +342,7 @@ public sealed class Broker
             {
                 _wantedHere[(int)kind] += topic.Subscribers.Count == 1 ? 1 : 0;
                 subscriber.Add(topic);
+                _memory.Add(topic);
                 _topics.Receivers.OnChanged(topic);
             }
             Confirmations.Joined(reply, kind, request.Arguments[i], subscriber.CountFor(kind), request.Protocol);

@@ -10,6 +10,8 @@ internal static class CommandErrors
 {
     public const string KeyBusy = "BUSY too many commands are waiting for this key; try again later";
 
+    public const string MemoryFull = "OOM command not allowed when used memory > 'maxmemory'.";
+
     public static ReadOnlySpan<byte> WrongType => "WRONGTYPE Operation against a key holding the wrong kind of value"u8;
 
     public static ReadOnlySpan<byte> Syntax => "ERR syntax error"u8;

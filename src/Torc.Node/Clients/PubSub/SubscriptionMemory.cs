@@ -1,0 +1,24 @@
+namespace Torc.Node.Clients.PubSub;
+
+/// <summary>
+/// Estimates the memory that the subscriptions of this node's clients use, so that they stay within <c>maxmemory</c>.
+/// Keys do not count, because they can be evicted or read from disk, and subscriptions cannot. A name counts once for
+/// each connection, from the SUBSCRIBE on, although subscribers share it.
+/// </summary>
+internal sealed class SubscriptionMemory
+{
+    /// <summary>About the size of a <see cref="Topic"/> and of its entries in the tables and sets.</summary>
+    private const int OverheadBytes = 320;
+
+    private long _bytes;
+
+    public static long BytesOf(ReadOnlySpan<byte> name) => name.Length + OverheadBytes;
+
+    /// <summary>A limit of 0 means none. A command that adds nothing fits even if the limit has been lowered.</summary>
+    public bool Fits(long addedBytes, long bytesMax) =>
+        bytesMax == 0 || addedBytes == 0 || _bytes + addedBytes <= bytesMax;
+
+    public void Add(Topic topic) => _bytes += BytesOf(topic.Name);
+
+    public void Remove(Topic topic) => _bytes -= BytesOf(topic.Name);
+}
