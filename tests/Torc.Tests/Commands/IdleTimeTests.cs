@@ -42,6 +42,27 @@ public sealed class IdleTimeTests
         node.CallPatiently("GET", "other").ShouldBe("$5 value");
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(1, 2)]
+    [InlineData(3, 2)]
+    public void Touch_in_a_script_ends_it_on_every_shard(int nodes, int shards)
+    {
+        const string script = "redis.call('touch', unpack(KEYS)) return redis.call('ttl', 'z')";
+        var cluster = new LoopCluster(nodes, shards: shards);
+        LoopNode node = cluster[0];
+        string[] keys = [.. Enumerable.Range(0, 100).Select(static i => $"key{i}").DistinctBy(node.ShardOf)];
+        keys.Length.ShouldBe(shards);
+        node.CallTogether(["SELECT 3", "SET z 1", .. keys.Select(static key => $"SET {key} 1")]);
+        cluster.Elapse(4_000);
+
+        node.CallPatiently(["EVAL", script, $"{shards}", .. keys]).ShouldBe(":-1");
+
+        foreach (string key in keys)
+            ExpectIdle(node, key, 0);
+        ExpectIdle(node, "z", 4);
+    }
+
     /// <summary>In seconds, one more or less.</summary>
     private static void ExpectIdle(LoopNode node, string key, int seconds) =>
         int.Parse(node.CallPatiently("OBJECT", "IDLETIME", key).AsSpan(1), System.Globalization.CultureInfo.InvariantCulture).ShouldBeInRange(seconds - 1, seconds + 1);

@@ -93,7 +93,7 @@ internal sealed class TransactionExecutor(Transaction unit)
         TransactionRow row = unit.Find(request.Keyspace, request.Key);
         row.LastCommand = ++_commands;
         if (request.Kind == CommandKind.Read)
-            Session.Broker.Reads?.OnReadInTransaction(request);
+            OnRead(request, row);
         KeyEventList events =
             unit.Workspace?.Run(row, request, reply) ?? row.Run(request, unit.Now, Session.Node.Shards[0], reply);
         if (IsInTurn && row.TakeExpiry() && (Session.Node.Broker.WantedEvents & KeyEventKinds.Expired) != 0)
@@ -106,6 +106,13 @@ internal sealed class TransactionExecutor(Transaction unit)
             if ((KeyEvents.KindOf(number) & Session.Node.Broker.WantedEvents) != 0)
                 KeyEventRecord.Write(unit.Events, number, request.Keyspace, request.Key);
         }
+    }
+
+    private void OnRead(Request request, TransactionRow row)
+    {
+        Session.Broker.Reads?.OnReadInTransaction(request);
+        if (request.Spec.Has(CommandTraits.AlwaysTouches) && unit.Workspace is { } workspace)
+            TransactionTouch.Apply(workspace.Shard, row, request);
     }
 
     /// <summary>Runs the steps of a command that has a plan or a <see cref="TransactionHandler"/>.</summary>

@@ -1,0 +1,45 @@
+using Torc.Core.Replication;
+using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
+using Torc.Storage;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>
+/// TOUCH inside a transaction or script. The command runs on a draft of the row, but the idle time is in the stored
+/// record. Resetting it is harmless to repeat, so it does not wait for the commit.
+/// </summary>
+internal static class TransactionTouch
+{
+    /// <summary>Must be called in a turn of the shard.</summary>
+    public static void Apply(Shard shard, TransactionRow row, Request touch)
+    {
+        if (!row.IsLocked)
+            return; // the transaction will run again when it has the row
+        if (!shard.IsReplicaOf(touch.Partition))
+        {
+            Forward(shard, row, touch);
+            return;
+        }
+        var key = new RecordKey(row.Place, touch.Partition, touch.KeyHash, touch.Key);
+        if (shard.Store.Find(key, null, out RecordView record, out _) == FindOutcome.Found)
+            shard.Store.NoteUse(record.Place, shard.Accesses.Second);
+    }
+
+    /// <summary>Sends the command to the shard that answers this node's reads, and ignores the reply.</summary>
+    private static void Forward(Shard shard, TransactionRow row, Request touch)
+    {
+        bool isHere = shard.Node.IsCompleteHere(touch.Partition);
+        int node = Router.Coordinator(shard.View, CommandKind.Read, touch.Partition, isHere, isLocal: false);
+        if (node < 0)
+            return;
+        var copy = new Request { Kind = CommandKind.Read, Keyspace = row.Place, ReadLevel = ConsistencyLevel.One };
+        copy.Arguments.CopyFrom(touch.Arguments);
+        copy.RouteByKey(touch.KeyIndex, shard.View.Map!);
+        ForwardMessage.Write(shard.Outbox.Immediate((ushort)node), HintMessage.NoOperation, copy);
+        copy.Arguments.Dispose();
+    }
+}
