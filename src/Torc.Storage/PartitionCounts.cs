@@ -8,4 +8,8 @@ namespace Torc.Storage;
 /// <param name="WithDeadline">Records with a deadline.</param>
 /// <param name="Bytes">Bytes of those records, headers included.</param>
 /// <param name="VersionMax">At least the greatest version among them; never falls while the store is open, a dropped partition excepted.</param>
-public readonly record struct PartitionCounts(long Records, long Live, long WithDeadline, long Bytes, Unsigned128 VersionMax);
+public readonly record struct PartitionCounts(long Records, long Live, long WithDeadline, long Bytes, Unsigned128 VersionMax)
+{
+    /// <summary>Records with <see cref="RecordFlags.HasFieldDeadlines"/>.</summary>
+    public long WithFieldDeadlines { get; init; }
+}

@@ -16,6 +16,12 @@ public enum RecordFlags : byte
     Tombstone = 1,
 
     HasDeadline = 2,
+
+    /// <summary>
+    /// Parts of the row have their own deadlines. It implies <see cref="HasDeadline"/>. Releases before cluster level 7
+    /// reject a record with this flag.
+    /// </summary>
+    HasFieldDeadlines = 4,
 }
 
 /// <summary>

@@ -104,5 +104,11 @@ public static class ClusterLevel
     /// <summary>From this level on nodes know the commands, options and data types added for Redis 8.</summary>
     public const byte Redis8 = 7;
 
+    /// <summary>From this level on a forwarded request says whether its client expects Valkey's behavior.</summary>
+    public const byte Dialects = 7;
+
+    /// <summary>From this level on the record of a hash with field TTLs has a flag, by which INFO counts it.</summary>
+    public const byte FieldDeadlineFlags = 7;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

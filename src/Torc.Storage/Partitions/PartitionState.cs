@@ -6,12 +6,13 @@ namespace Torc.Storage.Partitions;
 /// <summary>The key directory of one (keyspace, partition), and its totals.</summary>
 internal sealed class PartitionState(KeyDirectory directory)
 {
-    private long _records, _live, _withDeadline, _bytes;
+    private long _records, _live, _withDeadline, _bytes, _withFieldDeadlines;
     private Unsigned128 _versionMax;
 
     public KeyDirectory Directory { get; } = directory;
 
-    public PartitionCounts Counts => new(_records, _live, _withDeadline, _bytes, _versionMax);
+    public PartitionCounts Counts =>
+        new(_records, _live, _withDeadline, _bytes, _versionMax) { WithFieldDeadlines = _withFieldDeadlines };
 
     public long Records => _records;
 
@@ -35,7 +36,10 @@ internal sealed class PartitionState(KeyDirectory directory)
         _bytes += bytes;
         if ((flags & RecordFlags.Tombstone) == 0)
             _live += sign;
-        if ((flags & RecordFlags.HasDeadline) != 0)
-            _withDeadline += sign;
+        if ((flags & RecordFlags.HasDeadline) == 0)
+            return;
+        _withDeadline += sign;
+        if ((flags & RecordFlags.HasFieldDeadlines) != 0)
+            _withFieldDeadlines += sign;
     }
 }

@@ -62,16 +62,21 @@ internal sealed class PartitionTable(BucketArena buckets, IHashSource hashes) : 
     /// <summary>Of all partitions of the keyspaces below a number; without a version.</summary>
     public PartitionCounts Sum(int keyspaces)
     {
-        long records = 0, live = 0, withDeadline = 0, bytes = 0;
+        long records = 0, live = 0, withDeadline = 0, bytes = 0, withFieldDeadlines = 0;
         for (int keyspace = 0; keyspace < keyspaces; keyspace++)
         {
             foreach (PartitionState? state in _byKeyspace[keyspace] ?? [])
             {
-                if (state?.Counts is { } counts)
-                    (records, live, withDeadline, bytes) = (records + counts.Records, live + counts.Live, withDeadline + counts.WithDeadline, bytes + counts.Bytes);
+                if (state?.Counts is not { } counts)
+                    continue;
+                records += counts.Records;
+                live += counts.Live;
+                withDeadline += counts.WithDeadline;
+                withFieldDeadlines += counts.WithFieldDeadlines;
+                bytes += counts.Bytes;
             }
         }
-        return new PartitionCounts(records, live, withDeadline, bytes, default);
+        return new(records, live, withDeadline, bytes, default) { WithFieldDeadlines = withFieldDeadlines };
     }
 
     public void Dispose()

@@ -67,7 +67,8 @@ internal static class RecordCodec
     private const uint RestMask = 3;
     private const int UseShift = 2;
     private const byte UsedFlag = 1 << 7;
-    private const byte FlagsMask = (byte)(RecordFlags.Tombstone | RecordFlags.HasDeadline);
+    private const byte FlagsMask =
+        (byte)(RecordFlags.Tombstone | RecordFlags.HasDeadline | RecordFlags.HasFieldDeadlines);
 
     public static long SizeOf(long keyLength, long rowLength) =>
         (HeaderBytes + keyLength + rowLength + AlignmentBytes - 1) & -AlignmentBytes;

@@ -12,6 +12,7 @@ public class FrozenFormatTests
     {
         ((byte)Durability.Always, (byte)Durability.EverySecond, (byte)Durability.OperatingSystem).ShouldBe(((byte)1, (byte)2, (byte)3));
         ((byte)RecordFlags.Tombstone, (byte)RecordFlags.HasDeadline).ShouldBe(((byte)1, (byte)2));
+        ((byte)RecordFlags.HasFieldDeadlines).ShouldBe((byte)4);
         Enum.GetValues<RecordKind>().Select(kind => $"{kind}={(byte)kind}")
             .ShouldBe(["Put=1", "Forget=2", "Drop=3", "FlushMark=4", "CleanStop=5", "Seal=6", "Edit=7"]);
         (SegmentHeader.FormatMax, SegmentIndex.Format, ReachedFile.Format).ShouldBe((2u, 1u, 1u));

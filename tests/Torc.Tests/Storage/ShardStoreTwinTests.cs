@@ -147,7 +147,7 @@ public class ShardStoreTwinTests
             if (_random.Chance(0.3))
                 _harness.Enlarge(name);
             int length = _random.Chance(0.05) ? _random.Below(1500) : _random.Below(400);
-            var row = new Row((RecordFlags)_random.Below(4), (UInt128)(ulong)++_version, name.Key + ":" + _version + new string('x', length));
+            var row = new Row((RecordFlags)_random.Below(8), (UInt128)(ulong)++_version, name.Key + ":" + _version + new string('x', length));
             _harness.Put(name, row);
             _model.Did(_harness.Store.AppendedOffset, model => model[name] = row);
         }
@@ -239,6 +239,8 @@ public class ShardStoreTwinTests
             counts.Records.ShouldBe(rows.Length);
             counts.Live.ShouldBe(rows.Count(row => (row.Flags & RecordFlags.Tombstone) == 0));
             counts.WithDeadline.ShouldBe(rows.Count(row => (row.Flags & RecordFlags.HasDeadline) != 0));
+            counts.WithFieldDeadlines.ShouldBe(
+                rows.Count(row => row.Flags.HasFlag(RecordFlags.HasDeadline | RecordFlags.HasFieldDeadlines)));
             foreach (Row row in rows)
                 counts.VersionMax.ShouldBeGreaterThanOrEqualTo(row.Version);
         }

@@ -57,6 +57,9 @@ internal sealed class LocalRows(
     /// <summary>Deletes leave no tombstone, because there is no other replica and no log on disk.</summary>
     public bool ForgetsDeletes { get; set; }
 
+    /// <summary>The cluster level allows <see cref="RecordFlags.HasFieldDeadlines"/> in the log.</summary>
+    public bool FlagsFieldDeadlines { get; set; }
+
     /// <summary>Whether any replicated row of the partition is stored here.</summary>
     public bool Has(ushort partition)
     {
@@ -622,13 +625,15 @@ internal sealed class LocalRows(
         (edit.Length >= store.LargeBytesMin / 2 || edit.Parts is not null) && store.LargeAt(key, place) is LargeCollection large && large.Row == edit.Row;
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static RecordFlags FlagsOf(in RowView row)
+    private RecordFlags FlagsOf(in RowView row)
     {
         RecordFlags flags = RecordFlags.None;
         if (row.Kind == RowKind.None || row.LacksValue)
             flags |= RecordFlags.Tombstone;
-        if (row.HasDeadline || row.HasFieldDeadlines)
+        if (row.HasDeadline)
             flags |= RecordFlags.HasDeadline;
+        if (row.HasFieldDeadlines)
+            flags |= RecordFlags.HasDeadline | (FlagsFieldDeadlines ? RecordFlags.HasFieldDeadlines : RecordFlags.None);
         return flags;
     }
 }

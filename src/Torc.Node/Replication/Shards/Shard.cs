@@ -787,6 +787,7 @@ public sealed class Shard
         if (isFirst)
             Clock.Assume(Node.Actor);
         Rows.ForgetsDeletes = !IsPersistent && map is { ReplicasPerPartition: 1, Nodes.Count: 1 };
+        Rows.FlagsFieldDeadlines = map.Level >= ClusterLevel.FieldDeadlineFlags;
         Rows.Observers.OnMap(map);
         _mapChange.Apply(isFirst ? null : previous, map);
         if (isFirst)
