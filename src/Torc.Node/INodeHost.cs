@@ -77,6 +77,16 @@ public sealed record ClientDescription(
 /// <summary>An open connection to another member, as CLUSTER LINKS shows it.</summary>
 public sealed record LinkDescription(ushort Node, long OpenedWallMs, long UnsentBytes);
 
+/// <summary>A TLS certificate. Its serial number is hexadecimal.</summary>
+public sealed record CertificateDescription(string Serial, long ExpiresUnixSeconds);
+
+/// <summary>The certificates that INFO tls shows. Each is null if it is not in use.</summary>
+/// <param name="Server">The certificate with which the node accepts connections.</param>
+/// <param name="Client">The certificate with which it connects to other nodes.</param>
+/// <param name="Authority">The trusted CA that expires first.</param>
+public readonly record struct CertificatesDescription(
+    CertificateDescription? Server, CertificateDescription? Client, CertificateDescription? Authority);
+
 /// <summary>What INFO says of the process.</summary>
 public sealed record ProcessDescription(
     string Version, int ProcessId, int Port, long UptimeSeconds, long ResidentBytes, long ManagedBytes, int Cores,
@@ -159,6 +169,8 @@ public interface INodeHost
 
     /// <summary>The connections to other members. A host without sockets has none.</summary>
     IReadOnlyList<LinkDescription> PeerLinks => [];
+
+    CertificatesDescription Certificates => default;
 
     /// <summary>MEMORY PURGE: starts returning unused memory to the system, if the host owns a process.</summary>
     void ReleaseMemory()

@@ -2,6 +2,7 @@ using Torc.Core.Membership;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys;
 using Torc.Node.Replication.Notifications;
+using Torc.Protocols.Resp;
 
 namespace Torc.Node;
 
@@ -90,6 +91,12 @@ public sealed record NodeOptions
     public long MaxMemoryBytes => Math.Max(ProcessBytesMax, DataBytesMax);
 
     public HotKeyOptions HotKeys { get; init; } = new();
+
+    /// <summary>Applies to the commands of this node's clients, on whichever node they run.</summary>
+    public Dialect Dialect { get; init; } = Dialect.Redis;
+
+    /// <summary>What HELLO and INFO report to clients; empty for none.</summary>
+    public string AvailabilityZone { get; init; } = "";
 
     /// <summary>The options of the command families; null for their defaults.</summary>
     public IFamilyOptions? Families { get; init; }

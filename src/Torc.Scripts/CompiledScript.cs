@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Torc.Protocols.Resp;
 using Torc.Scripts.Compiling;
 
 namespace Torc.Scripts;
@@ -34,14 +35,16 @@ public sealed class CompiledScript
     internal Prototype Code { get; }
 
     /// <summary>Compiles a script. <paramref name="error"/> is the error reply for the client, its code included.</summary>
-    public static bool TryCompile(ReadOnlySpan<byte> source, [NotNullWhen(true)] out CompiledScript? script, [NotNullWhen(false)] out string? error)
+    public static bool TryCompile(
+        ReadOnlySpan<byte> source, [NotNullWhen(true)] out CompiledScript? script,
+        [NotNullWhen(false)] out string? error, Dialect? dialect = null)
     {
         script = null;
         ScriptFlags flags = ScriptFlags.None;
         if (!ScriptHeader.TryRead(source, out ScriptHeader header))
             error = "ERR Invalid script shebang";
         else
-            error = header.Length > 0 ? ReadFlags(header, out flags) : null;
+            error = header.Length > 0 ? ReadFlags(header, dialect ?? Dialect.Redis, out flags) : null;
         if (error is not null)
             return false;
         try
@@ -57,11 +60,11 @@ public sealed class CompiledScript
         }
     }
 
-    private static string? ReadFlags(in ScriptHeader header, out ScriptFlags flags)
+    private static string? ReadFlags(in ScriptHeader header, Dialect dialect, out ScriptFlags flags)
     {
         flags = ScriptFlags.None;
         if (header.Engine != EngineName)
-            return $"ERR Unexpected engine in script shebang: {header.Engine}";
+            return dialect.UnknownEngineError(header.Engine[2..]);
         foreach (string option in header.Options)
         {
             if (!option.StartsWith(FlagsOption, StringComparison.Ordinal))

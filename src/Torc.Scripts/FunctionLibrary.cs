@@ -17,7 +17,8 @@ public sealed class FunctionLibrary
 
     private const string EngineName = "#!lua";
     private const string NameOption = "name=";
-    private const string NameRule = "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
+    private const string NameRule =
+        "names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 
     private FunctionLibrary(string name, byte[] source, Prototype code)
     {
@@ -64,7 +65,10 @@ public sealed class FunctionLibrary
     }
 
     /// <summary>What is wrong with the name of a library or a function; null if nothing is.</summary>
-    internal static string? CheckName(string name) => name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_') ? null : NameRule;
+    internal static string? CheckName(string name, string subject) =>
+        name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_')
+            ? null
+            : $"{subject} {NameRule}";
 
     private static string? ReadName(ReadOnlySpan<byte> source, out string name, out int headerLength)
     {
@@ -87,7 +91,7 @@ public sealed class FunctionLibrary
         if (given is null)
             return "ERR Library name was not given";
         name = given;
-        if (CheckName(name) is { } problem)
+        if (CheckName(name, "Library") is { } problem)
             return $"ERR {problem}";
         return header.Engine.Equals(EngineName, StringComparison.OrdinalIgnoreCase) ? null : $"ERR Engine '{header.Engine[2..]}' not found";
     }

@@ -61,6 +61,13 @@ public sealed class ScriptMachine : IDisposable
     /// <summary>Steps that the run has taken.</summary>
     public long StepsTaken => _state.StepsTaken;
 
+    /// <summary>Selects the wording of the errors that the Lua API raises.</summary>
+    public Dialect Dialect
+    {
+        get => _state.Dialect;
+        set => _state.Dialect = value;
+    }
+
     /// <summary>Takes what scripts log.</summary>
     public ScriptLog? Log
     {

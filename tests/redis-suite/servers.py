@@ -43,7 +43,7 @@ def reference(program: str, log: Path) -> Iterator[int]:
 
 
 @contextlib.contextmanager
-def torc(build: Path, nodes: int, log: Path) -> Iterator[int]:
+def torc(build: Path, nodes: int, log: Path, options: tuple[str, ...]) -> Iterator[int]:
     """Torc's Release build, one node or several; gives the port of the first node."""
     if not build.exists():
         sys.exit("Torc is not built: dotnet build -c Release src/Torc.Server")
@@ -52,6 +52,7 @@ def torc(build: Path, nodes: int, log: Path) -> Iterator[int]:
     with tempfile.TemporaryDirectory(prefix="redis-suite-") as data:
         command = ["dotnet", str(build), "serve" if nodes == 1 else "dev", "--data", data,
                    "--port", str(port), "--peer-port", str(port + 10), "--http-port", str(port + 20), "--durability", "os"]
+        command += options
         if nodes > 1:
             command += ["--nodes", str(nodes)]
         with process(command, log, [port + node for node in range(nodes)]):

@@ -16,6 +16,7 @@ class Suite:
     major_version: int
     debian_release: str
     server: str  # the reference: only the tests that it passes count
+    torc_options: tuple[str, ...] = ()
 
     @property
     def name(self) -> str:
@@ -29,7 +30,8 @@ class Suite:
 SUITES = {suite.name: suite for suite in (
     Suite("redis", 7, "bookworm", "redis-server"),
     Suite("redis", 8, "experimental", str(Path.home() / ".cache/torc-redis/bin/redis-server")),
-    Suite("valkey", 9, "forky", str(Path.home() / ".cache/torc-valkey/bin/valkey-server")),
+    Suite("valkey", 9, "forky", str(Path.home() / ".cache/torc-valkey/bin/valkey-server"),
+          ("--compatibility", "valkey")),
 )}
 
 

@@ -29,6 +29,7 @@ internal static class InfoCommand
     {
         private readonly long[] _keys = new long[KeyspaceSettings.UserKeyspacesMax];
         private readonly long[] _withDeadline = new long[KeyspaceSettings.UserKeyspacesMax];
+        private readonly long[] _withFieldDeadlines = new long[KeyspaceSettings.UserKeyspacesMax];
         private int _unanswered;
 
         public override void Start(PlanContext context)
@@ -40,7 +41,7 @@ internal static class InfoCommand
         protected override void Issue(PlanContext context, int part)
         {
             Request request = context.NewRequest(InternalCommands.Count);
-            request.Arguments.Add("all"u8);
+            request.Arguments.Add("fields"u8);
             context.IssueToPartition(request, context.Partitions[part]);
         }
 
@@ -54,12 +55,13 @@ internal static class InfoCommand
                 return;
             }
             var reader = new ReplyReader(reply);
-            int keyspaces = reader.ArrayHeader() / 2;
-            for (int place = 0; place < keyspaces; place++)
+            bool countsHashes = reader.ArrayHeader() == 3 * _keys.Length;
+            for (int place = 0; place < _keys.Length; place++)
             {
                 byte keyspace = context.Databases.NameOf((byte)place);
                 _keys[keyspace] += reader.Integer();
                 _withDeadline[keyspace] += reader.Integer();
+                _withFieldDeadlines[keyspace] += countsHashes ? reader.Integer() : 0;
             }
         }
 
@@ -91,8 +93,11 @@ internal static class InfoCommand
         {
             for (int keyspace = 0; keyspace < (session.IsClusterClient ? 1 : _keys.Length); keyspace++)
             {
-                if (_keys[keyspace] > 0)
-                    text.Append($"db{keyspace}:keys={_keys[keyspace]},expires={_withDeadline[keyspace]},avg_ttl={MeanMsToLive(session, keyspace)}\r\n");
+                if (_keys[keyspace] == 0)
+                    continue;
+                text.Append($"db{keyspace}:keys={_keys[keyspace]},expires={_withDeadline[keyspace]},");
+                text.Append($"avg_ttl={MeanMsToLive(session, keyspace)},");
+                text.Append($"{session.Node.Options.Dialect.FieldTtlCountName}={_withFieldDeadlines[keyspace]}\r\n");
             }
             if (_unanswered > 0)
                 text.Append($"torc_partitions_not_counted:{_unanswered}\r\n");

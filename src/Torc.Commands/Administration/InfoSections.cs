@@ -20,6 +20,7 @@ internal static class InfoSections
     public static readonly IReadOnlyList<InfoSection> All =
     [
         new("server", "Server", Server),
+        new("tls", "TLS", InfoTls.Write),
         new("clients", "Clients", Clients),
         new("memory", "Memory", Memory),
         new("persistence", "Persistence", Persistence),
@@ -35,7 +36,7 @@ internal static class InfoSections
         new("keyspace", "Keyspace", static (_, _) => { }),
     ];
 
-    public static bool IsDefault(string section) => section is not ("commandstats" or "latencystats");
+    public static bool IsDefault(string section) => section is not ("tls" or "commandstats" or "latencystats");
 
     private static void Server(Session session, StringBuilder text)
     {
@@ -53,6 +54,8 @@ internal static class InfoSections
         Line(text, "server_time_usec", session.Now.WallMs * Instant.MicrosPerMs);
         Line(text, "executable", process.Executable);
         Line(text, "config_file", process.ConfigFile);
+        if (session.Node.Options.AvailabilityZone is { Length: > 0 } zone)
+            Line(text, "availability_zone", zone);
         Line(text, "torc_cores", process.Cores);
     }
 

@@ -145,7 +145,8 @@ internal static class AuthenticationCommands
         ByteWriter reply = context.Reply;
         Session session = context.Session;
         bool hasRole = SentinelClient.Of(session) is null;
-        reply.MapHeader(hasRole ? 7 : 6, protocol);
+        string zone = session.Node.Options.AvailabilityZone;
+        reply.MapHeader((hasRole ? 7 : 6) + (zone.Length > 0 ? 1 : 0), protocol);
         reply.Bulk("server"u8);
         reply.Bulk("redis"u8);
         reply.Bulk("version"u8);
@@ -163,5 +164,10 @@ internal static class AuthenticationCommands
         }
         reply.Bulk("modules"u8);
         Modules.Write(reply, protocol);
+        if (zone.Length > 0)
+        {
+            reply.Bulk("availability_zone"u8);
+            reply.Bulk(zone);
+        }
     }
 }

@@ -57,7 +57,8 @@ internal sealed class ClientFilter
             }
             else if (!TryReadIds(arguments, ref next, option == "id" ? filter._ids : filter._excludedIds))
             {
-                context.Reply.Error(isForKill ? "ERR client-id should be greater than 0" : "ERR Invalid client ID");
+                bool isNumber = ArgumentText.TryInteger(arguments[next], out _);
+                context.Reply.Error(context.Request.Dialect.ClientIdError(isForKill, isNumber));
                 return null;
             }
         }

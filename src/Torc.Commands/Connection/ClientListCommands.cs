@@ -45,8 +45,9 @@ internal static class ClientListCommands
         // This command is still in the memory of who asks, and Redis counts it twice.
         bool isSelf = client.Id == context.Session.Id;
         long argumentBytes = client.ArgumentBytes + (isSelf ? context.Arguments.ArgumentBytes : 0);
-        long queryBytes = client.QueryBytes + (isSelf ? LengthOf(context.Arguments) : 0);
-        return ClientLine.Of(client, argumentBytes, queryBytes) + "\n";
+        bool isInQueryBuffer = isSelf && context.Request.Dialect.QueryBufferIncludesCommand;
+        long queryBytes = client.QueryBytes + (isInQueryBuffer ? LengthOf(context.Arguments) : 0);
+        return ClientLine.Of(client, argumentBytes, queryBytes, context.Request.Dialect) + "\n";
     }
 
     /// <summary>As it came, unless that was as a line.</summary>

@@ -77,7 +77,8 @@ internal static class GeoSearchCommands
 
     private static bool Check(Request request, GeoSearchForm form, bool mayStore, ByteWriter reply)
     {
-        string? error = GeoSearchOptions.TryParse(request.Arguments, form, mayStore, out GeoSearchOptions options);
+        string? error = GeoSearchOptions.TryParse(
+            request.Arguments, form, mayStore, out GeoSearchOptions options, request.Dialect);
         if (error is not null)
             reply.Error(error);
         return error is null && (options.Polygon is null || Redis8Options.Check(request, "BYPOLYGON", reply));
@@ -93,7 +94,14 @@ internal static class GeoSearchCommands
         else if (GeoSearch.Find(members, context.Arguments, options) is { } found)
             GeoSearch.Answer(found, options, context.Request.Protocol, context.Reply);
         else
-            context.Reply.Error("ERR could not decode requested zset member"u8);
+            context.Reply.Error(MissingMember(context.Request, options));
+    }
+
+    private static string MissingMember(Request request, in GeoSearchOptions options)
+    {
+        const int shownBytesMax = 128;
+        ReadOnlySpan<byte> member = request.Arguments[options.MemberAt];
+        return request.Dialect.MissingGeoMemberError(member[..Math.Min(member.Length, shownBytesMax)].Text());
     }
 
     /// <summary>Keeps what was found.</summary>
@@ -109,7 +117,7 @@ internal static class GeoSearchCommands
             List<GeoSearch.Found>? found = rows[0] is { } row ? GeoSearch.Find(new ElementReader(RowKind.SortedSet, row.Value, 0), context.Arguments, options) : [];
             if (found is null)
             {
-                context.Reply.Error("ERR could not decode requested zset member"u8);
+                context.Reply.Error(MissingMember(context.Call, options));
                 context.Finish();
                 return;
             }

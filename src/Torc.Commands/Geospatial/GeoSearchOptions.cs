@@ -61,7 +61,9 @@ internal struct GeoSearchOptions
         new(center, _isBox, _width * Unit, _height * Unit) { Polygon = Polygon };
 
     /// <summary>Null when the arguments are right, else what is wrong.</summary>
-    public static string? TryParse(CommandBuffer arguments, GeoSearchForm form, bool mayStore, out GeoSearchOptions options)
+    public static string? TryParse(
+        CommandBuffer arguments, GeoSearchForm form, bool mayStore, out GeoSearchOptions options,
+        Dialect? dialect = null)
     {
         options = default;
         string? error = null;
@@ -86,7 +88,7 @@ internal struct GeoSearchOptions
                 error ??= "ERR syntax error";
             at += taken;
         }
-        return error ?? options.Conflict(arguments, form);
+        return error ?? options.Conflict(arguments, form, dialect ?? Dialect.Redis);
     }
 
     private int TakeWord(ReadOnlySpan<byte> word)
@@ -202,14 +204,14 @@ internal struct GeoSearchOptions
         _isBox = _hasShape = true;
     }
 
-    private readonly string? Conflict(CommandBuffer arguments, GeoSearchForm form)
+    private readonly string? Conflict(CommandBuffer arguments, GeoSearchForm form, Dialect dialect)
     {
         if (StoreAt > 0 && (WithDistance || WithHash || WithPoint))
             return $"ERR {(form == GeoSearchForm.Store ? "GEOSEARCHSTORE" : "STORE option in GEORADIUS")} is not compatible with WITHDIST, WITHHASH and WITHCOORD options";
         if (Center is null && MemberAt == 0 && Polygon is null)
             return $"ERR exactly one of FROMMEMBER or FROMLONLAT can be specified for {arguments[0].Text()}";
         if (!_hasShape)
-            return $"ERR exactly one of BYRADIUS and BYBOX can be specified for {arguments[0].Text()}";
+            return $"ERR exactly one of {dialect.GeoShapes} can be specified for {arguments[0].Text()}";
         return IsAny && Count == 0 ? "ERR the ANY argument requires COUNT argument" : null;
     }
 }

@@ -60,6 +60,7 @@ internal static class FieldExpiryCommands
         if (deadline <= context.Now.WallMs)
             context.Event = Deleted;
         FieldList list = options.Fields;
+        int before = fields.Count;
         bool changed = false;
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
@@ -76,7 +77,15 @@ internal static class FieldExpiryCommands
             changed |= outcome is Ended or Done;
             context.Reply.Integer(outcome);
         }
+        ReportExpired(ref context, before - fields.Count);
         context.StoreIf(changed, RowKind.Hash, ref fields);
+    }
+
+    /// <summary>Reports the fields that a TTL in the past has removed, if the dialect calls that an expiry.</summary>
+    internal static void ReportExpired(ref WriteContext context, int count)
+    {
+        if (count > 0 && context.Request.Dialect.PastTtlIsExpiry)
+            context.Expired = new ExpiredParts(count, EndsKey: false);
     }
 
     private static void OnPersist(ref WriteContext context)

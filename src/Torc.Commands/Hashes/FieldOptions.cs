@@ -22,6 +22,7 @@ internal struct FieldOptions
     private ExpiryUnit _unit;
     private long _expiryMs;
     private string? _redis8Feature;
+    private bool _combinesConditions;
 
     public FieldList Fields { readonly get; private set; }
 
@@ -40,8 +41,9 @@ internal struct FieldOptions
     /// <summary>Validates a call. The HEXPIRE family passes the unit of its second argument.</summary>
     public static bool Check(Request request, ByteWriter reply, FieldCommand command, ExpiryUnit unit = default)
     {
-        var options = new FieldOptions { _command = command };
-        if (options.Parse(request, unit) is not { } error)
+        Dialect dialect = request.Dialect;
+        var options = new FieldOptions { _command = command, _combinesConditions = dialect.CombinesFieldConditions };
+        if ((options.CheckLastClause(request.Arguments, dialect) ?? options.Parse(request, unit)) is not { } error)
             return options._redis8Feature is not { } feature || Redis8Options.Check(request, feature, reply);
         reply.Error(error);
         return false;
@@ -50,7 +52,7 @@ internal struct FieldOptions
     /// <summary>The options of a call that <see cref="Check"/> has accepted.</summary>
     public static FieldOptions Of(Request request, FieldCommand command, ExpiryUnit unit = default)
     {
-        var options = new FieldOptions { _command = command };
+        var options = new FieldOptions { _command = command, _combinesConditions = true };
         options.Parse(request, unit);
         return options;
     }
@@ -58,6 +60,22 @@ internal struct FieldOptions
     /// <summary>The new expiry time in Unix milliseconds, or null if the call gives none.</summary>
     public readonly long? ExpiryTime(Instant now) =>
         _unit == ExpiryUnit.None ? null : ExpiryOption.Deadline(_expiryMs, _unit, now);
+
+    /// <summary>Checks that the fields end the command, if the dialect requires that.</summary>
+    private readonly string? CheckLastClause(CommandBuffer arguments, Dialect dialect)
+    {
+        if (dialect.FieldCountError is not { } error)
+            return null;
+        int at = 2;
+        while (at < arguments.Count - 1 && !arguments[at].Is("FIELDS"u8))
+            at++;
+        if (at == arguments.Count - 1)
+            return error;
+        if (!ArgumentText.TryInteger(arguments[at + 1], out long count))
+            return CommandErrors.NotInteger.Text();
+        (int given, int rest) = Math.DivRem(arguments.Count - at - 2, _command == FieldCommand.Set ? 2 : 1);
+        return count > 0 && count == given && rest == 0 ? null : error;
+    }
 
     private string? Parse(Request request, ExpiryUnit unit)
     {
@@ -99,10 +117,12 @@ internal struct FieldOptions
         ExpiryConditions condition = ExpiryCondition.Of(word);
         if (condition == ExpiryConditions.None)
             return Unknown(word);
-        if (Conditions != ExpiryConditions.None)
+        if (Conditions != ExpiryConditions.None && !_combinesConditions)
             return "ERR Multiple condition flags specified";
-        Conditions = condition;
-        return null;
+        if (Conditions != ExpiryConditions.None)
+            _redis8Feature = "more than one condition";
+        Conditions |= condition;
+        return ExpiryCondition.FindConflict(Conditions);
     }
 
     private string? TakeOption(Request request, ref int at)

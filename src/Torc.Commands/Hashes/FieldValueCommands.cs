@@ -60,7 +60,7 @@ internal static class FieldValueCommands
         context.Event = isOver ? Deleted : options.Persists ? Persisted : ExpirySet;
         FieldList list = options.Fields;
         bool changed = false;
-        int start = context.Reply.Length;
+        int start = context.Reply.Length, before = fields.Count;
         context.Reply.ArrayHeader(list.Count);
         for (int i = 0; i < list.Count; i++)
         {
@@ -78,6 +78,7 @@ internal static class FieldValueCommands
             else
                 fields.SetDeadline(place, expiryTime ?? 0);
         }
+        FieldExpiryCommands.ReportExpired(ref context, before - fields.Count);
         context.StoreIf(changed, RowKind.Hash, ref fields);
     }
 
@@ -103,8 +104,10 @@ internal static class FieldValueCommands
             applies = fields.Find(arguments[list.First + i * 2]) >= 0 == mustExist;
         long? expiryTime = options.ExpiryTime(context.Now);
         bool isOver = expiryTime <= context.Now.WallMs;
+        if (applies && isOver)
+            FieldExpiryCommands.ReportExpired(ref context, list.Count);
         if (expiryTime is not null)
-            context.NextEvent = isOver ? Deleted : ExpirySet;
+            context.NextEvent = isOver && context.Expired.IsNone ? Deleted : ExpirySet;
         for (int i = 0; i < list.Count && applies; i++)
         {
             ReadOnlySpan<byte> name = arguments[list.First + i * 2];

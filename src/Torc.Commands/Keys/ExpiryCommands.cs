@@ -94,13 +94,8 @@ internal static class ExpiryCommands
             reply.Error($"ERR Unsupported option {arguments[i].Text()}");
             return false;
         }
-        ExpiryConditions conditions = ConditionsOf(arguments);
-        bool missing = (conditions & ExpiryConditions.IfNoExpiry) != 0;
-        bool bothOrders = (conditions & ExpiryConditions.IfLater) != 0 && (conditions & ExpiryConditions.IfEarlier) != 0;
-        if (missing && conditions != ExpiryConditions.IfNoExpiry)
-            reply.Error("ERR NX and XX, GT or LT options at the same time are not compatible"u8);
-        else if (bothOrders)
-            reply.Error("ERR GT and LT options at the same time are not compatible"u8);
+        if (ExpiryCondition.FindConflict(ConditionsOf(arguments)) is { } conflict)
+            reply.Error(conflict);
         else if (!ArgumentText.TryInteger(arguments[2], out long amount))
             reply.Error(CommandErrors.NotInteger);
         else if (!ExpiryOption.TryMilliseconds(amount, unit, out _))
@@ -117,7 +112,7 @@ internal static class ExpiryCommands
         long deadline = ExpiryOption.Deadline(ms, unit, context.Now);
         bool applies = context.IsLive && ExpiryCondition.Applies(ConditionsOf(context.Arguments), context.Row.DeadlineMs, deadline);
         if (applies && deadline <= context.Now.WallMs)
-            context.Delete();
+            context.DeleteForPastTtl();
         else if (applies)
             context.SetDeadline(deadline);
         context.Reply.Integer(applies ? 1 : 0);

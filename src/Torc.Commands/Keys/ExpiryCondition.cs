@@ -40,4 +40,15 @@ internal static class ExpiryCondition
             return false;
         return (conditions & ExpiryConditions.IfEarlier) == 0 || current == 0 || deadline < current;
     }
+
+    /// <summary>Returns the error for conditions that exclude each other, or null.</summary>
+    public static string? FindConflict(ExpiryConditions conditions)
+    {
+        const ExpiryConditions bothOrders = ExpiryConditions.IfLater | ExpiryConditions.IfEarlier;
+        if ((conditions & ExpiryConditions.IfNoExpiry) != 0 && conditions != ExpiryConditions.IfNoExpiry)
+            return "ERR NX and XX, GT or LT options at the same time are not compatible";
+        return (conditions & bothOrders) == bothOrders
+            ? "ERR GT and LT options at the same time are not compatible"
+            : null;
+    }
 }

@@ -18,7 +18,7 @@ internal static class FunctionChanges
             return;
         }
         byte[] source = arguments[^1].ToArray();
-        if (Find(source, functions, replaces, null, out string problem) is not { } library)
+        if (Find(context, source, functions, replaces, null, out string problem) is not { } library)
         {
             Fail(context, problem);
             return;
@@ -68,7 +68,8 @@ internal static class FunctionChanges
         var restored = new List<FunctionLibrary>();
         foreach (byte[] source in sources)
         {
-            if (Find(source, flushes ? FunctionTable.Empty : functions, replaces, restored, out string problem) is not { } library)
+            if (Find(context, source, flushes ? FunctionTable.Empty : functions, replaces, restored, out string problem)
+                is not { } library)
             {
                 Fail(context, problem);
                 return;
@@ -83,14 +84,17 @@ internal static class FunctionChanges
     }
 
     /// <summary>The library of a source, if it can be added to those that are there.</summary>
+    /// <param name="context">The command that loads it.</param>
     /// <param name="source">Its code.</param>
     /// <param name="functions">That are there.</param>
     /// <param name="replaces">One of its name may be among them.</param>
     /// <param name="restored">Others of the same payload; null when it comes alone.</param>
     /// <param name="problem">The error, if it cannot.</param>
-    private static FunctionLibrary? Find(byte[] source, FunctionTable functions, bool replaces, List<FunctionLibrary>? restored, out string problem)
+    private static FunctionLibrary? Find(
+        PlanContext context, byte[] source, FunctionTable functions, bool replaces, List<FunctionLibrary>? restored,
+        out string problem)
     {
-        using var machine = new ScriptMachine(new ScriptLimits());
+        using var machine = new ScriptMachine(new ScriptLimits()) { Dialect = context.Call.Dialect };
         if (!FunctionLibrary.TryLoad(source, machine, out FunctionLibrary? library, out string? error))
         {
             problem = error;

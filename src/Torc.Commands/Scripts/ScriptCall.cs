@@ -65,7 +65,9 @@ internal sealed class ScriptCall
         }
         bool isByHash = call.Spec.Name.StartsWith("evalsha", StringComparison.Ordinal);
         string? error = null;
-        if (isByHash ? !cache.TryFind(name, out CompiledScript? script) : !cache.TryFindText(name, out script) && !CompiledScript.TryCompile(name, out script, out error))
+        if (isByHash ? !cache.TryFind(name, out CompiledScript? script)
+            : !cache.TryFindText(name, out script)
+                && !CompiledScript.TryCompile(name, out script, out error, call.Dialect))
         {
             reply.Error(error is null ? NoScript : System.Text.Encoding.Latin1.GetBytes(error));
             return false;

@@ -150,7 +150,8 @@ internal static class ScriptCommands
 
         public override void Start(PlanContext context)
         {
-            if (!CompiledScript.TryCompile(context.Arguments[2], out CompiledScript? script, out string? error))
+            if (!CompiledScript.TryCompile(
+                context.Arguments[2], out CompiledScript? script, out string? error, context.Call.Dialect))
             {
                 context.Reply.Error(System.Text.Encoding.Latin1.GetBytes(error));
                 context.Finish();

@@ -74,6 +74,7 @@ internal sealed class ScriptRun : IDisposable
         Request.Keyspace = _keyspace;
         Request.Part = (int)StableHash.Combine((ulong)_session.Id, (ulong)_seed);
         Lua.Limits = _session.Node.Options.Scripts;
+        Lua.Dialect = _session.Node.Options.Dialect;
         _step = _script.Start(Lua, _call, _seed);
         return GoOn(commands, reply);
     }
@@ -178,7 +179,7 @@ internal sealed class ScriptRun : IDisposable
     private void AnswerPermission()
     {
         if (_session.Node.Commands.FindCalled(Lua.Command, 0) is not { } spec)
-            _reply.Error("ERR Invalid command passed to redis.acl_check_cmd()"u8);
+            _reply.Error($"ERR Invalid command passed to {Lua.Dialect.ScriptApiName}.acl_check_cmd()");
         else if (!spec.AcceptsArgumentCount(Lua.Command.Count))
             _reply.Error("ERR Wrong number of args for redis.acl_check_cmd()"u8);
         else
@@ -193,13 +194,13 @@ internal sealed class ScriptRun : IDisposable
         Request.Part++; // SPOP and similar commands draw from this number
         CommandSpec? spec = _session.FindCommand(Request.Arguments[0]);
         CommandSpec? called = Request.Arguments.Count > 1 ? spec?.FindSubcommand(Request.Arguments[1]) ?? spec : spec;
-        ReadOnlySpan<byte> problem = spec is null || spec.Has(CommandFlags.Internal) ? "ERR Unknown Redis command called from script"u8
-            : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? "ERR Wrong number of args calling Redis command from script"u8
-            : called!.Has(CommandFlags.NoScript) ? "ERR This Redis command is not allowed from script"u8
-            : _script.IsReadOnly && called.IsForReplicas ? "ERR Write commands are not allowed from read-only scripts."u8
-            : isTrial && !_session.Login.User.Authorize(called, Request.Arguments).IsNone ? "NOPERM in a trial run"u8
-            : default;
-        if (!problem.IsEmpty)
+        string? problem = spec is null || spec.Has(CommandFlags.Internal) ? Lua.Dialect.UnknownScriptCommandError
+            : !spec.AcceptsArgumentCount(Request.Arguments.Count) ? Lua.Dialect.ScriptArityError
+            : called!.Has(CommandFlags.NoScript) ? Lua.Dialect.NotInScriptError
+            : _script.IsReadOnly && called.IsForReplicas ? "ERR Write commands are not allowed from read-only scripts."
+            : isTrial && !_session.Login.User.Authorize(called, Request.Arguments).IsNone ? "NOPERM in a trial run"
+            : null;
+        if (problem is not null)
         {
             _reply.Error(problem);
             return false;

@@ -1,4 +1,5 @@
 using Torc.Core.Cells.Streams;
+using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Streams;
@@ -10,9 +11,10 @@ internal static class FullStreamReply
     /// <param name="start">Where the reply began.</param>
     /// <param name="stream">The stream.</param>
     /// <param name="countMax">Entries, and pending ones of each group and of each consumer.</param>
-    /// <param name="protocol">Of the client.</param>
-    public static void Write(ByteWriter reply, int start, in StreamView stream, int countMax, RespProtocol protocol)
+    /// <param name="request">The client's command.</param>
+    public static void Write(ByteWriter reply, int start, in StreamView stream, int countMax, Request request)
     {
+        RespProtocol protocol = request.Protocol;
         reply.Bulk("entries"u8);
         if (!reply.Entries(stream.Entries(StreamId.Zero, StreamId.Max), countMax, start))
             return;
@@ -27,7 +29,7 @@ internal static class FullStreamReply
             reply.MapHeader(hasRedis8Fields ? 8 : 7, protocol);
             reply.Bulk("name"u8);
             reply.Bulk(groups.Name);
-            InfoCommands.Progress(reply, group, progress, protocol);
+            InfoCommands.Progress(reply, group, progress, request);
             InfoCommands.Pair(reply, "pel-count"u8, group.PendingCount);
             if (hasRedis8Fields)
                 InfoCommands.Pair(reply, "nacked-count"u8, group.ReleasedEntries().Length);

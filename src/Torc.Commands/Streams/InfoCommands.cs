@@ -71,7 +71,8 @@ internal static class InfoCommands
         int start = context.Reply.Length;
         AnswerStream(context, stream, isFull);
         if (isFull)
-            FullStreamReply.Write(context.Reply, start, stream, StreamReplies.LimitOf(count < 0 ? CountDefault : count), context.Request.Protocol);
+            FullStreamReply.Write(
+                context.Reply, start, stream, StreamReplies.LimitOf(count < 0 ? CountDefault : count), context.Request);
         else
             AnswerEnds(context, stream);
     }
@@ -133,7 +134,7 @@ internal static class InfoCommands
             context.Reply.Bulk(groups.Name);
             Pair(context.Reply, "consumers"u8, group.Consumers.Length);
             Pair(context.Reply, "pending"u8, group.PendingCount);
-            Progress(context.Reply, group, progress, protocol);
+            Progress(context.Reply, group, progress, context.Request);
         }
     }
 
@@ -161,8 +162,9 @@ internal static class InfoCommands
     }
 
     /// <summary>How far a group has come.</summary>
-    internal static void Progress(ByteWriter reply, StreamGroup group, in StreamProgress progress, RespProtocol protocol)
+    internal static void Progress(ByteWriter reply, StreamGroup group, in StreamProgress progress, Request request)
     {
+        RespProtocol protocol = request.Protocol;
         Pair(reply, "last-delivered-id"u8, group.LastId);
         reply.Bulk("entries-read"u8);
         if (group.EntriesRead == StreamGroup.ReadUnknown)
@@ -170,7 +172,7 @@ internal static class InfoCommands
         else
             reply.Integer(group.EntriesRead);
         reply.Bulk("lag"u8);
-        if (progress.LagOf(group) is { } lag)
+        if (progress.LagOf(group, request.Dialect.LagIncludesTrimmedEntries) is { } lag)
             reply.Integer(lag);
         else
             reply.Null(protocol);

@@ -116,7 +116,7 @@ internal static class GetCommands
         var options = StringOptions.Of(context.Arguments, 2, forGetEx: true);
         long deadline = options.DeadlineMs(context.Arguments, context.Now);
         if (options.HasExpiry && deadline <= context.Now.WallMs)
-            context.Delete();
+            context.DeleteForPastTtl();
         else if (options.HasExpiry || context.Row.HasDeadline)
             context.SetDeadline(deadline);
     }

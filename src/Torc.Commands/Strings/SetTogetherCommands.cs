@@ -46,9 +46,9 @@ internal static class SetTogetherCommands
     {
         CommandBuffer arguments = request.Arguments;
         if (!ArgumentText.TryInteger(arguments[1], out long count) || count is < 1 or > int.MaxValue)
-            reply.Error("ERR invalid numkeys value"u8);
+            reply.Error(request.Dialect.KeyCountError);
         else if (count > (arguments.Count - 2) / 2)
-            reply.Error("ERR wrong number of key-value pairs"u8);
+            reply.Error(request.Dialect.MissingPairsError);
         else if (!StringOptions.TryParse(arguments, 2 + 2 * (int)count, forGetEx: false, out StringOptions options) || options.Get || options.Condition != ValueCondition.None)
             reply.Error(CommandErrors.Syntax);
         else

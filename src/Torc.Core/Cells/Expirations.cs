@@ -3,7 +3,10 @@ namespace Torc.Core.Cells;
 /// <summary>The parts of a row that have expired.</summary>
 /// <param name="Fields">The number of expired hash fields; 0 if the key's own TTL has passed.</param>
 /// <param name="EndsKey">Nothing is left of the key.</param>
-public readonly record struct ExpiredParts(int Fields, bool EndsKey);
+public readonly record struct ExpiredParts(int Fields, bool EndsKey)
+{
+    public bool IsNone => Fields == 0 && !EndsKey;
+}
 
 /// <summary>What of a row has reached its deadline and is still stored: the key, or fields of a hash.</summary>
 public static class Expirations

@@ -3,7 +3,8 @@ namespace Torc.Protocols.Resp;
 /// <summary>
 /// Splits the line of an inline command as Redis' <c>sdssplitargs</c> does: white space separates; double quotes take
 /// <c>\n \r \t \b \a \xHH</c> and <c>\</c> before any other byte; single quotes take <c>\'</c>; a closing quote must be
-/// followed by white space or the end. Decoding never lengthens, so it happens in place. NUL is a byte like others.
+/// followed by white space or the end, unless <see cref="Dialect.JoinsQuotedText"/> applies. Decoding never lengthens,
+/// so it happens in place. NUL is a byte like others.
 /// </summary>
 internal ref struct InlineArguments
 {
@@ -14,13 +15,13 @@ internal ref struct InlineArguments
     private InlineArguments(Span<byte> line) => _line = line;
 
     /// <summary>Turns the unended bytes of <paramref name="command"/>, a line without its end, into arguments; false when quotes do not match.</summary>
-    internal static bool TrySplit(CommandBuffer command)
+    internal static bool TrySplit(CommandBuffer command, bool joinsQuotedText = false)
     {
         var splitter = new InlineArguments(command.Unended());
         while (splitter.SkipSpace())
         {
             int start = splitter._written;
-            if (!splitter.TryDecodeArgument())
+            if (!splitter.TryDecodeArgument(joinsQuotedText))
                 return false;
             command.EndArgumentAt(splitter._written - start);
         }
@@ -35,7 +36,7 @@ internal ref struct InlineArguments
         return _read < _line.Length;
     }
 
-    private bool TryDecodeArgument()
+    private bool TryDecodeArgument(bool joinsQuotedText)
     {
         while (_read < _line.Length)
         {
@@ -44,10 +45,12 @@ internal ref struct InlineArguments
             {
                 case (byte)' ' or (byte)'\n' or (byte)'\r' or (byte)'\t':
                     return true;
-                case (byte)'"':
-                    return TryDecodeDoubleQuoted();
-                case (byte)'\'':
-                    return TryDecodeSingleQuoted();
+                case (byte)'"' or (byte)'\'':
+                    if (!(value == '"' ? TryDecodeDoubleQuoted() : TryDecodeSingleQuoted()))
+                        return false;
+                    if (!joinsQuotedText)
+                        return EndsArgument();
+                    break;
                 default:
                     _line[_written++] = value;
                     break;
@@ -62,7 +65,7 @@ internal ref struct InlineArguments
         {
             byte value = _line[_read++];
             if (value == '"')
-                return EndsArgument();
+                return true;
             if (value == '\\' && _read < _line.Length)
                 value = DecodeEscape();
             _line[_written++] = value;
@@ -76,7 +79,7 @@ internal ref struct InlineArguments
         {
             byte value = _line[_read++];
             if (value == '\'')
-                return EndsArgument();
+                return true;
             if (value == '\\' && _read < _line.Length && _line[_read] == '\'')
                 value = _line[_read++];
             _line[_written++] = value;

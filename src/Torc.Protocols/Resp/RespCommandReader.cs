@@ -190,7 +190,7 @@ public sealed class RespCommandReader
             return Fail(RespErrors.TooBigInline);
         if (lineFeed < 0)
             return Progress.NeedMore;
-        if (!InlineArguments.TrySplit(into))
+        if (!InlineArguments.TrySplit(into, limits.JoinsQuotedText))
             return Fail(RespErrors.UnbalancedQuotes);
         if (into.Count == 0)
             return GoTo(Stage.Start);

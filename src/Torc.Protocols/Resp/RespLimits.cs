@@ -38,6 +38,9 @@ public sealed record RespLimits
     /// <summary>Bytes of an inline command or of a line that holds a length, without its line end.</summary>
     public int InlineBytesMax { get; init; } = 64 * 1024;
 
+    /// <inheritdoc cref="Dialect.JoinsQuotedText"/>
+    public bool JoinsQuotedText { get; init; }
+
     /// <summary>The limits of an authenticated connection with default values.</summary>
     public static RespLimits Default { get; } = new();
 

@@ -47,7 +47,7 @@ internal static class RedisLibrary
     /// <summary>Returns a result only when there is nothing to run.</summary>
     private static int WriteCommand(NativeCall call, bool isErrorAValue)
     {
-        string? problem = call.Count == 0 ? "Please specify at least one argument for this redis lib call" : null;
+        string? problem = call.Count == 0 ? call.State.Dialect.EmptyScriptCallMessage : null;
         CommandBuffer command = call.State.Command;
         command.Clear();
         Span<byte> digits = stackalloc byte[RespDouble.TextBytesMax];
@@ -64,7 +64,7 @@ internal static class RedisLibrary
             }
             else
             {
-                problem = "Lua redis lib command arguments must be strings or integers";
+                problem = call.State.Dialect.ScriptArgumentMessage;
                 break;
             }
         }
@@ -92,7 +92,7 @@ internal static class RedisLibrary
     private static int SetProtocol(NativeCall call)
     {
         if (call.Count != 1)
-            throw Error("redis.setresp() requires one argument.", call.Heap);
+            throw Error($"{call.State.Dialect.ScriptApiName}.setresp() requires one argument.", call.Heap);
         NumberText.TryConvert(call[1], out double version);
         if ((int)version is not (2 or 3))
             throw Error("RESP version must be 2 or 3.", call.Heap);
@@ -104,7 +104,7 @@ internal static class RedisLibrary
     private static int SetReplication(NativeCall call)
     {
         if (call.Count != 1)
-            throw Error("redis.set_repl() requires one argument.", call.Heap);
+            throw Error($"{call.State.Dialect.ScriptApiName}.set_repl() requires one argument.", call.Heap);
         NumberText.TryConvert(call[1], out double flags);
         if (((int)flags & ~3) != 0)
             throw Error("Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.", call.Heap);
@@ -114,11 +114,11 @@ internal static class RedisLibrary
     private static int Log(NativeCall call)
     {
         if (call.Count < 2)
-            throw Error("redis.log() requires two arguments or more.", call.Heap);
+            throw Error($"{call.State.Dialect.ScriptApiName}.log() requires two arguments or more.", call.Heap);
         if (!NumberText.TryConvert(call[1], out double level))
             throw Error("First argument must be a number (log level).", call.Heap);
         if ((int)level < 0 || (int)level >= LogLevels.Length)
-            throw Error("Invalid debug level.", call.Heap);
+            throw Error(call.State.Dialect.LogLevelMessage, call.Heap);
         using var line = new TextBuilder(call.Heap);
         for (int argument = 2; argument <= call.Count; argument++)
         {

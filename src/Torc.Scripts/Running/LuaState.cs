@@ -64,6 +64,8 @@ internal sealed class LuaState
 
     public ScriptLog? Log { get; set; }
 
+    public Dialect Dialect { get; set; } = Dialect.Redis;
+
     /// <summary>Whether an error reply is a value to the script, or its end.</summary>
     public bool IsErrorAValue { get; set; }
 

@@ -33,6 +33,8 @@ internal static class NodeConfiguration
         ProcessBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Process),
         DataBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Data),
         HotKeys = HotKeySettings.Options(settings),
+        Dialect = ValkeySettings.DialectOf(settings),
+        AvailabilityZone = settings.Get(ValkeySettings.AvailabilityZone),
         SlowLogFromMicros = settings.Get(SettingTable.SlowLogSlowerThan),
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LargeRequestFromBytes = settings.Get(CommandLogSettings.RequestBytes),
@@ -110,6 +112,7 @@ internal static class NodeConfiguration
     {
         BulkBytesMax = (int)settings.BulkBytesMax,
         CommandBytesMax = (int)Math.Min(settings.CommandBytesMax, int.MaxValue / 2),
+        JoinsQuotedText = ValkeySettings.DialectOf(settings).JoinsQuotedText,
     };
 
     /// <summary>Every setting by name, with the names that Redis's clients and tools ask for.</summary>

@@ -90,6 +90,7 @@ internal sealed class NodeHost : IDisposable
         _parts.PublishKeyEvents = _broker.OnKeyEvents;
         ProcessEnvironment.Control = _control;
         ProcessEnvironment.Links = links;
+        ProcessEnvironment.Tls = () => Tls!.Now;
         ProcessEnvironment.View = () => View;
         ProcessEnvironment.FixedSettings = () => FixedSettings;
     }

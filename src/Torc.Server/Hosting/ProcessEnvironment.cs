@@ -16,6 +16,7 @@ using Torc.Server.Platform.Encryption;
 using Torc.Server.Platform.Metrics;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Settings;
+using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Hosting;
 
@@ -36,6 +37,10 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
     internal NodeMetrics? Metrics { get; set; }
 
     public IReadOnlyList<LinkDescription> PeerLinks => Links?.Describe() ?? [];
+
+    internal Func<TlsPolicy>? Tls { get; set; }
+
+    public CertificatesDescription Certificates => Tls?.Invoke().Describe() ?? default;
 
     public void ReleaseMemory() => IdleMemoryTrimmer.CollectSoon();
 

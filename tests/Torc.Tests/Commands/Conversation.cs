@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Torc.Node;
 using Torc.Protocols.Resp;
 using Torc.Tests.Node;
 
@@ -8,6 +9,7 @@ namespace Torc.Tests.Commands;
 /// <summary>
 /// A golden conversation: <c>&gt; COMMAND "argument\x00"</c> lines, each followed by the reply that is expected, one value a line, what is
 /// inside of an aggregate indented. <c>@elapse ms</c> lets time pass, <c>@password word</c> (first) configures one. Lines with # are kept.
+/// <c>@compatibility valkey</c> selects that dialect.
 /// </summary>
 internal static class Conversation
 {
@@ -18,7 +20,8 @@ internal static class Conversation
     {
         string[] lines = text.Split('\n');
         string? password = lines.FirstOrDefault(line => line.StartsWith(PasswordDirective, StringComparison.Ordinal))?[PasswordDirective.Length..];
-        var cluster = new LoopCluster(nodes, surroundings: new ScriptedHost(password));
+        NodeOptions? options = lines.Contains("@compatibility valkey") ? new() { Dialect = Dialect.Valkey } : null;
+        var cluster = new LoopCluster(nodes, surroundings: new ScriptedHost(password), options: options);
         LoopNode node = cluster[nodes - 1];
         var told = new StringBuilder();
         foreach (string line in lines)

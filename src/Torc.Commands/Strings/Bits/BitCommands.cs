@@ -74,6 +74,11 @@ internal static class BitCommands
         int count = request.Arguments.Count;
         if (count == 2)
             return true;
+        if (count == 3 && request.Dialect.AllowsBitCountWithoutEnd)
+        {
+            return ArgumentText.AreIntegers(request, 2, 2, reply)
+                && Redis8Options.Check(request, "BITCOUNT without an end", reply);
+        }
         if (count is 4 or 5)
             return ArgumentText.AreIntegers(request, 2, 3, reply) && CheckUnit(request, 4, reply);
         reply.Error(CommandErrors.Syntax);
@@ -84,7 +89,8 @@ internal static class BitCommands
     {
         if (!StringRow.TryParts(context.Row, context.IsLive, context.Reply, out StringParts value))
             return;
-        bool isBackwards = context.Arguments.Count > 2 && ArgumentText.Integer(context.Arguments[2]) is < 0 and var start && ArgumentText.Integer(context.Arguments[3]) is < 0 and var end && start > end;
+        bool isBackwards = context.Arguments.Count > 3 && ArgumentText.Integer(context.Arguments[2]) is < 0 and var start
+            && ArgumentText.Integer(context.Arguments[3]) is < 0 and var end && start > end;
         bool isEmpty = !TryRange(context.Arguments, 2, value.Length, out long first, out long last) || isBackwards;
         context.Reply.Integer(isEmpty ? 0 : BitSpan.Count(value, first, last));
     }

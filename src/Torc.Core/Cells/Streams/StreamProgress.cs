@@ -11,11 +11,13 @@ public readonly struct StreamProgress
     public StreamProgress(in StreamView stream) => (_count, _added, _first, _last, _removed) = (stream.Count, stream.Added, stream.FirstId, stream.LastId, stream.RemovedId);
 
     /// <summary>How many entries a group has before it; null when nobody knows.</summary>
-    public long? LagOf(StreamGroup group)
+    /// <param name="group">A group of this stream.</param>
+    /// <param name="includesTrimmed">Also counts the entries that were trimmed before the group read them.</param>
+    public long? LagOf(StreamGroup group, bool includesTrimmed = false)
     {
-        if (_added == 0 || _count == 0)
+        if (_added == 0)
             return 0;
-        if (group.LastId < _first && _removed < _first)
+        if (!includesTrimmed && (_count == 0 || (group.LastId < _first && _removed < _first)))
             return _count;
         long read = group.EntriesRead != StreamGroup.ReadUnknown && !HasGapFrom(group.LastId) ? group.EntriesRead : ReadUpTo(group.LastId);
         return read == StreamGroup.ReadUnknown ? null : _added - read;

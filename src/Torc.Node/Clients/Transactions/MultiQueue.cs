@@ -33,13 +33,28 @@ internal sealed class MultiQueue(Session session)
     /// <summary>Whether a command runs at once, although others are gathered.</summary>
     public static bool RunsAtOnce(CommandSpec spec) => spec.Has(CommandTraits.NotQueued);
 
+    /// <summary>Refuses MULTI or WATCH. In Redis, which has its own error for each, the transaction goes on.</summary>
+    public void RefuseNested(Request request, ReadOnlySpan<byte> redisError, ByteWriter reply)
+    {
+        if (request.Dialect.HasStrictTransactions)
+            RefuseAndFail(request, reply);
+        else
+            reply.Error(redisError);
+    }
+
+    private void RefuseAndFail(Request request, ByteWriter reply)
+    {
+        reply.Error(request.Dialect.NotInTransactionError(request.Spec.Name));
+        Fail();
+    }
+
     /// <summary>Keeps a copy of a command for EXEC, and answers.</summary>
     public void Add(Request request, ByteWriter reply)
     {
-        if (request.Spec.Has(CommandFlags.NoMulti))
+        if (request.Spec.Has(CommandFlags.NoMulti)
+            || (request.Spec.Has(CommandTraits.SetsReplyMode) && request.Dialect.HasStrictTransactions))
         {
-            reply.Error("ERR Command not allowed inside a transaction"u8);
-            Fail();
+            RefuseAndFail(request, reply);
             return;
         }
         _bytes += request.Arguments.HeldBytes;

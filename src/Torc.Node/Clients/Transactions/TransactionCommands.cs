@@ -67,9 +67,9 @@ internal static class TransactionCommands
 
     private static void OnMulti(in SessionContext context)
     {
-        if (context.Session.MultiQueue is not null)
+        if (context.Session.MultiQueue is { } queue)
         {
-            context.Reply.Error("ERR MULTI calls can not be nested"u8);
+            queue.RefuseNested(context.Request, "ERR MULTI calls can not be nested"u8, context.Reply);
             return;
         }
         context.Session.MultiQueue = new MultiQueue(context.Session);
@@ -102,9 +102,9 @@ internal static class TransactionCommands
 
         public override void Start(PlanContext context)
         {
-            if (context.Session.MultiQueue is not null)
+            if (context.Session.MultiQueue is { } queue)
             {
-                context.Reply.Error("ERR WATCH inside MULTI is not allowed"u8);
+                queue.RefuseNested(context.Call, "ERR WATCH inside MULTI is not allowed"u8, context.Reply);
                 context.Finish();
                 return;
             }

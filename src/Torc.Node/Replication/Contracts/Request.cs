@@ -43,6 +43,12 @@ public sealed class Request
     /// <summary>The RESP version of the reply.</summary>
     public RespProtocol Protocol { get; set; } = RespProtocol.Resp2;
 
+    /// <summary>The dialect of the client's node, also when another node coordinates the request.</summary>
+    public Dialect Dialect => Session?.Node.Options.Dialect ?? (IsForwardedAsValkey ? Dialect.Valkey : Dialect.Redis);
+
+    /// <summary>The dialect of a request that arrived in a <see cref="ForwardMessage"/>.</summary>
+    internal bool IsForwardedAsValkey { get; set; }
+
     public ConsistencyLevel ReadLevel { get; set; } = ConsistencyLevel.Quorum;
 
     public ConsistencyLevel WriteLevel { get; set; } = ConsistencyLevel.Quorum;
@@ -284,6 +290,7 @@ public sealed class Request
         BackgroundWork = null;
         (ReplyListener, IsCoalesced, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
         IsDelayed = false;
+        IsForwardedAsValkey = false;
         Policy = KeyspacePolicy.Lww;
         Ticket = 0;
         Part = 0;

@@ -73,6 +73,12 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     /// <summary>A second notification that follows <see cref="Event"/>, or 0.</summary>
     internal byte NextEvent { readonly get; set; }
 
+    /// <summary>
+    /// What the command has removed by giving it a TTL in the past, if that counts as an expiry
+    /// (<see cref="Dialect.PastTtlIsExpiry"/>).
+    /// </summary>
+    internal ExpiredParts Expired { readonly get; set; }
+
     /// <summary>The command gave an expiry time with the value, so an <c>expire</c> notification follows.</summary>
     internal bool SetsExpiry { readonly get; set; }
 
@@ -385,6 +391,14 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
             ? RowWriter.Renewed(_delta, _stamp, Row, deadlineMs)
             : RowWriter.Expiry(_delta, _stamp, Row.BaseVersion, Row.Kind, deadlineMs);
         Changed = true;
+    }
+
+    /// <summary>Deletes a live key that the command has given a TTL in the past.</summary>
+    public void DeleteForPastTtl()
+    {
+        Delete();
+        if (Request.Dialect.PastTtlIsExpiry)
+            Expired = new ExpiredParts(Fields: 0, EndsKey: true);
     }
 
     public void Delete()

@@ -179,6 +179,8 @@ internal static class KeyEvents
         KeyEventList events = Expirations.MayCome(context.Row) ? OfExpiry(context, own) : default;
         if (own == Expired)
             return events;
+        if (!context.Expired.IsNone)
+            return OfPastTtl(context, own, events, delta.IsDeleted);
         if (delta.IsDeleted)
         {
             if (own != Created && KindOf(own) != KeyEventKinds.Generic)
@@ -197,6 +199,16 @@ internal static class KeyEvents
             return events.With(Persisted);
         events = events.With(own).With(context.NextEvent);
         return context.SetsExpiry && delta.HasDeadline ? events.With(Expiry) : events;
+    }
+
+    /// <summary>The expiry replaces the command's own notification, unless it has also written values.</summary>
+    private static KeyEventList OfPastTtl(in WriteContext context, byte own, KeyEventList events, bool isDeleted)
+    {
+        if (context.Expired.Fields == 0)
+            return events.With(Expired);
+        if (context.NextEvent != 0)
+            events = events.With(own).With(context.NextEvent);
+        return events.With(FieldsExpired).With(isDeleted ? Deleted : default);
     }
 
     /// <summary>Any write replaces a key that has ended, but only hash commands remove single expired fields.</summary>

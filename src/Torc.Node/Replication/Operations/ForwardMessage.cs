@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
@@ -15,10 +16,13 @@ namespace Torc.Node.Replication.Operations;
 /// operation u64 | keyspace u8 | protocol u8 | kind u8 | key index u8 | read level u8 | write level u8 |
 /// argument count u32 | argument blobs
 /// </code>
+/// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
 /// </remarks>
 public static class ForwardMessage
 {
     public const int ArgumentsMax = 1024 * 1024;
+
+    private const byte ValkeyFlag = 0x80;
 
     public static void Write(PeerBuffer to, ulong operation, Request request)
     {
@@ -31,7 +35,7 @@ public static class ForwardMessage
     {
         body.WriteUInt64(operation);
         body.WriteByte(request.Keyspace);
-        body.WriteByte((byte)request.Protocol);
+        body.WriteByte((byte)((byte)request.Protocol | (SendsValkeyFlag(request) ? ValkeyFlag : 0)));
         body.WriteByte((byte)request.Kind);
         body.WriteByte((byte)request.KeyIndex);
         body.WriteByte((byte)request.ReadLevel);
@@ -61,12 +65,14 @@ public static class ForwardMessage
     public static CommandKind KindOf(ReadOnlySpan<byte> body) => (CommandKind)body[sizeof(ulong) + 2];
 
     /// <summary>Fills a request; false when the bytes are not a request that this node knows how to run.</summary>
-    public static bool TryRead(in PeerMessage message, CommandTable table, Torc.Core.Maps.ClusterMap map, Request into)
+    public static bool TryRead(in PeerMessage message, CommandTable table, ClusterMap map, Request into)
     {
         var reader = new ByteReader(message.Body);
         into.OriginOperation = reader.ReadUInt64();
         into.Keyspace = reader.ReadByte();
-        into.Protocol = (RespProtocol)reader.ReadByte();
+        byte protocol = reader.ReadByte();
+        into.Protocol = (RespProtocol)(protocol & ~ValkeyFlag);
+        into.IsForwardedAsValkey = (protocol & ValkeyFlag) != 0;
         into.Kind = (CommandKind)reader.ReadByte();
         int keyIndex = reader.ReadByte();
         into.ReadLevel = (ConsistencyLevel)reader.ReadByte();
@@ -85,6 +91,11 @@ public static class ForwardMessage
             into.RouteByKey(keyIndex, map);
         return into.Partition == message.Partition && IsRunnable(into);
     }
+
+    /// <summary>A request without a session has the flag only if a peer has sent it, so the level allows it.</summary>
+    private static bool SendsValkeyFlag(Request request) => request.Session is { } session
+        ? ReferenceEquals(request.Dialect, Dialect.Valkey) && session.View.Map?.Level >= ClusterLevel.Dialects
+        : request.IsForwardedAsValkey;
 
     private static bool IsRunnable(Request request) => request.Kind switch
     {

@@ -29,9 +29,6 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
 
     protected const string ReplacedReason = "a concurrent write superseded this write, and a later one replaced both";
 
-    /// <summary>Redis's text, which clients and libraries match.</summary>
-    private const string MemoryFullError = "OOM command not allowed when used memory > 'maxmemory'.";
-
     private readonly WritePhase _write;
     private readonly ByteWriter _delta = new();
     private readonly ByteWriter _reply = new();
@@ -313,6 +310,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
             shard.Keys.LookedUp(context.IsLive);
         if (context.Changed)
             shard.Keys.Change();
+        if (!context.Expired.IsNone)
+            shard.Keys.Expire(context.Expired);
     }
 
     protected static void DecodeDelta(in WriteContext context, out RowView row)
@@ -375,7 +374,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     public static string ErrorOf(ApplyOutcome outcome, Shard shard) => outcome switch
     {
         ApplyOutcome.DiskFull => DiskFullError,
-        ApplyOutcome.MemoryFull => MemoryFullError,
+        ApplyOutcome.MemoryFull => CommandErrors.MemoryFull,
         ApplyOutcome.LacksBase =>
             "UNAVAILABLE no replica that is up has all chunks of this value; wait for nodes to come back",
         _ => $"{ErrorKinds.ValueTooLarge}: the limit for a key and its value or elements is "
@@ -388,7 +387,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         if (_wasSent || !Shard.View.HasFullPeer || !NeedsRoom(delta, row) || CanBeStored())
             return true;
-        Refuse(Shard.IsPersistent ? DiskFullError : MemoryFullError);
+        Refuse(Shard.IsPersistent ? DiskFullError : CommandErrors.MemoryFull);
         return false;
     }
 

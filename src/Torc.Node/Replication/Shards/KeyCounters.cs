@@ -9,7 +9,7 @@ namespace Torc.Node.Replication.Shards;
 /// <param name="Expired">Keys that were deleted because they had expired.</param>
 /// <param name="Changes">Writes that changed a key.</param>
 /// <param name="Evicted">Keys that were evicted to free memory.</param>
-/// <param name="ExpiredFields">Expired hash fields that were removed in the background.</param>
+/// <param name="ExpiredFields">Expired hash fields that were removed in the background or by a past TTL.</param>
 public sealed record KeyCounts(long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields)
 {
     public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0);

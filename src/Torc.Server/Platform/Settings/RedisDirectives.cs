@@ -81,7 +81,6 @@ internal static class RedisDirectives
         new(Review, "tcp-keepalive", "Torc sends no keepalive probes to clients. Set timeout to close idle ones."),
         new(Review, "oom-score-adj *-cpulist", "Set this in your service manager."),
         new(Review, "stream-idmp-*", "Torc has no server-wide setting for this."),
-        new(Review, "availability-zone", "Use dc and rack."),
 
         new(Unneeded, "dbfilename rdb* stop-writes-on-bgsave-error", "Torc writes no snapshots; see 'torc backup'."),
         new(Unneeded, "aof-* auto-aof-* appendfilename appenddirname no-appendfsync-on-rewrite",

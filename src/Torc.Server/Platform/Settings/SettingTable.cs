@@ -334,6 +334,7 @@ public static class SettingTable
         .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
         .. UserSettings.All,
+        .. ValkeySettings.All,
         HotKeySettings.Taming,
         DashboardSettings.Commands,
         DashboardSettings.Watch,

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Torc.Node;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Platform.Tls;
@@ -48,6 +49,17 @@ internal sealed class TlsPolicy
     {
         Files? files = ReadFiles(Settings);
         return files == _files ? this : Make(Settings, files);
+    }
+
+    /// <summary>The certificates in use, for INFO. A node presents the same certificate as server and client.</summary>
+    internal CertificatesDescription Describe()
+    {
+        X509Certificate2? client = ModeOf(TlsSettings.Peers) == TlsMode.Off ? null : Own?.TargetCertificate;
+        return new(Of(Own?.TargetCertificate), Of(client), Of(Authorities?.MinBy(CertificateInfo.End)));
+
+        static CertificateDescription? Of(X509Certificate2? certificate) => certificate is null
+            ? null
+            : new(certificate.SerialNumber, new DateTimeOffset(CertificateInfo.End(certificate)).ToUnixTimeSeconds());
     }
 
     /// <summary>A line for each certificate that has expired, or will soon.</summary>

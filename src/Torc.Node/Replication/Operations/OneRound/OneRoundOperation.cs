@@ -198,6 +198,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         }
         if (!context.TryDelta(out RowView changed) || !IsSmall(changed) || changed.BaseVersion != _version)
             return false;
+        if (!context.Expired.IsNone)
+            return false; // the ordinary path counts the expiry
         if (Shard.WantedEvents != KeyEventKinds.None)
             _events = KeyEvents.Of(context, changed);
         Shard.InDoubt.AssignUnlistedId(Request);

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Torc.Node;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Platform.Tls;
 
@@ -21,6 +22,23 @@ public sealed class TlsPolicyTests : IDisposable
     [InlineData("tls-cert-file=/dev/zero", "is empty")]
     [InlineData("tls-auth-clients-user=CN", "Set tls-auth-clients to yes or optional")]
     public void A_wrong_setting_is_named(string setting, string cause) => Refusal(setting).ShouldContain(cause);
+
+    [Fact]
+    public void The_certificates_in_use_are_described()
+    {
+        CertificatePair pair = _files.Node("db1");
+        _files.Put(pair);
+
+        CertificatesDescription all = TlsPolicy.Load(_files.Settings(Required)).Describe();
+
+        all.Server!.Serial.ShouldBe(X509Certificate2.CreateFromPem(pair.Certificate).SerialNumber);
+        (DateTimeOffset.FromUnixTimeSeconds(all.Server.ExpiresUnixSeconds) - DateTimeOffset.UtcNow)
+            .ShouldBe(TestCertificates.Year, tolerance: TimeSpan.FromDays(1));
+        all.Client.ShouldBe(all.Server);
+        all.Authority!.Serial.ShouldNotBe(all.Server.Serial);
+        TlsPolicy.Load(_files.Settings(Required, "tls-peers=off")).Describe().Client.ShouldBeNull();
+        TlsPolicy.Load(_files.Settings()).Describe().ShouldBe(default);
+    }
 
     [Fact]
     public void A_wrong_file_is_named_with_its_cause()
