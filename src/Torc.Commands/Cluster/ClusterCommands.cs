@@ -55,6 +55,7 @@ internal static class ClusterCommands
                 Make("shards", 2, "7.0.0", ShardsReply.Write, "", "Lists each node as a shard, with its slot ranges."),
                 Make("slots", 2, "3.0.0", OnSlots, "", "Lists the slot ranges and the nodes that serve each range."),
                 .. SlotKeysCommands.Specs,
+                .. RefusedClusterCommands.Specs,
                 HelpCommand.Make("cluster", "5.0.0", CategoryNames.Slow, Help, "cluster"),
             ],
         },

@@ -24,8 +24,8 @@ internal static class ForeignAclNames
         .. Prefixed("memory|", "malloc-stats"),
         .. Prefixed("module|", "load loadex unload"),
         .. Prefixed("cluster|", "addslots addslotsrange bumpepoch cancelslotmigrations count-failure-reports delslots"),
-        .. Prefixed("cluster|", "delslotsrange failover flushslot flushslots forget getslotmigrations meet"),
-        .. Prefixed("cluster|", "migrateslots migration replicate reset saveconfig set-config-epoch setslot"),
+        .. Prefixed("cluster|", "delslotsrange failover flushslot flushslots getslotmigrations"),
+        .. Prefixed("cluster|", "migrateslots migration replicate saveconfig set-config-epoch setslot"),
         .. Prefixed("cluster|", "slot-stats syncslots"),
     ];
 
