@@ -17,6 +17,9 @@ internal abstract class LargeContent
     /// <summary>Tells whether two copies have the same.</summary>
     public abstract ulong Sum { get; }
 
+    /// <summary>The number of open <see cref="ContentSnapshot"/>s.</summary>
+    public int Snapshots { get; set; }
+
     /// <summary>Whether bytes may be replaced so.</summary>
     /// <param name="offset">Of the first that goes.</param>
     /// <param name="removed">Bytes that go.</param>
@@ -34,7 +37,7 @@ internal abstract class LargeContent
     /// <returns>How many it took: the others have to be given again.</returns>
     public abstract int Append(ReadOnlySpan<byte> bytes, bool isLast);
 
-    /// <summary>All its bytes, in pieces that stay as they are: a change of one works on a copy.</summary>
+    /// <summary>Returns all bytes, in pieces that are copied on write while there are snapshots.</summary>
     public abstract List<ReadOnlyMemory<byte>> Freeze();
 
     /// <summary>Puts bytes in the place of others.</summary>

@@ -394,6 +394,8 @@ internal sealed class LargeElements : LargeContent
     {
         if (_bookmark.Page == page.Id && at < _bookmark.Start)
             _bookmark = default;
+        if (Snapshots == 0)
+            page.Thaw();
         _roomBytes -= page.RoomBytes;
         page.Replace(at, removed, removedCount, added, addedCount);
         _roomBytes += page.RoomBytes;

@@ -112,11 +112,11 @@ public sealed class LargeRow : LargeValue
         return head.Kind is not (RowKind.None or RowKind.Json) && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
     }
 
-    /// <summary>The content for a checkpoint (<see cref="LargeContent.Freeze"/>). From now on there is a <see cref="Journal"/>.</summary>
-    public List<ReadOnlyMemory<byte>> Freeze()
+    /// <summary>Takes a snapshot for a checkpoint, and starts a <see cref="Journal"/> if there is none.</summary>
+    public ContentSnapshot Freeze()
     {
         Journal ??= new ChunkManifest();
-        return Content.Freeze();
+        return new ContentSnapshot(Content);
     }
 
     /// <summary>These parts make the row as it is now. Null: it is one record again.</summary>

@@ -176,6 +176,8 @@ internal sealed class LargeStream : LargeContent
                 _sum -= StableHash.Hash64(page.Packed);
             _changed.Add(page);
         }
+        if (Snapshots == 0)
+            page.Thaw();
         page.Replace(at, removed, counted, added, 0);
         _tree.Update(page, -counted, added.Length - removed);
         if (page.Length == 0 && Length > 0)

@@ -152,7 +152,7 @@ internal sealed class LargeText : LargeContent
     /// <summary>A block, to be changed.</summary>
     private byte[] Own(int block)
     {
-        if (_isOwn[block])
+        if (_isOwn[block] || (Snapshots == 0 && _blocks[block] != Zeros))
             return _blocks[block];
         _filledBlocks += _blocks[block] == Zeros ? 1 : 0;
         _isOwn[block] = true;

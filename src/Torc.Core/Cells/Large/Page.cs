@@ -48,6 +48,9 @@ internal sealed class Page(int id) : TreePart
         return _room.AsMemory(0, Length);
     }
 
+    /// <summary>Allows changes in place again, because no snapshot refers to the bytes.</summary>
+    public void Thaw() => _isFrozen = false;
+
     /// <summary>Puts whole elements in the place of others.</summary>
     public void Replace(int at, int removedBytes, int removedCount, scoped ReadOnlySpan<byte> added, int addedCount)
     {
@@ -60,7 +63,7 @@ internal sealed class Page(int id) : TreePart
             rest.CopyTo(larger.AsSpan(at + added.Length));
             (_room, _isFrozen) = (larger, false);
         }
-        else
+        else if (length != Length)
         {
             rest.CopyTo(_room.AsSpan(at + added.Length));
         }

@@ -33,7 +33,8 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
             owner.DueMicros = 0;
             yield break;
         }
-        using IEnumerator<ReadOnlyMemory<byte>> cut = Shard.Chunks.Splitter.All(row.Freeze()).GetEnumerator();
+        using ContentSnapshot snapshot = row.Freeze();
+        using IEnumerator<ReadOnlyMemory<byte>> cut = Shard.Chunks.Splitter.All(snapshot.Pieces).GetEnumerator();
         (byte[] header, long journalBytes) = (row.Header.ToArray(), row.Journal!.JournalBytes);
         List<ChunkId> parts = [];
         ChunkId? next = null;
