@@ -52,7 +52,11 @@ public sealed class ColdRead
     }
 
     /// <summary>Reads nothing, and does other work that takes too long for a turn. That must touch nothing of the shard.</summary>
-    public static ColdRead Aside(Action work) => new(0, null) { _work = work };
+    public static ColdRead Aside(Action work, bool buildsValue = false) =>
+        new(0, null) { _work = work, BuildsValue = buildsValue };
+
+    /// <summary>The work builds a large value, so the memory that it allocates stays in use.</summary>
+    public bool BuildsValue { get; private init; }
 
     /// <summary>Set this before the read runs to use pooled arrays, which <see cref="Release"/> returns.</summary>
     public bool UsesPool { get; set; }

@@ -17,7 +17,7 @@ internal sealed class NameIndex
     public NameIndex(int names)
     {
         int entries = EntriesMin;
-        while (IsFull(names >> PartBits, entries))
+        while (IsFull(part: 0, names >> PartBits, entries))
             entries *= 2;
         for (int part = 0; part < _parts.Length; part++)
             _parts[part] = new ulong[entries];
@@ -77,7 +77,7 @@ internal sealed class NameIndex
     public void Add(ulong hash, int page)
     {
         int part = (int)(hash >> (64 - PartBits));
-        if (IsFull(++_counts[part], _parts[part].Length))
+        if (IsFull(part, ++_counts[part], _parts[part].Length))
             Grow(part);
         Put(_parts[part], Entry(hash, page));
     }
@@ -114,7 +114,11 @@ internal sealed class NameIndex
         return System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(bits);
     }
 
-    private static bool IsFull(int count, int entries) => count > entries / 4 * 3;
+    /// <summary>
+    /// The load limit rises from 72% for the first part to 78% for the last. The parts fill evenly, so with one limit
+    /// they would all be rehashed during the same few commands.
+    /// </summary>
+    private static bool IsFull(int part, int count, int entries) => count > entries * (184L + part) / 256;
 
     private static ulong Entry(ulong hash, int page) => ((ulong)(uint)(page + 1) << 32) | (uint)hash;
 

@@ -18,7 +18,7 @@ internal readonly record struct PendingIoWait(ColdRead? Cold, bool IsForPeers = 
     public static PendingIoWait ForOthers => Aside(static () => { });
 
     /// <summary>See <see cref="ColdRead.Aside"/>.</summary>
-    public static PendingIoWait Aside(Action work) => new(ColdRead.Aside(work));
+    public static PendingIoWait Aside(Action work, bool buildsValue = false) => new(ColdRead.Aside(work, buildsValue));
 }
 
 /// <summary>

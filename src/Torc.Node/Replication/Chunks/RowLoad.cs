@@ -37,7 +37,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
                 End(row, isLoaded: false);
                 yield break;
             }
-            yield return PendingIoWait.Aside(() => loader.Take(bytes));
+            yield return PendingIoWait.Aside(() => loader.Take(bytes), buildsValue: true);
         }
     }
 

@@ -14,6 +14,7 @@ internal sealed class ColdReaders : IDisposable
     private readonly Queue<(ShardHost Host, ColdRead Read)> _reads = new(); // its own lock: those who wait for it sleep, where the framework's queues spin first
     private readonly Thread[] _threads;
     private readonly IFatalErrorHandler _fate;
+    private readonly PromotionPacer _pacer = new();
     private bool _isClosed;
 
     internal ColdReaders(IFatalErrorHandler fate)
@@ -72,7 +73,10 @@ internal sealed class ColdReaders : IDisposable
         {
             while (TryTake(out ShardHost? host, out ColdRead? read))
             {
+                long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
                 read.Run(host.Disk);
+                if (read.BuildsValue)
+                    _pacer.OnAllocated(GC.GetAllocatedBytesForCurrentThread() - allocatedBefore);
                 host.OnColdRead(read);
             }
         }
