@@ -5,7 +5,7 @@ namespace Torc.Base;
 /// <summary>Numbers of up to 63 bits, seven in each byte, the lowest first. A set high bit says that more follow. Each number has one spelling.</summary>
 public static class Varint
 {
-    private const int BytesMax = 9;
+    public const int BytesMax = 9;
 
     /// <summary>Any other spelling fails the reader.</summary>
     public static ulong Read(scoped ref ByteReader from)
@@ -57,9 +57,21 @@ public static class Varint
     public static void Write(ByteWriter to, ulong value)
     {
         Check.That(value <= long.MaxValue);
+        if (value < 0x80)
+            to.WriteByte((byte)value);
+        else
+            to.Advance(Write(to.GetSpan(BytesMax), value));
+    }
+
+    /// <summary>Returns the number of bytes written.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int Write(Span<byte> to, ulong value)
+    {
+        int length = 0;
         for (; value >= 0x80; value >>= 7)
-            to.WriteByte((byte)(value | 0x80));
-        to.WriteByte((byte)value);
+            to[length++] = (byte)(value | 0x80);
+        to[length++] = (byte)value;
+        return length;
     }
 
     /// <summary>Bytes that have their length in front.</summary>

@@ -110,15 +110,20 @@ internal static class MoveElementCommands
         }
         if (!ElementMove.CheckDestination(context, RowKind.List, "llen"))
             return;
-        bool fromHead = TakesFromHead(arguments);
-        long deadlineMs = context.DeadlineMsOf(ElementMove.Source);
+        bool fromHead = TakesFromHead(arguments), toHead = PutsAtHead(arguments);
+        long deadlineMs = 0; // only needed if the pop deletes the source
         int replyStart = context.Reply.Length;
-        context.Reply.Write(context.Run(fromHead ? "lpop" : "rpop", ElementMove.Source));
+        if (!context.TryPop(ElementMove.Source, fromHead, fromHead ? PoppedAtHead : PoppedAtTail))
+        {
+            deadlineMs = context.DeadlineMsOf(ElementMove.Source);
+            context.Reply.Write(context.Run(fromHead ? "lpop" : "rpop", ElementMove.Source));
+        }
         ReadOnlySpan<byte> popped = context.Reply.Written[replyStart..];
         if (ReplyReader.IsError(popped) || ReplyReader.IsNull(popped))
             return;
-        string push = PushAt(PutsAtHead(arguments));
-        if (ElementMove.Add(context, ReplyReader.BulkOf(popped), push, PushAt(fromHead), deadlineMs) is not { } error)
+        ReadOnlySpan<byte> element = ReplyReader.BulkOf(popped);
+        if (context.TryPush(ElementMove.Destination, toHead, element, toHead ? PushedAtHead : PushedAtTail)
+            || ElementMove.Add(context, element, PushAt(toHead), PushAt(fromHead), deadlineMs) is not { } error)
             return;
         context.Reply.Truncate(replyStart);
         context.Reply.Write(error);

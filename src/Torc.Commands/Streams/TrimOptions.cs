@@ -41,6 +41,13 @@ internal struct TrimOptions
     {
         options = default;
         int at = 2;
+        options.IdAt = at;
+        return isAdd && arguments[at] is [(byte)'*'] ? default : TryParseOptions(arguments, isAdd, at, ref options);
+    }
+
+    private static ReadOnlySpan<byte> TryParseOptions(
+        CommandBuffer arguments, bool isAdd, int at, scoped ref TrimOptions options)
+    {
         for (; at < arguments.Count; at++)
         {
             ReadOnlySpan<byte> word = arguments[at];

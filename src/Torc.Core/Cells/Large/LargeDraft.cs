@@ -17,35 +17,55 @@ public sealed class LargeDraft(LargeRow row)
         public int AddedCount;
     }
 
-    /// <summary>Initial capacities, which spare a short pipeline from growing each list several times.</summary>
-    private const int TypicalChanges = 16, TypicalBytes = 128;
-
     private readonly List<Run> _runs = [];
-    private readonly Stack<(int Offset, int Added, Range Removed)> _made = new(TypicalChanges);
-    private readonly List<byte> _removed = new(TypicalBytes); // the bytes that the ranges of _made refer to
+    private readonly Stack<(int Offset, int Added, Range Removed)> _made = [];
+    private readonly List<byte> _removed = []; // the bytes that the ranges of _made refer to
     private readonly List<(int Offset, int Removed, Range Added)> _pending = []; // of the change that was taken last
-    private readonly List<byte> _added = new(TypicalBytes); // the bytes that the ranges of _pending refer to
+    private readonly List<byte> _added = []; // the bytes that the ranges of _pending refer to
     private bool _hasPending;
+    private QueueRun? _queueRun; // follows the pending change
+    private byte[] _summary = row.Summary.ToArray();
     private byte[]? _firstSummary;
     private byte[] _spareSummary = []; // the one before Summary, which the row uses until the next change is made
 
     /// <summary>Of the row with all changes. Later changes reuse the array.</summary>
-    public byte[] Summary { get; private set; } = row.Summary.ToArray();
+    public byte[] Summary
+    {
+        get
+        {
+            EndQueueRun();
+            return _summary;
+        }
+    }
 
     public RowKind Kind => row.Kind;
 
     /// <summary>The row with all changes so far.</summary>
     public void View(Version version, out RowView view)
     {
+        EndQueueRun();
         if (_hasPending)
             MakePending();
         row.View(version, out view);
     }
 
+    /// <summary>
+    /// Returns the run for the next pop or push at one end of a list, or null if the row is not a live list. Any other
+    /// use of the draft ends the run.
+    /// </summary>
+    public QueueRun? QueueRunAt(Version version, long wallMs, bool atHead, bool pops)
+    {
+        if (_queueRun?.Accepts(atHead, pops) == true)
+            return _queueRun;
+        View(version, out RowView view);
+        bool isList = Kind == RowKind.List && view.IsLive(wallMs);
+        return _queueRun = isList ? new QueueRun(row, version, view.DeadlineMs, atHead, pops) : null;
+    }
+
     /// <summary>One more change, of what <see cref="View"/> gave last.</summary>
     public void Take(LargeEdit edit)
     {
-        Check.That(!_hasPending && edit.Row == row);
+        Check.That(!_hasPending && _queueRun is null && edit.Row == row);
         _hasPending = true;
         SetSummary(edit.Summary);
         int position = 0, gained = 0, next = 0, moved = 0;
@@ -63,10 +83,11 @@ public sealed class LargeDraft(LargeRow row)
     /// <summary>Writes all changes as one <see cref="ValuePatch"/>.</summary>
     public void WritePatch(ByteWriter to)
     {
+        EndQueueRun();
         var patch = new PatchWriter(to);
         foreach (Run run in _runs)
             patch.Splice(run.Offset, run.Removed).Write(CollectionsMarshal.AsSpan(run.Added));
-        patch.Header().Write(LargeRow.HeaderIn(Summary));
+        patch.Header().Write(LargeRow.HeaderIn(_summary));
     }
 
     /// <summary>The row is as it was.</summary>
@@ -78,16 +99,25 @@ public sealed class LargeDraft(LargeRow row)
             row.Settle(_firstSummary);
     }
 
+    private void EndQueueRun()
+    {
+        if (_queueRun is not { } run)
+            return;
+        _queueRun = null;
+        if (run.ToEdit() is { } edit)
+            Take(edit);
+    }
+
     /// <summary>Alternates between two arrays, and leaves the row's original summary alone.</summary>
     private void SetSummary(ReadOnlySpan<byte> summary)
     {
         byte[] next = _spareSummary.Length == summary.Length ? _spareSummary : new byte[summary.Length];
         summary.CopyTo(next);
         if (_firstSummary is null)
-            _firstSummary = Summary;
+            _firstSummary = _summary;
         else
-            _spareSummary = Summary;
-        Summary = next;
+            _spareSummary = _summary;
+        _summary = next;
     }
 
     private void MakePending()
@@ -98,7 +128,7 @@ public sealed class LargeDraft(LargeRow row)
             SaveForUndo(offset, removed, added.Length);
             row.Content.Replace(offset, removed, added);
         }
-        row.Settle(Summary);
+        row.Settle(_summary);
         _pending.Clear();
         _added.Clear();
         _hasPending = false;

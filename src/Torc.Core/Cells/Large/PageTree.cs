@@ -11,8 +11,8 @@ internal sealed class PageTree(RowKind kind)
     private Branch _root = new();
 
     /// <summary>
-    /// The page whose offset was determined last, until another page changes. A command first finds its page and then
-    /// changes it by offset, and consecutive pushes all go to the same page.
+    /// The page whose offset was determined last, until an earlier page may have changed. A command first finds its page
+    /// and then changes it by offset, and consecutive pushes all go to the same page.
     /// </summary>
     private Page? _recent;
     private int _recentOffset;
@@ -25,20 +25,7 @@ internal sealed class PageTree(RowKind kind)
 
     public Page? First => _root.Size == 0 ? null : FirstOf(_root);
 
-    public Page? Last
-    {
-        get
-        {
-            TreePart part = _root;
-            while (part is Branch branch)
-            {
-                if (branch.Size == 0)
-                    return null;
-                part = branch.Parts[branch.Size - 1];
-            }
-            return (Page)part;
-        }
-    }
+    public Page? Last { get; private set; }
 
     /// <summary>The page with the element of a rank, which becomes the rank within it.</summary>
     public Page AtRank(ref int rank)
@@ -54,11 +41,13 @@ internal sealed class PageTree(RowKind kind)
     {
         if (_recent is not { } page || (uint)(offset - _recentOffset) >= (uint)page.Length)
         {
-            int within = offset;
             if (Length - offset <= Page.BytesMax && Last is { } last && offset >= Length - last.Length)
-                (page, within) = (last, offset - (Length - last.Length));
-            else
-                page = Descend(ref within, byCount: false);
+            {
+                offset -= Length - last.Length;
+                return last;
+            }
+            int within = offset;
+            page = Descend(ref within, byCount: false);
             _recent = page;
             _recentOffset = offset - within;
         }
@@ -124,6 +113,8 @@ internal sealed class PageTree(RowKind kind)
     {
         if (page == _recent)
             return _recentOffset;
+        if (page == Last)
+            return Length - page.Length;
         int offset = 0;
         for (TreePart part = page; part.Parent is { } branch; part = branch)
             offset += Branch.Sum(branch.Lengths, part.At);
@@ -175,6 +166,8 @@ internal sealed class PageTree(RowKind kind)
                 branch = lower;
         }
         InsertAt(branch, after is null ? 0 : after.At + 1, page);
+        if (after == Last)
+            Last = page;
     }
 
     /// <summary>Takes an empty page out.</summary>
@@ -199,12 +192,14 @@ internal sealed class PageTree(RowKind kind)
             _root = only;
             _root.Parent = null;
         }
+        if (page == Last)
+            Last = _root.Size == 0 ? null : LastOf(_root);
     }
 
     /// <summary>A page has changed.</summary>
     public void Update(Page page, int count, int length)
     {
-        if (page != _recent)
+        if (page != _recent && page != Last)
             _recent = null;
         Count += count;
         Length += length;
@@ -221,6 +216,13 @@ internal sealed class PageTree(RowKind kind)
     {
         while (part is Branch branch)
             part = branch.Parts[0];
+        return (Page)part;
+    }
+
+    private static Page LastOf(TreePart part)
+    {
+        while (part is Branch branch)
+            part = branch.Parts[branch.Size - 1];
         return (Page)part;
     }
 

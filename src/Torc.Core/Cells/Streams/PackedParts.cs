@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace Torc.Core.Cells.Streams;
 
@@ -8,23 +9,25 @@ namespace Torc.Core.Cells.Streams;
 /// <remarks>A number is LEB128 like those of rows, but has all 64 bits: ids need them.</remarks>
 internal ref struct PackedParts(ReadOnlySpan<byte> packed, int at = 0)
 {
-    private const int NumberBytesMax = 10;
+    internal const int NumberBytesMax = 10;
+
     private readonly ReadOnlySpan<byte> _packed = packed;
 
     /// <summary>Where the next part begins.</summary>
     public int At { get; private set; } = at;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong Number()
     {
-        if (At < _packed.Length && _packed[At] < 0x80)
-            return _packed[At++];
+        ReadOnlySpan<byte> rest = Rest;
         ulong number = 0;
-        for (int index = 0; index < NumberBytesMax && At < _packed.Length; index++)
+        for (int index = 0; index < rest.Length && index < NumberBytesMax; index++)
         {
-            byte part = _packed[At++];
-            number |= (ulong)(part & 0x7F) << (7 * index);
-            if (part < 0x80)
-                return number;
+            number |= (ulong)(rest[index] & 0x7F) << (7 * index);
+            if (rest[index] >= 0x80)
+                continue;
+            At += index + 1;
+            return number;
         }
         throw Malformed();
     }
@@ -68,9 +71,10 @@ internal static class PackedPartsWriter
 {
     public static void Number(this ByteWriter to, ulong number)
     {
-        for (; number >= 0x80; number >>= 7)
-            to.WriteByte((byte)(number | 0x80));
-        to.WriteByte((byte)number);
+        if (number < 0x80)
+            to.WriteByte((byte)number);
+        else
+            to.Advance(Varint.Write(to.GetSpan(PackedParts.NumberBytesMax), number));
     }
 
     public static void Id(this ByteWriter to, StreamId id)

@@ -44,6 +44,36 @@ internal readonly struct TransactionContext(
         return RunStep();
     }
 
+    /// <summary>
+    /// Pops from a large list and appends the element to <see cref="Reply"/>, which is much faster than running LPOP or
+    /// RPOP. Returns false, and changes nothing, if that command has to run. The list never becomes empty.
+    /// </summary>
+    public bool TryPop(int keyAt, bool atHead, byte keyEvent)
+    {
+        if (executor.Transaction.Workspace is not { } workspace)
+            return false;
+        TransactionRow row = RowOf(keyAt);
+        if (!row.TryPop(atHead, workspace.Shard.Now.WallMs, out ReadOnlySpan<byte> element))
+            return false;
+        reply.Bulk(element);
+        workspace.CountCommand(row, element.Length, mayHaveChanged: true);
+        executor.Notify(keyEvent, call.Keyspace, Arguments[keyAt]);
+        return true;
+    }
+
+    /// <summary>Like <see cref="TryPop"/>, for LPUSH and RPUSH.</summary>
+    public bool TryPush(int keyAt, bool atHead, ReadOnlySpan<byte> element, byte keyEvent)
+    {
+        if (executor.Transaction.Workspace is not { } workspace)
+            return false;
+        TransactionRow row = RowOf(keyAt);
+        if (!row.TryPush(atHead, workspace.Shard.Now.WallMs, element, workspace.Shard))
+            return false;
+        workspace.CountCommand(row, element.Length, mayHaveChanged: true);
+        executor.Notify(keyEvent, call.Keyspace, Arguments[keyAt]);
+        return true;
+    }
+
     private TransactionRow RowOf(int keyAt) => executor.Transaction.Find(call.Keyspace, Arguments[keyAt]);
 
     private void BeginStep(string command, Range arguments)

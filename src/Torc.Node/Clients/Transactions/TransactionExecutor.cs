@@ -103,9 +103,15 @@ internal sealed class TransactionExecutor(Transaction unit)
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);
-            if ((KeyEvents.KindOf(number) & Session.Node.Broker.WantedEvents) != 0)
-                KeyEventRecord.Write(unit.Events, number, request.Keyspace, request.Key);
+            Notify(number, request.Keyspace, request.Key);
         }
+    }
+
+    /// <summary>Records a keyspace notification, which is published after the commit.</summary>
+    public void Notify(byte keyEvent, byte keyspace, ReadOnlySpan<byte> key)
+    {
+        if ((KeyEvents.KindOf(keyEvent) & Session.Node.Broker.WantedEvents) != 0)
+            KeyEventRecord.Write(unit.Events, keyEvent, keyspace, key);
     }
 
     /// <summary>Runs the steps of a command that has a plan or a <see cref="TransactionHandler"/>.</summary>

@@ -74,6 +74,11 @@ internal sealed class ChunkedRows(Shard shard)
         || (edit.IsAtMost((shard.RecordBytesMax / 2) - key.Length)
             && edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key));
 
+    /// <summary>A cheap test that implies <see cref="MayGrow"/>, for an edit that is not encoded yet.</summary>
+    public bool HasAmpleRoom(ReadOnlySpan<byte> key, long rowBytes, long addedBytes) =>
+        addedBytes + key.Length + HeadBytes <= shard.RecordBytesMax / 2
+        && rowBytes + key.Length + HeadBytes <= BytesMaxOf(key);
+
     /// <summary>Whether the log takes an edit now. Stalled: a checkpoint has to shorten its record first.</summary>
     public ApplyOutcome Admit(in RecordKey key, LargeEdit edit)
     {

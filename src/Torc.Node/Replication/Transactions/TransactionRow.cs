@@ -339,6 +339,25 @@ internal sealed class TransactionRow : ITurnRow
         return events;
     }
 
+    /// <summary>Pops from a large list without running a command. Returns false if a command has to do it.</summary>
+    public bool TryPop(bool atHead, long wallMs, out ReadOnlySpan<byte> element)
+    {
+        element = default;
+        if (_draft?.QueueRunAt(_version, wallMs, atHead, pops: true) is not { } run || !run.TryPop(out element))
+            return false;
+        return _isChanged = true;
+    }
+
+    /// <summary>Like <see cref="TryPop"/>, for a push. Near the size limit, it leaves the push to a command.</summary>
+    public bool TryPush(bool atHead, long wallMs, ReadOnlySpan<byte> element, Shard limits)
+    {
+        if (_draft?.QueueRunAt(_version, wallMs, atHead, pops: false) is not { } run
+            || !limits.Chunks.HasAmpleRoom(Key, run.RowBytes + element.Length, run.PushedBytes + element.Length))
+            return false;
+        run.Push(element);
+        return _isChanged = true;
+    }
+
     /// <summary>What it held when it was read, and what it holds now; none: there is no such key.</summary>
     public (RowKind Read, RowKind Now) KindsAt(long wallMs)
     {

@@ -141,10 +141,17 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         int replyStart = reply.Length;
         KeyEventList events = row.Run(request, shard.Now, shard, reply);
-        row.LastCommand = ++_commands;
-        _bytes += request.Arguments.ArgumentBytes + reply.Length - replyStart + (row.Bytes / RowBytesPerByte);
-        HasChangedSharedRow |= request.Kind != CommandKind.Read && row.IsLocked && row.Number < _rowsBefore;
+        int bytes = request.Arguments.ArgumentBytes + reply.Length - replyStart;
+        CountCommand(row, bytes, mayHaveChanged: request.Kind != CommandKind.Read);
         return events;
+    }
+
+    /// <summary>Accounts for a command that has run on a row, with so many bytes of arguments and reply.</summary>
+    public void CountCommand(TransactionRow row, int bytes, bool mayHaveChanged)
+    {
+        row.LastCommand = ++_commands;
+        _bytes += bytes + (row.Bytes / RowBytesPerByte);
+        HasChangedSharedRow |= mayHaveChanged && row.IsLocked && row.Number < _rowsBefore;
     }
 
     /// <summary>Counts a script's own work toward the limits of the group.</summary>

@@ -27,6 +27,11 @@ public sealed class LargeDraftTests
             var draft = new LargeDraft(row);
             for (int left = random.Below(ChangesMax); left >= 0; left--)
             {
+                if (random.Below(2) == 0)
+                {
+                    PopOrPush(draft, model, random);
+                    continue;
+                }
                 draft.View(Stamp, out _);
                 row.Whole.SequenceEqual(Encode(model)).ShouldBeTrue($"the draft of round {round}");
                 draft.Take(Change(row, model, random));
@@ -38,6 +43,60 @@ public sealed class LargeDraftTests
             row.Whole.SequenceEqual(before).ShouldBeTrue($"the undo of round {round}");
             row.Apply(row.Patch(Stamp, 0, patch.Written).Difference);
             row.Whole.SequenceEqual(Encode(model)).ShouldBeTrue($"the patch of round {round}");
+        }
+    }
+
+    [Fact]
+    public void A_queue_run_keeps_the_expiry_time_and_leaves_the_last_element()
+    {
+        const long DeadlineMs = 5_000;
+        RowView.TryDecode(Stamp, Encode([[1], [2], [3]], DeadlineMs), out RowView first).ShouldBeTrue();
+        LargeRow.TryMake(first, out LargeRow? row).ShouldBeTrue();
+        var draft = new LargeDraft(row);
+        draft.QueueRunAt(Stamp, DeadlineMs + 1, atHead: true, pops: true).ShouldBeNull();
+
+        QueueRun run = draft.QueueRunAt(Stamp, 0, atHead: true, pops: true)!;
+        run.TryPop(out _).ShouldBeTrue();
+        run.TryPop(out _).ShouldBeTrue();
+        run.TryPop(out _).ShouldBeFalse();
+
+        draft.View(Stamp, out _);
+        row.Whole.ToArray().ShouldBe(Encode([[3]], DeadlineMs));
+    }
+
+    [Fact]
+    public void Pages_are_copied_on_write_only_while_a_snapshot_is_open()
+    {
+        RowView.TryDecode(Stamp, Encode([[1], [2]]), out RowView first).ShouldBeTrue();
+        LargeRow.TryMake(first, out LargeRow? row).ShouldBeTrue();
+
+        ContentSnapshot open = row.Freeze();
+        row.Apply(row.Replace(Stamp, 0, rank: 0, removed: 1, [1, 7], 1).Difference);
+        open.Pieces.Single().ToArray().ShouldBe([1, 1, 1, 2]);
+        open.Dispose();
+
+        ContentSnapshot closed = row.Freeze();
+        closed.Dispose();
+        row.Apply(row.Replace(Stamp, 0, rank: 0, removed: 1, [1, 9], 1).Difference);
+        closed.Pieces.Single().ToArray().ShouldBe([1, 9, 1, 2]);
+    }
+
+    private static void PopOrPush(LargeDraft draft, List<byte[]> model, SeededRandom random)
+    {
+        bool atHead = random.Below(2) == 0, pops = random.Below(2) == 0;
+        for (int left = random.Below(6); left >= 0; left--)
+        {
+            QueueRun run = draft.QueueRunAt(Stamp, 0, atHead, pops)!;
+            if (pops)
+            {
+                run.TryPop(out ReadOnlySpan<byte> popped).ShouldBeTrue();
+                popped.ToArray().ShouldBe(model[atHead ? 0 : ^1]);
+                model.RemoveAt(atHead ? 0 : model.Count - 1);
+                continue;
+            }
+            byte[] pushed = random.Below(20) == 0 ? new byte[random.Below(3_000)] : NewElement(random);
+            run.Push(pushed);
+            model.Insert(atHead ? 0 : model.Count, pushed);
         }
     }
 
@@ -65,10 +124,10 @@ public sealed class LargeDraftTests
 
     private static byte[] NewElement(SeededRandom random) => BitConverter.GetBytes(random.Next())[random.Below(8)..];
 
-    private static byte[] Encode(List<byte[]> elements)
+    private static byte[] Encode(List<byte[]> elements, long deadlineMs = 0)
     {
         using var row = new ByteWriter();
-        RowWriter.BeginValue(row, Stamp, RowKind.List, 0);
+        RowWriter.BeginValue(row, Stamp, RowKind.List, deadlineMs);
         ElementWriter.Header(row, elements.Count);
         elements.ForEach(element => ElementWriter.Bytes(row, element));
         return row.Written.ToArray();
