@@ -11,6 +11,14 @@ namespace Torc.Commands.Migration;
 /// <summary>The commands that <c>torc import</c> and <c>torc export</c> need besides those of a restore.</summary>
 internal static class TransferCommands
 {
+    private const CommandFlags NoteFlags = CommandFlags.NoScript | CommandFlags.NoMulti;
+
+    private static readonly string[] Help =
+    [
+        "GET", "    Show the phase and source of an unfinished import.",
+        "SET <text>", "    Record them. An empty text means that no import is unfinished.",
+    ];
+
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
@@ -30,7 +38,53 @@ internal static class TransferCommands
             Complexity = "O(1), or O(N) for a hash with field TTLs",
             Summary = "Restores the real expiry times of a key that an import kept from expiring. Used by torc import.",
         },
+        new()
+        {
+            Name = "torc.checkpoint", Arity = 3, Kind = CommandKind.Write, OnWrite = OnCheckpoint, Event = "set",
+            Level = ClusterLevel.Redis8, Flags = CommandFlags.Write | CommandFlags.NoScript,
+            Traits = CommandTraits.SkippedAfterError, Keys = KeyPositions.One, KeyUses = ["OW update"],
+            Categories = CategoryNames.Flush, Syntax = "key value",
+            Summary = "Like SET, but EXEC skips it if an earlier command of the transaction has failed. Used by torc "
+                + "import.",
+        },
+        new()
+        {
+            Name = "torc.import", Arity = -2, Kind = CommandKind.Session, Categories = ["slow"], Group = "server",
+            Syntax = "<subcommand> [argument ...]", Summary = "Groups the subcommands that torc import uses.",
+            Subcommands =
+            [
+                MakeNote("get", 2, "", "Returns the phase and source of an unfinished import, or an empty string.") with
+                {
+                    Categories = CategoryNames.KeyspaceReadSlow,
+                },
+                MakeNote("set", 3, "text", "Records the phase and source of an unfinished import.") with
+                {
+                    Flags = NoteFlags | CommandFlags.Admin,
+                },
+                HelpCommand.Make("torc.import", "1.0.0", ["slow"], Help, "server"),
+            ],
+        },
     ];
+
+    private static CommandSpec MakeNote(string name, int arity, string syntax, string summary) => new()
+    {
+        Name = "torc.import|" + name,
+        Arity = arity,
+        Kind = CommandKind.Plan,
+        MakePlan = static () => new NotePlan([.. "import"u8]),
+        Flags = NoteFlags,
+        Level = ClusterLevel.Redis8,
+        Categories = CategoryNames.Administration,
+        Group = "server",
+        Syntax = syntax,
+        Summary = summary,
+    };
+
+    private static void OnCheckpoint(ref WriteContext context)
+    {
+        context.SetString(context.Arguments[2], 0);
+        context.Reply.Ok();
+    }
 
     private static void OnRead(in ReadContext context)
     {

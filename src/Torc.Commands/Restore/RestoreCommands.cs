@@ -1,5 +1,4 @@
 using Torc.Commands.Cluster;
-using Torc.Commands.Scripts;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Siblings;
@@ -70,7 +69,7 @@ internal static class RestoreCommands
                     Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"], Categories = CategoryNames.Flush,
                     Complexity = "O(N) in the size of the value",
                 },
-                Make("note", -2, static () => new NotePlan(), "[text]",
+                Make("note", -2, static () => new NotePlan([.. NoteKey]), "[text]",
                     "Returns or sets the progress note of a restore."),
                 Make("roots", -5, static () => new RootsPlan(), "partition unix-time-milliseconds keyspace [keyspace ...]",
                     "For each replica of a partition, counts the keys that have not expired by the given time, and "
@@ -200,38 +199,5 @@ internal static class RestoreCommands
             words.Add(command[word]);
         return session.Node.Commands.FindPublic(command) is { } spec
             && session.Login.User.Selectors.Any(selector => selector.AllowsPrefix(default, KeyRights.Both) && selector.Commands.Allow(spec, words, 0));
-    }
-
-    /// <summary>The note is a string of the system keyspace: it outlives the command line that wrote it, and no flush takes it.</summary>
-    private sealed class NotePlan : CommandPlan
-    {
-        private const int TextBytesMax = 1_024;
-
-        public override void Start(PlanContext context)
-        {
-            CommandBuffer arguments = context.Arguments;
-            if (arguments.Count == 2)
-            {
-                ScriptStore.Issue(context, "get", NoteKey);
-            }
-            else if (arguments.Count == 3 && arguments[2].Length <= TextBytesMax)
-            {
-                ScriptStore.Issue(context, "set", NoteKey, arguments[2].ToArray());
-            }
-            else
-            {
-                context.Reply.Error($"ERR the note must be a single argument of at most {TextBytesMax} bytes");
-                context.Finish();
-            }
-        }
-
-        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
-        {
-            if (ReplyReader.IsNull(reply))
-                context.Reply.Bulk(""u8);
-            else
-                context.Reply.Write(reply);
-            context.Finish();
-        }
     }
 }

@@ -93,6 +93,27 @@ public sealed class LiveMigrationTests
         ServerContents.ShouldHave(cluster[0].Port, ServerContents.Of(source.Port));
     }
 
+    [SystemFact]
+    public void An_import_that_was_killed_during_a_swap_starts_over_but_a_flushed_one_does_not()
+    {
+        using var source = new RedisServer(Transfer.SourceOptions);
+        using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory", "--partitions=16");
+        using RespClient admin = source.Connect(), client = cluster[0].Connect();
+        admin.Text("SET", "k", "v", "EX", "9000");
+        using (TorcProcess killed = Transfer.Follow(source.Port, cluster[0]))
+            killed.Kill();
+        client.Text("FLUSHALL");
+        client.Text("SET", "other", "1");
+        Transfer.Run(cluster[0], 1, "import", Transfer.Url(source.Port), "--follow").ShouldContain("an empty cluster");
+
+        client.Text("TORC.IMPORT", "SET", client.Text("TORC.IMPORT", "GET")!.Replace("Replaying", "Flushing"));
+        using TorcProcess import = Transfer.Follow(source.Port, cluster[0]);
+
+        Transfer.CutOver(import).ShouldContain("Copying again");
+        ServerContents.ShouldHave(cluster[0].Port, ServerContents.Of(source.Port));
+        client.Text("TORC.IMPORT", "GET").ShouldBe("");
+    }
+
     private static bool IsPrimary(int port)
     {
         using var client = new RespClient(port);

@@ -287,7 +287,10 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _executor.Show(request);
             if (TryWritePreparedReply(_position) || !MayRun(request, _context.Reply))
                 continue;
-            if (!TryRun(request) || _executor.NeedsSession)
+            if (request.Spec.Has(CommandTraits.SkippedAfterError)
+                && ReplyReader.HasError(_context.Reply.Written[_start..]))
+                _context.Reply.Error(NotRunError);
+            else if (!TryRun(request) || _executor.NeedsSession)
                 return TransactionOutcome.Waits;
         }
         return TransactionOutcome.Done;

@@ -59,4 +59,7 @@ internal enum CommandTraits
 
     /// <summary>Is a transaction at QUORUM and above, and writes key by key at lower levels: MSET.</summary>
     AtomicAtQuorum = 1 << 16,
+
+    /// <summary>EXEC skips it if an earlier command of the transaction has failed: TORC.CHECKPOINT.</summary>
+    SkippedAfterError = 1 << 17,
 }

@@ -57,6 +57,40 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply)
         return value;
     }
 
+    /// <summary>Whether one of several consecutive replies is an error. Errors inside a reply do not count.</summary>
+    public static bool HasError(ReadOnlySpan<byte> replies)
+    {
+        var reader = new ReplyReader(replies);
+        while (!reader.Rest.IsEmpty && !IsError(reader.Rest))
+            reader.Skip();
+        return !reader.Rest.IsEmpty;
+    }
+
+    /// <summary>Skips one reply of any type, in either protocol.</summary>
+    private void Skip()
+    {
+        for (long left = 1; left > 0; left--)
+        {
+            byte mark = _rest[0];
+            switch (mark)
+            {
+                case (byte)'$' or (byte)'=' or (byte)'!':
+                    int length = (int)Number(mark);
+                    _rest = length < 0 ? _rest : _rest[(length + 2)..];
+                    break;
+                case (byte)'*' or (byte)'~' or (byte)'>':
+                    left += Math.Max(Number(mark), 0);
+                    break;
+                case (byte)'%' or (byte)'|':
+                    left += (2 * Number(mark)) + (mark == '|' ? 1 : 0); // attributes precede a reply
+                    break;
+                default:
+                    _rest = _rest[(_rest.IndexOf("\r\n"u8) + 2)..];
+                    break;
+            }
+        }
+    }
+
     private long Number(byte mark)
     {
         Check.That(_rest.Length > 0 && _rest[0] == mark);

@@ -19,28 +19,32 @@ internal sealed class CommandReplay : IDisposable
     /// <summary>A transaction of the source stays in one piece up to this multiple of the usual batch.</summary>
     private const int TransactionBatchesMax = 8;
 
-    private readonly TargetCluster _target;
-    private readonly FailoverChannel _cluster;
+    private readonly IRetryingChannel _cluster;
+    private readonly int _argumentBytes;
     private readonly CheckpointWriter _checkpoints;
     private readonly SlotShare _share;
     private readonly ImportOptions _options;
     private readonly ImportReport _report;
     private readonly List<ReplayedCommand> _pending = [];
     private long _pendingArguments, _pendingBytes;
-    private Checkpoint _received;
+    private long _receivedOffset;
+    private int _database;
     private volatile Checkpoint _applied;
     private bool _isInTransaction;
 
+    /// <summary>Takes ownership of the channel.</summary>
     internal CommandReplay(
-        TargetCluster target, SlotShare share, Checkpoint start, ImportOptions options, ImportReport report)
+        IRetryingChannel cluster, int argumentBytes, SlotShare share, Checkpoint start, ImportOptions options,
+        ImportReport report)
     {
-        _target = target;
-        _cluster = new FailoverChannel(target);
+        _cluster = cluster;
+        _argumentBytes = argumentBytes;
         _checkpoints = new CheckpointWriter(_cluster, share.First, start);
         _share = share;
         _options = options;
         _report = report;
-        _received = start;
+        _receivedOffset = start.Offset;
+        _database = start.Database;
         _applied = start;
     }
 
@@ -54,17 +58,17 @@ internal sealed class CommandReplay : IDisposable
         if (_share.Slots is { } slots)
             new ClusterSweeps(_cluster).DeleteSlots(slots, ClusterReader.Databases);
         else
-            new ClusterSweeps(_cluster).Flush();
-        Invalidate();
+            _checkpoints.RunWithoutKey(new ClusterSweeps(_cluster).Flush);
     }
 
     /// <summary>Continues from a position, and forgets the commands that were received but not applied.</summary>
     internal void StartAt(Checkpoint position)
     {
         _checkpoints.Store(position);
-        _received = position;
+        _receivedOffset = position.Offset;
+        _database = position.Database;
         _isInTransaction = false;
-        MarkApplied();
+        MarkApplied(position);
     }
 
     /// <param name="command">The name and the arguments.</param>
@@ -74,15 +78,15 @@ internal sealed class CommandReplay : IDisposable
     {
         string name = ReplayRules.NameOf(command);
         if (name == "select")
-            _received = _received with { Database = ReplayRules.DatabaseOf(command) };
+            _database = ReplayRules.DatabaseOf(command);
         else if (name is "multi" or "exec")
             _isInTransaction = name == "multi";
         else if (!ReplayRules.IsControl(name))
             AddWrite(name, command, endOffset);
-        _received = _received with { Offset = endOffset };
+        _receivedOffset = endOffset;
         int batches = _isInTransaction ? TransactionBatchesMax : 1;
         if (_pendingArguments >= batches * BatchArguments
-            || _pendingBytes >= Math.Min(batches * BatchBytes, _target.ArgumentBytes / 8))
+            || _pendingBytes >= Math.Min(batches * BatchBytes, _argumentBytes / 8))
             Commit();
     }
 
@@ -97,8 +101,8 @@ internal sealed class CommandReplay : IDisposable
 
     private void AddWrite(string name, byte[][] arguments, long endOffset)
     {
-        int database = _received.Database;
-        if (ReplayRules.Prepare(new(database, arguments), _options) is not var (command, spec, restored))
+        int database = _database;
+        if (ReplayRules.Prepare(name, new(database, arguments), _options) is not var (command, spec, restored))
         {
             _report.WarnOnce($"the command {KeyText.Of(arguments[0])} is skipped in database {database}");
             _report.Add(ImportReport.Counter.Unsupported);
@@ -106,7 +110,7 @@ internal sealed class CommandReplay : IDisposable
         }
         _share.CheckOwnership(spec, arguments);
         long bytes = arguments.Sum(static argument => argument.LongLength);
-        if (restored is null && !spec.Keys.IsNone && bytes < _target.ArgumentBytes / 4)
+        if (restored is null && !spec.Keys.IsNone && bytes < _argumentBytes / 4)
         {
             _pending.Add(command);
             _pendingArguments += arguments.Length;
@@ -114,27 +118,28 @@ internal sealed class CommandReplay : IDisposable
             return;
         }
         Commit();
+        Checkpoint next = _applied with { Offset = endOffset };
         if (restored is not null)
             Restore(database, restored);
         else
             RunAlone(name, command, hasKeys: !spec.Keys.IsNone);
-        _received = _received with { Offset = endOffset };
-        _checkpoints.Store(_received);
+        _checkpoints.Store(next);
         _report.Add(ImportReport.Counter.Commands);
-        MarkApplied();
+        MarkApplied(next);
     }
 
     private void Commit()
     {
+        Checkpoint next = _applied with { Offset = _receivedOffset, Database = _database };
         if (_pending.Count > 0)
-            _checkpoints.Commit(_pending, _received);
+            _checkpoints.Commit(_pending, next);
         _report.Add(ImportReport.Counter.Commands, _pending.Count);
-        MarkApplied();
+        MarkApplied(next);
     }
 
-    private void MarkApplied()
+    private void MarkApplied(Checkpoint position)
     {
-        _applied = _received;
+        _applied = position;
         _pending.Clear();
         _pendingArguments = 0;
         _pendingBytes = 0;
@@ -150,7 +155,7 @@ internal sealed class CommandReplay : IDisposable
     private void Restore(int database, SavedValue value)
     {
         using var batch = CommandBatch.In(database);
-        LoadCommand.Write(batch.Next(), value, _target.ArgumentBytes);
+        LoadCommand.Write(batch.Next(), value, _argumentBytes);
         _cluster.Require(batch);
     }
 
@@ -166,13 +171,16 @@ internal sealed class CommandReplay : IDisposable
         // Each primary of a cluster has its own copy of the functions and indexes.
         if (_share.First != 0 && !hasKeys && name is "function" or ['f', 't', '.', ..])
             return;
-        if (name == "swapdb")
-            _cluster.Require(0, "DEL", Checkpoint.KeyOf(_share.First));
+        if (name is "swapdb" or "flushall" or "flushdb")
+            _checkpoints.RunWithoutKey(() => RunOnce(command));
+        else
+            RunOnce(command);
+    }
+
+    private void RunOnce(ReplayedCommand command)
+    {
         using CommandBatch batch = CommandBatch.In(command.Database).Add(command.Arguments.AsSpan());
         if (_cluster.CallOnce(batch)[1] is { IsError: true } error)
-        {
-            Invalidate();
             throw new MigrationException($"the cluster refuses {command}: {error.Text}");
-        }
     }
 }

@@ -22,16 +22,11 @@ internal enum ExistingKeys
 internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupported, (long From, int Into)? OnlyDatabase)
 {
     /// <summary>Commands may read or delete any key, so they give the same result only in an empty cluster.</summary>
-    internal void PrepareReplay(ICommandChannel cluster)
+    internal void CheckReplay(ICommandChannel cluster)
     {
         if (OnlyDatabase is not null)
             throw new SettingException("--db cannot be used with --follow or an append-only file.");
-        var sweeps = new ClusterSweeps(cluster);
-        if (Existing == ExistingKeys.Flush)
-        {
-            sweeps.Flush();
-        }
-        else if (!sweeps.IsEmpty)
+        if (Existing != ExistingKeys.Flush && !new ClusterSweeps(cluster).IsEmpty)
         {
             throw new MigrationException("--follow and append-only files replay commands, which requires an empty "
                 + "cluster. Add --flush to delete all of the cluster's keys and functions first");

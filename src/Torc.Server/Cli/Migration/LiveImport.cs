@@ -32,14 +32,22 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     {
         using var cluster = new FailoverChannel(target);
         source.PositionOf(source.Shares[0]); // fails for a server that cannot be followed
-        bool resumes = options.Existing != ExistingKeys.Flush && Checkpoint.Read(cluster, 0)?.Source == source.Name;
-        if (resumes)
+        bool flushes = options.Existing == ExistingKeys.Flush;
+        ImportPhase? interrupted =
+            !flushes && OpenImport.Read(cluster) is { } open && open.Source == source.Name ? open.Phase : null;
+        bool resumes = interrupted == ImportPhase.Replaying;
+        if (interrupted == ImportPhase.Flushing)
+        {
+            Console.Error.WriteLine("torc: the last import was interrupted during a flush or SWAPDB. Copying again.");
+            flushes = true;
+        }
+        if (resumes || interrupted == ImportPhase.Flushing)
             Aftermath = ResumeAdvice;
-        else if (options.Existing != ExistingKeys.Flush)
-            options.PrepareReplay(cluster);
+        else
+            options.CheckReplay(cluster);
         // The source may still refuse a replica, so nothing changes until a primary has agreed to send its snapshot.
         var unknown = new Checkpoint(source.Name);
-        var begun = new Lazy<Checkpoint>(() => resumes ? unknown : Begin(cluster));
+        var begun = new Lazy<Checkpoint>(() => resumes ? unknown : Begin(cluster, flushes));
         _followers = [.. source.Shares.Select(share => new PrimaryFollower(
             source, share, target, resumes ? Checkpoint.Read(cluster, share.First) ?? unknown : null, begun, options,
             _report))];
@@ -52,18 +60,15 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
             return false;
         }
         Aftermath = FinishAdvice;
-        new ClusterSweeps(cluster).FinishReplay();
+        new ClusterSweeps(cluster).FinishReplay(source.Name);
         Console.WriteLine("The import is complete. You can start your applications on Torc now.");
         return true;
     }
 
-    private Checkpoint Begin(FailoverChannel cluster)
+    private Checkpoint Begin(FailoverChannel cluster, bool flushes)
     {
-        var start = new Checkpoint(source.Name);
-        options.PrepareReplay(cluster);
         Aftermath = ResumeAdvice;
-        cluster.Require(0, "SET", Checkpoint.KeyOf(0), start);
-        return start;
+        return new ClusterSweeps(cluster).BeginReplay(source.Name, flushes);
     }
 
     private void FollowUntil(CancellationToken cutOver)

@@ -19,7 +19,7 @@ internal sealed class OneTimeImport(
     {
         using var cluster = new FailoverChannel(target);
         if (options.Existing != ExistingKeys.Flush)
-            Checkpoint.RequireNone(cluster);
+            OpenImport.RequireNone(cluster);
         if (source.IsFile)
             CheckSource();
         if (_hasCommands)
@@ -41,11 +41,15 @@ internal sealed class OneTimeImport(
         {
             _hasCommands |= record is CommandRecord;
             if (record is not CommandRecord(byte[][] arguments))
+            {
                 checker.Add(record);
-            else if (ReplayRules.NameOf(arguments) == "select")
+                return;
+            }
+            string name = ReplayRules.NameOf(arguments);
+            if (name == "select")
                 database = ReplayRules.DatabaseOf(arguments);
-            else if (!ReplayRules.IsControl(ReplayRules.NameOf(arguments)))
-                ReplayRules.Prepare(new ReplayedCommand(database, arguments), options);
+            else if (!ReplayRules.IsControl(name))
+                ReplayRules.Prepare(name, new ReplayedCommand(database, arguments), options);
         }
     }
 
@@ -71,23 +75,26 @@ internal sealed class OneTimeImport(
             hasBegun = true;
             Aftermath = "Some keys may have been imported. To complete the import, run it again"
                 + (options.Existing == ExistingKeys.Refuse ? " with --replace or --skip-existing." : ".");
-            if (options.Existing == ExistingKeys.Flush)
-                new ClusterSweeps(cluster).Flush();
+            if (options.Existing != ExistingKeys.Flush)
+                return;
+            new ClusterSweeps(cluster).Flush();
+            OpenImport.Clear(cluster);
         }
     }
 
     private void Replay(FailoverChannel cluster)
     {
-        options.PrepareReplay(cluster);
+        options.CheckReplay(cluster);
         Aftermath = "The import is incomplete, and its keys do not expire. Run it again with --flush.";
-        var start = new Checkpoint(source.Name);
+        var sweeps = new ClusterSweeps(cluster);
+        Checkpoint start = sweeps.BeginReplay(source.Name, flushes: options.Existing == ExistingKeys.Flush);
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, _report);
-        using var replay = new CommandReplay(target, SlotShare.Everything, start, options, _report);
-        replay.StartAt(start);
+        using var replay = new CommandReplay(
+            new FailoverChannel(target), target.ArgumentBytes, SlotShare.Everything, start, options, _report);
         long commands = 0;
         source.Read("importing", Add, cancelled);
         replay.Flush();
-        new ClusterSweeps(cluster).FinishReplay();
+        sweeps.FinishReplay(source.Name);
 
         void Add(SourceRecord record)
         {

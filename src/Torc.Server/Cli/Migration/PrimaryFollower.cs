@@ -16,8 +16,9 @@ internal sealed class PrimaryFollower(
 {
     private const int ReconnectPauseMs = 500, FailuresMax = 1_200, CopiesMax = 3;
 
-    private readonly CommandReplay _replay =
-        new(target, share, resumed ?? new Checkpoint(source.Name), options, report);
+    private readonly CommandReplay _replay = new(
+        new FailoverChannel(target), target.ArgumentBytes, share, resumed ?? new Checkpoint(source.Name), options,
+        report);
 
     private bool _hasKeys = resumed is not null;
     private volatile bool _isStreaming;

@@ -34,10 +34,10 @@ internal static class ReplayRules
             : throw new InvalidDataException("SELECT has no database number");
 
     /// <summary>Returns null for an unsupported command that the options allow to skip.</summary>
-    internal static PreparedWrite? Prepare(ReplayedCommand command, ImportOptions options)
+    internal static PreparedWrite? Prepare(string name, ReplayedCommand command, ImportOptions options)
     {
         byte[][] arguments = command.Arguments;
-        string name = NameOf(arguments), problem = "";
+        string problem = "";
         CommandSpec? spec = Table.FindPublic(arguments[0]);
         if (spec is { Subcommands.Count: > 0 } && arguments.Length > 1)
             spec = Table.FindPublic([.. arguments[0], (byte)'|', .. arguments[1]]);

@@ -37,7 +37,7 @@ internal sealed class SourceComparison : IDisposable
         _batcher = new KeyBatcher(
             options, target.Limits, Compare, static key => Console.Error.WriteLine($"torc: skipped {key}."));
         _options = options;
-        _isHeld = Checkpoint.Read(_cluster, firstSlot: 0) is not null;
+        _isHeld = OpenImport.Read(_cluster) is not null;
     }
 
     private static long HorizonMs => HostClock.Now.WallMs + ClockSkewMs;

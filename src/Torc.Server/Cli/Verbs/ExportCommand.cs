@@ -78,7 +78,7 @@ internal sealed class ExportCommand
         if (Path.Exists(path) && !parsed.GetValue(_replace))
             throw new MigrationException($"{path} exists. Add --replace to overwrite it");
         using var cluster = new FailoverChannel(new TargetCluster(parsed.GetValue(_node)!, access));
-        Checkpoint.RequireNone(cluster);
+        OpenImport.RequireNone(cluster);
         using var file = new FileStream(partial, FileMode.CreateNew, FileAccess.Write);
         try
         {

@@ -98,10 +98,10 @@ internal sealed class ImportCommand
     private bool Finish(TargetCluster target)
     {
         using var cluster = new FailoverChannel(target);
-        if (Checkpoint.Read(cluster, firstSlot: 0) is null)
-            throw new MigrationException("this cluster has no unfinished import");
+        OpenImport open = OpenImport.Read(cluster)
+            ?? throw new MigrationException("this cluster has no unfinished import");
         _aftermath = static () => LiveImport.FinishAdvice;
-        new ClusterSweeps(cluster).FinishReplay();
+        new ClusterSweeps(cluster).FinishReplay(open.Source);
         Console.WriteLine("Expiry times are restored.");
         return true;
     }

@@ -1,11 +1,11 @@
 using System.Text;
-using Torc.Commands.Migration;
 
 namespace Torc.Server.Services.Migration;
 
 /// <summary>
 /// How far an import has replayed the commands of one primary. It is stored in a key of database 0, and changes in the
-/// same transaction as the data. That makes each command take effect exactly once, even if a reply is lost.
+/// same transaction as the data. That makes each command take effect exactly once, even if a reply is lost. The system
+/// database cannot take part in a transaction, so it holds only the <see cref="OpenImport"/>.
 /// </summary>
 /// <param name="Source">The address or file that the user named.</param>
 /// <param name="ReplicationId">Redis's ID of the stream, or "?" if the import cannot resume from here.</param>
@@ -20,6 +20,9 @@ internal sealed record Checkpoint(string Source, string ReplicationId = "?", lon
 
     internal bool CanResume => ReplicationId != "?";
 
+    /// <summary>What a transaction leaves in place of this checkpoint if one of its commands fails.</summary>
+    internal Checkpoint Failed => new(Source, Offset: -1);
+
     internal static string KeyOf(int firstSlot) => $"{KeyPrefix}{firstSlot}";
 
     internal static bool IsKey(int database, ReadOnlySpan<byte> key) => database == 0 && key.StartsWith(KeyPrefixBytes);
@@ -27,20 +30,9 @@ internal sealed record Checkpoint(string Source, string ReplicationId = "?", lon
     internal static Checkpoint? Read(ICommandChannel cluster, int firstSlot) =>
         Parse(cluster.Require(0, "GET", KeyOf(firstSlot)).Text);
 
-    /// <summary>Throws if an import has left expiry times held. Passes if the user may not read that key.</summary>
-    internal static void RequireNone(ICommandChannel cluster)
-    {
-        using CommandBatch batch = CommandBatch.In(0).Add("GET", KeyOf(0));
-        if (cluster.Call(batch)[1] is { IsError: false } reply && Parse(reply.Text) is { } open)
-        {
-            throw new MigrationException($"the import from {open.Source} has not finished. Let it finish, or end it "
-                + "with 'torc import --finish'");
-        }
-    }
-
     public override string ToString() => $"{ReplicationId} {Offset} {Database} {Source}";
 
-    private static Checkpoint? Parse(string text) => text.Split(' ', 4) is [var id, var at, var selected, var source]
+    internal static Checkpoint? Parse(string text) => text.Split(' ', 4) is [var id, var at, var selected, var source]
         && long.TryParse(at, out long offset) && int.TryParse(selected, out int database)
             ? new Checkpoint(source, id, offset, database)
             : null;

@@ -53,7 +53,7 @@ internal sealed partial class TransferRunner(
             var inner = new InnerConnection(open, clients, caller.Client.Address, localAddress: "", visitor: null);
             using var cluster = new InnerChannel(inner, caller);
             cluster.LogIn();
-            Checkpoint.RequireNone(cluster);
+            OpenImport.RequireNone(cluster);
             if (migration is null)
                 SendSnapshot(cluster, caller.Client, reply);
             else

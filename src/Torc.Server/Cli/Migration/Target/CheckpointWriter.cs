@@ -13,7 +13,7 @@ internal sealed record ReplayedCommand(int Database, byte[][] Arguments)
 }
 
 /// <summary>Applies commands together with the <see cref="Checkpoint"/> that follows them.</summary>
-internal sealed class CheckpointWriter(FailoverChannel cluster, int firstSlot, Checkpoint stored)
+internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, Checkpoint stored)
 {
     private readonly string _key = Checkpoint.KeyOf(firstSlot);
 
@@ -28,9 +28,23 @@ internal sealed class CheckpointWriter(FailoverChannel cluster, int firstSlot, C
     /// <summary>Until the next checkpoint, an import that restarts has to copy the keys again.</summary>
     internal void Invalidate() => Store(new Checkpoint(Stored.Source));
 
+    /// <summary>Runs a flush or SWAPDB, which would delete or move the key, and stores an invalid checkpoint.</summary>
+    internal void RunWithoutKey(Action change)
+    {
+        OpenImport.Record(cluster, ImportPhase.Flushing, Stored.Source);
+        cluster.Require(0, "DEL", _key);
+        change();
+        Invalidate();
+        OpenImport.Record(cluster, ImportPhase.Replaying, Stored.Source);
+    }
+
+    /// <summary>
+    /// A failed command does not undo a transaction. The transaction therefore first marks the checkpoint as failed,
+    /// and replaces the mark only if every command succeeds, so the failure is found even if the reply is lost.
+    /// </summary>
     internal void Commit(IReadOnlyList<ReplayedCommand> commands, Checkpoint next)
     {
-        using CommandBatch transaction = new CommandBatch().Add("MULTI").Add("SET", _key, next);
+        using CommandBatch transaction = new CommandBatch().Add("MULTI").Add("SET", _key, next.Failed);
         List<ReplayedCommand?> queued = [null];
         foreach (ReplayedCommand command in commands)
         {
@@ -42,16 +56,14 @@ internal sealed class CheckpointWriter(FailoverChannel cluster, int firstSlot, C
             transaction.Add(command.Arguments.AsSpan());
             queued.Add(command);
         }
-        transaction.Add("EXEC");
+        transaction.Add("TORC.CHECKPOINT", _key, next).Add("EXEC");
+        queued.Add(null);
         if (FailoverChannel.Retry(() => TryCommit(transaction, next)) is [_, .. var accepted, var result])
         {
             if (result.IsError)
                 throw FirstError(accepted) ?? new MigrationException($"the cluster refuses a write: {result.Text}");
             if (FirstError(result.Items) is { } error)
-            {
-                Invalidate(); // The other commands have taken effect.
                 throw error;
-            }
         }
         Stored = next;
 
@@ -74,6 +86,11 @@ internal sealed class CheckpointWriter(FailoverChannel cluster, int firstSlot, C
             throw new MigrationException($"the cluster refuses to watch {_key}: {error.Text}");
         if (replies[^1].Text == next.ToString())
             return [];
+        if (replies[^1].Text == next.Failed.ToString())
+        {
+            throw new MigrationException("the cluster refused a replayed command, and the reply that names it was "
+                + "lost. The keys have to be copied again");
+        }
         if (replies[^1].Text != Stored.ToString())
         {
             throw new MigrationException($"the key {_key}, in which the import records its progress, was changed or "

@@ -33,11 +33,25 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
         }
     }
 
+    /// <summary>Records that an import is about to hold expiry times, and returns its first checkpoint.</summary>
+    internal Checkpoint BeginReplay(string source, bool flushes)
+    {
+        if (flushes)
+        {
+            OpenImport.Record(cluster, ImportPhase.Flushing, source);
+            Flush();
+        }
+        var start = new Checkpoint(source);
+        cluster.Require(0, "SET", Checkpoint.KeyOf(0), start);
+        OpenImport.Record(cluster, ImportPhase.Replaying, source);
+        return start;
+    }
+
     /// <summary>Releases the held expiry times, and deletes the checkpoints.</summary>
-    internal void FinishReplay()
+    internal void FinishReplay(string source)
     {
         // Keys expire by themselves from now on, so the import must never resume, even if this step is interrupted.
-        cluster.Require(0, "SET", Checkpoint.KeyOf(0), new Checkpoint("a source that is no longer followed"));
+        OpenImport.Record(cluster, ImportPhase.Ended, source);
         List<byte[]> checkpoints = [];
         using var progress = new ProgressLine("restoring expiry times", CountKeys(ClusterReader.Databases));
         foreach (int database in ClusterReader.Databases)
@@ -50,6 +64,7 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
             }
         }
         cluster.Require(0, ["DEL", Checkpoint.KeyOf(0), .. checkpoints]);
+        OpenImport.Clear(cluster);
     }
 
     private void RunOnEach(string command, int database, IEnumerable<byte[]> keys)

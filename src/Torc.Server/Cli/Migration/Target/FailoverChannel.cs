@@ -6,8 +6,16 @@ using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration.Target;
 
+/// <summary>A channel whose <see cref="ICommandChannel.Call"/> repeats a batch after a failure.</summary>
+internal interface IRetryingChannel : ICommandChannel
+{
+    /// <summary>Runs a batch that is not safe to repeat.</summary>
+    /// <exception cref="IOException">The outcome is unknown, and the next call uses another connection.</exception>
+    RespValue[] CallOnce(CommandBatch batch);
+}
+
 /// <summary>A connection to the cluster that moves to another node when its own fails. Not thread-safe.</summary>
-internal sealed class FailoverChannel(TargetCluster cluster) : ICommandChannel
+internal sealed class FailoverChannel(TargetCluster cluster) : IRetryingChannel
 {
     private const int AttemptsMax = 60, PauseStepMs = 100, PauseMsMax = 1_000;
 
@@ -35,8 +43,7 @@ internal sealed class FailoverChannel(TargetCluster cluster) : ICommandChannel
         }
     }
 
-    /// <exception cref="IOException">The outcome is unknown, and the next call uses another connection.</exception>
-    internal RespValue[] CallOnce(CommandBatch batch)
+    public RespValue[] CallOnce(CommandBatch batch)
     {
         try
         {

@@ -1,0 +1,61 @@
+using Torc.Commands.Migration;
+using Torc.Protocols.Resp;
+
+namespace Torc.Server.Services.Migration;
+
+/// <summary>The cluster stores these names, so they must not change.</summary>
+internal enum ImportPhase
+{
+    /// <summary>The import is flushing or swapping databases. If it is killed now, it has to start over.</summary>
+    Flushing,
+
+    /// <summary>The import can resume from its checkpoints.</summary>
+    Replaying,
+
+    /// <summary>The import cannot resume, because keys may expire by themselves or its checkpoint was lost.</summary>
+    Ended,
+}
+
+/// <summary>
+/// An import whose expiry times may still be held. It is recorded in the system database, because a flush, SWAPDB or
+/// eviction can remove the <see cref="Checkpoint"/> keys.
+/// </summary>
+internal sealed record OpenImport(ImportPhase Phase, string Source)
+{
+    /// <summary>A path can be longer than a note. The address of a server, which must match, never is.</summary>
+    private const int SourceLengthMax = 300;
+
+    internal static OpenImport? Read(ICommandChannel cluster)
+    {
+        using CommandBatch query = Query();
+        return Of(cluster.Require(query));
+    }
+
+    /// <summary>Throws if an import is unfinished. Passes if the user has no permission to find that out.</summary>
+    internal static void RequireNone(ICommandChannel cluster)
+    {
+        using CommandBatch query = Query();
+        if (Of(cluster.Call(query)) is { } open)
+        {
+            throw new MigrationException($"the import from {open.Source} has not finished. Let it finish, or end it "
+                + "with 'torc import --finish'");
+        }
+    }
+
+    internal static void Record(ICommandChannel cluster, ImportPhase phase, string source) =>
+        cluster.Require(0, "TORC.IMPORT", "SET", $"{phase} {source[..Math.Min(source.Length, SourceLengthMax)]}");
+
+    internal static void Clear(ICommandChannel cluster) => cluster.Require(0, "TORC.IMPORT", "SET", "");
+
+    private static CommandBatch Query() => CommandBatch.In(0).Add("TORC.IMPORT", "GET").Add("GET", Checkpoint.KeyOf(0));
+
+    private static OpenImport? Of(RespValue[] replies)
+    {
+        Checkpoint? checkpoint = replies[2].IsError ? null : Checkpoint.Parse(replies[2].Text);
+        if (!replies[1].IsError && replies[1].Text.Split(' ', 2) is [var name, var source]
+            && Enum.TryParse(name, out ImportPhase phase))
+            return new(phase == ImportPhase.Replaying && checkpoint is null ? ImportPhase.Ended : phase, source);
+        // A restored backup has the checkpoint and the held expiry times, but not the note.
+        return checkpoint is null ? null : new(ImportPhase.Ended, checkpoint.Source);
+    }
+}
