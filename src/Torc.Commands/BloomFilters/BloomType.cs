@@ -21,8 +21,11 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
     /// <summary>A block of zeros in LZF: one literal zero, and a reference that repeats it.</summary>
     private static ReadOnlySpan<byte> LzfEmptyBlock => [0, 0, 0xE0, BlockBytes - 10, 0];
 
-    public override bool CheckClusterLevel(Request request, ByteWriter reply) =>
+    public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
         Redis8Options.Check(request, "restoring a Bloom filter", reply);
+
+    public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
+        CheckClusterLevel(request, value: [], reply);
 
     public override bool IsValid(ReadOnlyMemory<byte> value)
     {

@@ -56,7 +56,9 @@ internal static class DumpCommands
         if (!FullValueLimit.Fits(context.Row, context.Reply))
             return;
         using var dump = new ByteWriter();
-        ValueDump.Write(dump, context.Row, context.Now.WallMs, context.Request.Key);
+        ushort version =
+            ValueDump.Write(dump, context.Row.Kind, context.Request.Key, context.Row.Value, context.Now.WallMs);
+        DumpWriter.End(dump, version);
         context.Reply.Bulk(dump.Written);
     }
 
@@ -65,13 +67,9 @@ internal static class DumpCommands
         ReadOnlySpan<byte> error = TryParse(request.Arguments, out _);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty && CheckClusterLevel(request, request.Arguments[3], reply);
+        ReadOnlySpan<byte> payload = request.Arguments[3];
+        return error.IsEmpty && (ValueDump.TypeOf(payload)?.CheckClusterLevelOfDump(request, payload, reply) ?? true);
     }
-
-    private static bool CheckClusterLevel(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
-        payload is [(byte)DumpType.StreamWithProducers or (byte)DumpType.StreamWithReleased, ..]
-            ? Redis8Options.Check(request, "restoring a stream from Redis 8.6 or later", reply)
-            : ValueDump.TypeOf(payload)?.CheckClusterLevel(request, reply) ?? true;
 
     /// <summary>The error in the options, empty when there is none.</summary>
     private static ReadOnlySpan<byte> TryParse(CommandBuffer arguments, out Options options)

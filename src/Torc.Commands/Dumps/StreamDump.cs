@@ -95,12 +95,8 @@ internal static class StreamDump
     /// <summary>The idempotency counters are only statistics, so they alone do not call for a newer type.</summary>
     private static DumpType TypeOf(in StreamView stream, long wallMs)
     {
-        for (StreamGroups groups = stream.GroupList; groups.MoveNext();)
-        {
-            using StreamGroup group = groups.Open();
-            if (group.ReleasedEntries().Length > 0)
-                return DumpType.StreamWithReleased;
-        }
+        if (stream.HasReleasedEntries())
+            return DumpType.StreamWithReleased;
         StreamProducers producers = stream.Producers(wallMs);
         bool isPlain = producers.Header.HasDefaultSettings && !producers.MoveNext();
         return isPlain ? DumpType.Stream : DumpType.StreamWithProducers;

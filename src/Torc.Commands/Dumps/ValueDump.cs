@@ -9,12 +9,12 @@ internal static class ValueDump
     /// <summary>The limit for decompressed strings while only the header of a value is read.</summary>
     private const int HeaderBytesMax = 16 << 20;
 
-    /// <summary>Writes a payload with its checksum. A time series contains the name of its key.</summary>
-    public static void Write(ByteWriter to, in RowView row, long wallMs, ReadOnlySpan<byte> key = default)
+    /// <summary>Writes the RDB type and the value, and returns the oldest RDB version that can read them.</summary>
+    public static ushort Write(
+        ByteWriter to, RowKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long wallMs)
     {
-        DataType type = DataTypes.Of(row.Kind);
-        DumpWriter.End(
-            to, type is ModuleType module ? module.DumpKey(to, key, row.Value) : type.Dump(to, row.Value, wallMs));
+        DataType type = DataTypes.Of(kind);
+        return type is ModuleType module ? module.DumpKey(to, key, value) : type.Dump(to, value, wallMs);
     }
 
     /// <summary>Converts a dump to a stored value. Returns false if it is malformed or of an unknown type.</summary>

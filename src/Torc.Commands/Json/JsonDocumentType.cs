@@ -53,7 +53,8 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
         return TryCompact(text, value);
     }
 
-    private static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
+    /// <summary>Converts JSON text to its stored form. Returns false if JSON.SET would refuse it.</summary>
+    internal static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
     {
         try
         {

@@ -1,4 +1,5 @@
 using Torc.Commands.Dumps;
+using Torc.Commands.Json;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.Types;
@@ -22,7 +23,7 @@ public static class RdbValues
     public static byte[] Dump(SavedValue value)
     {
         using var dump = new ByteWriter();
-        DumpWriter.End(dump, Encode(dump, value));
+        DumpWriter.End(dump, ValueDump.Write(dump, value.Head.Kind, value.Key, value.Bytes, wallMs: 0));
         return dump.Written.ToArray();
     }
 
@@ -33,23 +34,8 @@ public static class RdbValues
     public static byte[]? TryCompactJson(ReadOnlySpan<byte> text)
     {
         using var compact = new ByteWriter();
-        try
-        {
-            Torc.Search.Json.JsonText.Compact(text, compact);
-            return compact.Written.ToArray();
-        }
-        catch (Torc.Search.Json.JsonRefusalException)
-        {
-            return null;
-        }
+        return JsonDocumentType.TryCompact(text, compact) ? compact.Written.ToArray() : null;
     }
-
-    /// <summary>Writes the RDB type and the value, and returns the oldest RDB version that can read them.</summary>
-    internal static ushort Encode(ByteWriter to, SavedValue value) => DataTypes.Of(value.Head.Kind) switch
-    {
-        ModuleType module => module.DumpKey(to, value.Key, value.Bytes),
-        var type => type.Dump(to, value.Bytes, wallMs: 0),
-    };
 
     internal static SavedValue? TryDecode(byte[] key, long deadlineMs, ReadOnlySpan<byte> encoded, out string problem)
     {

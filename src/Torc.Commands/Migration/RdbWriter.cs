@@ -51,7 +51,7 @@ public sealed class RdbWriter : IExportWriter
         if (_isForValkey && value.Head.HasFieldDeadlines(value.Bytes))
             ElementDump.WriteValkeyHash(_value, value.Bytes);
         else
-            NoteRequirement(value, RdbValues.Encode(_value, value));
+            NoteRequirement(value, ValueDump.Write(_value, value.Head.Kind, value.Key, value.Bytes, wallMs: 0));
         _pending.WriteByte(_value.Written[0]);
         DumpWriter.Text(_pending, value.Key);
         _pending.Write(_value.Written[1..]);

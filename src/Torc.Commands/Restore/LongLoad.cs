@@ -1,3 +1,4 @@
+using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
@@ -90,7 +91,7 @@ internal sealed class LongLoad : CommandPlan
             context.Reply.Error(RestoreCommands.ValueError);
             yield break;
         }
-        if (!RestoreCommands.CheckClusterLevel(context.Call, _head.Kind, _value, context.Reply))
+        if (DataTypes.Find(_head.Kind)?.CheckClusterLevel(context.Call, _value, context.Reply) == false)
             yield break;
         for (int next = 0, offset = HeaderBytes; next < _parts.Count;)
         {

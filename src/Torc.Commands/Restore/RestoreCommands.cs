@@ -2,7 +2,6 @@ using Torc.Commands.Cluster;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Siblings;
-using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node;
@@ -109,15 +108,9 @@ internal static class RestoreCommands
         else if (head.Kind != RowKind.String && !head.Takes(request.Arguments[3].ToArray()))
             reply.Error(ValueError);
         else
-            return CheckClusterLevel(request, head.Kind, request.Arguments[3], reply);
+            return DataTypes.Find(head.Kind)?.CheckClusterLevel(request, request.Arguments[3], reply) ?? true;
         return false;
     }
-
-    /// <summary>Checks that every node can read a valid value, and writes an error if not.</summary>
-    internal static bool CheckClusterLevel(Request request, RowKind kind, ReadOnlySpan<byte> value, ByteWriter reply) =>
-        kind == RowKind.Stream && new StreamView(value).UsesRedis8Format()
-            ? Redis8Options.Check(request, "restoring a stream that has used XNACK or idempotency", reply)
-            : DataTypes.Find(kind)?.CheckClusterLevel(request, reply) ?? true;
 
     private static void OnLoad(ref WriteContext context)
     {

@@ -1,6 +1,8 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Streams;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Streams;
 
@@ -27,4 +29,12 @@ internal sealed class StreamType() : DataType(RowKind.Stream, "stream")
 
     public override bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value) =>
         StreamDump.TryRead(ref dump, type, value);
+
+    public override bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) =>
+        !new StreamView(value).UsesRedis8Format()
+        || Redis8Options.Check(request, "restoring a stream that has used XNACK or idempotency", reply);
+
+    public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
+        (DumpType)payload[0] is not (DumpType.StreamWithProducers or DumpType.StreamWithReleased)
+        || Redis8Options.Check(request, "restoring a stream from Redis 8.6 or later", reply);
 }

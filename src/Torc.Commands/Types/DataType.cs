@@ -41,8 +41,11 @@ internal abstract class DataType(RowKind kind, string name)
     /// <summary>Converts a dumped value to the form that rows store. Returns false if the dump is malformed.</summary>
     public abstract bool TryLoad(ref DumpReader dump, DumpType type, ByteWriter value);
 
-    /// <summary>Checks that every node knows this type, before a value is restored. Writes an error if not.</summary>
-    public virtual bool CheckClusterLevel(Request request, ByteWriter reply) => true;
+    /// <summary>Checks that every node can read a stored value, before a restore. Writes an error if not.</summary>
+    public virtual bool CheckClusterLevel(Request request, ReadOnlySpan<byte> value, ByteWriter reply) => true;
+
+    /// <summary>Checks that every node can load a payload of RESTORE. Writes an error if not.</summary>
+    public virtual bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) => true;
 
     /// <summary>Checks that untrusted bytes, from a backup for example, are a value in its stored form.</summary>
     public virtual bool IsValid(ReadOnlyMemory<byte> value) => PackedCheck.IsRight(Kind, value);

@@ -83,7 +83,10 @@ public readonly ref struct StreamView
     public StreamProducers Producers(long nowMs) => new(GroupList.Trailer(), nowMs);
 
     /// <summary>Whether the stream has producers or released entries, which nodes below level 7 cannot read.</summary>
-    public bool UsesRedis8Format()
+    public bool UsesRedis8Format() => HasReleasedEntries() || !GroupList.Trailer().IsEmpty;
+
+    /// <summary>Whether a group has a pending entry that XNACK has released.</summary>
+    public bool HasReleasedEntries()
     {
         for (StreamGroups groups = GroupList; groups.MoveNext();)
         {
@@ -91,7 +94,7 @@ public readonly ref struct StreamView
             if (group.ReleasedEntries().Length > 0)
                 return true;
         }
-        return !GroupList.Trailer().IsEmpty;
+        return false;
     }
 
     /// <summary>From one id to another, both included.</summary>
