@@ -40,10 +40,10 @@ internal sealed class BloomType() : ModuleType(RowKind.Bloom, "MBbloom--")
 
     protected override bool KnowsVersion(int version) => version <= WithExpansion;
 
-    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => WithExpansion;
-
-    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    protected override void DumpItems(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
     {
+        WriteId(to, WithExpansion);
         using var row = new BloomRow(value);
         BloomLayout layout = row.Layout;
         to.WriteNumberItems(layout.Items, layout.Layers.Count, (long)layout.Options, layout.Expansion);

@@ -56,8 +56,10 @@ internal static class DumpCommands
         if (!FullValueLimit.Fits(context.Row, context.Reply))
             return;
         using var dump = new ByteWriter();
-        ushort version =
-            ValueDump.Write(dump, context.Row.Kind, context.Request.Key, context.Row.Value, context.Now.WallMs);
+        // Older nodes load a time series only in its stored form.
+        int convertedBytesMax = context.ClusterLevel < ClusterLevel.Redis8 ? 0 : FullValueLimit.BytesMax;
+        ushort version = ValueDump.Write(
+            dump, context.Row.Kind, context.Request.Key, context.Row.Value, context.Now.WallMs, convertedBytesMax);
         DumpWriter.End(dump, version);
         context.Reply.Bulk(dump.Written);
     }

@@ -28,6 +28,11 @@ internal ref struct DumpReader
     /// <summary>What was compressed has more bytes than it may have. Nothing was expanded beyond that.</summary>
     public readonly bool IsTooLong => _expandedBytesMax < 0;
 
+    /// <summary>How many more bytes may be decompressed.</summary>
+    public readonly long ExpandedBytesMax => _expandedBytesMax;
+
+    public readonly int Remaining => _parts.Remaining;
+
     public readonly bool Failed => _parts.Failed;
 
     /// <summary>All was read, and nothing was missing.</summary>
@@ -75,6 +80,13 @@ internal ref struct DumpReader
     {
         _parts.Take(-1);
         return 0;
+    }
+
+    /// <summary>Refuses a value whose own compression expands too far.</summary>
+    public void FailAsTooLong()
+    {
+        _expandedBytesMax = -1;
+        Fail();
     }
 
     private int CountFrom(byte first)

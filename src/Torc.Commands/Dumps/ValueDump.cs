@@ -1,5 +1,6 @@
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Dumps;
 
@@ -10,11 +11,15 @@ internal static class ValueDump
     private const int HeaderBytesMax = 16 << 20;
 
     /// <summary>Writes the RDB type and the value, and returns the oldest RDB version that can read them.</summary>
+    /// <remarks>See <see cref="ModuleType.DumpKey"/> for the key and the limit.</remarks>
     public static ushort Write(
-        ByteWriter to, RowKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long wallMs)
+        ByteWriter to, RowKind kind, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long wallMs,
+        int convertedBytesMax = FullValueLimit.BytesMax)
     {
         DataType type = DataTypes.Of(kind);
-        return type is ModuleType module ? module.DumpKey(to, key, value) : type.Dump(to, value, wallMs);
+        return type is ModuleType module
+            ? module.DumpKey(to, key, value, convertedBytesMax)
+            : type.Dump(to, value, wallMs);
     }
 
     /// <summary>Converts a dump to a stored value. Returns false if it is malformed or of an unknown type.</summary>

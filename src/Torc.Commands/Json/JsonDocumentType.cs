@@ -31,10 +31,12 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
 
     protected override bool KnowsVersion(int version) => version is Tree or TextWithIndex or Text or Cbor;
 
-    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => Text;
-
-    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+    protected override void DumpItems(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
+    {
+        WriteId(to, Text);
         to.WriteTextItem(value);
+    }
 
     protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
     {

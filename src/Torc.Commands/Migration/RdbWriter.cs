@@ -1,5 +1,7 @@
+using System.Text;
 using Torc.Commands.Dumps;
 using Torc.Commands.Restore.Reading;
+using Torc.Commands.TimeSeries;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Streams;
@@ -12,6 +14,9 @@ namespace Torc.Commands.Migration;
 /// </summary>
 public sealed class RdbWriter : IExportWriter
 {
+    /// <summary>Bounds the memory for converting a time series, which SYNC does inside a node.</summary>
+    private const int SeriesBytesMax = 256 << 20;
+
     private const int FlushBytes = 256 << 10;
     private const ushort Redis7Version = 10;
 
@@ -51,7 +56,7 @@ public sealed class RdbWriter : IExportWriter
         if (_isForValkey && value.Head.HasFieldDeadlines(value.Bytes))
             ElementDump.WriteValkeyHash(_value, value.Bytes);
         else
-            NoteRequirement(value, ValueDump.Write(_value, value.Head.Kind, value.Key, value.Bytes, wallMs: 0));
+            WriteValue(database, value);
         _pending.WriteByte(_value.Written[0]);
         DumpWriter.Text(_pending, value.Key);
         _pending.Write(_value.Written[1..]);
@@ -93,6 +98,18 @@ public sealed class RdbWriter : IExportWriter
         return false;
 
         static bool IsBoundary(int length) => length is 16_378 or 2_097_146 or 268_435_450;
+    }
+
+    private void WriteValue(int database, SavedValue value)
+    {
+        RowKind kind = value.Head.Kind;
+        ushort version = ValueDump.Write(_value, kind, value.Key, value.Bytes, wallMs: 0, SeriesBytesMax);
+        if (kind == RowKind.Series && SeriesType.IsStoredForm(_value.Written))
+        {
+            throw new MigrationException($"the time series '{Encoding.UTF8.GetString(value.Key)}' in database "
+                + $"{database} needs more than {SeriesBytesMax >> 20} MB in Redis's encoding. Shorten it with TS.DEL");
+        }
+        NoteRequirement(value, version);
     }
 
     private void NoteRequirement(SavedValue value, ushort version)

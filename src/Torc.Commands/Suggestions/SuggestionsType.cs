@@ -17,10 +17,10 @@ internal sealed class SuggestionsType() : ModuleType(RowKind.Suggestions, "triet
 
     protected override bool KnowsVersion(int version) => version == DumpVersion;
 
-    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => DumpVersion;
-
-    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    protected override void DumpItems(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
     {
+        WriteId(to, DumpVersion);
         var entries = new ElementReader(Kind, value, 0);
         to.WriteNumberItems(entries.Left);
         while (entries.MoveNext())

@@ -3,14 +3,24 @@ using Torc.Commands.TimeSeries.Dumps;
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.TimeSeries;
 
-/// <summary>A time series. It is dumped in the encoding of RedisTimeSeries.</summary>
+/// <summary>
+/// A time series. It is dumped in the encoding of RedisTimeSeries, which can be 30 times longer than the stored form.
+/// If that would be too long, or a node below cluster level 7 may have to load it, the stored form is dumped instead.
+/// </summary>
 internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
 {
-    /// <summary>Released versions of Torc dump a series in its stored form under this ID.</summary>
     private static readonly ulong StoredFormId = IdOf("torc-tser", 1);
+
+    /// <summary>Whether a series was dumped in the form that only Torc can load.</summary>
+    public static bool IsStoredForm(ReadOnlySpan<byte> payload) =>
+        new DumpReader(payload[1..], 0).Number() == StoredFormId;
+
+    public override bool CheckClusterLevelOfDump(Request request, ReadOnlySpan<byte> payload, ByteWriter reply) =>
+        IsStoredForm(payload) || Redis8Options.Check(request, "restoring a time series from Redis", reply);
 
     public override bool IsValid(ReadOnlyMemory<byte> value) => SeriesRow.IsRight(value);
 
@@ -37,11 +47,17 @@ internal sealed class SeriesType() : ModuleType(RowKind.Series, "TSDB-TYPE")
 
     protected override bool KnowsVersion(int version) => version <= SeriesEncoding.Newest;
 
-    protected override int DumpVersionOf(ReadOnlySpan<byte> value) =>
-        SeriesDumpWriter.VersionFor(SeriesRow.HeadOf(new ElementReader(Kind, value, 0)).Settings);
-
-    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
-        SeriesDumpWriter.Write(to, key, value);
+    protected override void DumpItems(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
+    {
+        int start = to.Length;
+        WriteId(to, SeriesDumpWriter.VersionFor(SeriesRow.HeadOf(new ElementReader(Kind, value, 0)).Settings));
+        if (SeriesDumpWriter.TryWrite(to, key, value, convertedBytesMax))
+            return;
+        to.Truncate(start);
+        DumpWriter.Number(to, StoredFormId);
+        to.WriteTextItem(value);
+    }
 
     protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
     {

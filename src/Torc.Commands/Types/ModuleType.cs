@@ -1,5 +1,6 @@
 using Torc.Commands.Dumps;
 using Torc.Core.Cells;
+using Torc.Node.Replication.Contracts;
 
 namespace Torc.Commands.Types;
 
@@ -31,14 +32,18 @@ internal abstract class ModuleType(RowKind kind, string name) : DataType(kind, n
     /// <summary>Describes a feature of a dumped value that Torc cannot represent; null if there is none.</summary>
     public virtual string? UnsupportedFeature(ref DumpReader items, ulong dumpId) => null;
 
-    public sealed override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs) => DumpKey(to, [], value);
+    public sealed override ushort Dump(ByteWriter to, ReadOnlySpan<byte> value, long wallMs) =>
+        DumpKey(to, [], value, FullValueLimit.BytesMax);
 
     /// <summary>Like <see cref="Dump"/>, with the name of the key, which some modules store inside the value.</summary>
-    public ushort DumpKey(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <remarks>
+    /// If Redis's encoding can be many times longer than the stored value, a type falls back to an encoding of its own
+    /// when the conversion exceeds <paramref name="convertedBytesMax"/>.
+    /// </remarks>
+    public ushort DumpKey(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
     {
         to.WriteByte((byte)DumpType.Module);
-        DumpWriter.Number(to, _firstId | (uint)DumpVersionOf(value));
-        DumpItems(to, key, value);
+        DumpItems(to, key, value, convertedBytesMax);
         to.WriteByte(ModuleItems.EndOpcode);
         return PlainDumpVersion;
     }
@@ -48,10 +53,11 @@ internal abstract class ModuleType(RowKind kind, string name) : DataType(kind, n
 
     protected abstract bool KnowsVersion(int version);
 
-    /// <summary>The version of the encoding in which <see cref="DumpItems"/> writes a value.</summary>
-    protected abstract int DumpVersionOf(ReadOnlySpan<byte> value);
+    /// <summary>Writes the type ID, usually with <see cref="WriteId"/>, and then the items.</summary>
+    protected abstract void DumpItems(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax);
 
-    protected abstract void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+    protected void WriteId(ByteWriter to, int version) => DumpWriter.Number(to, _firstId | (uint)version);
 
     protected abstract bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value);
 }

@@ -19,7 +19,7 @@ namespace Torc.Commands.TimeSeries.Dumps;
 internal sealed class GorillaChunk(int chunkBytes) : IChunkEncoder
 {
     private const int PrefixBitsMax = 6, LeadingBits = 5, WidthBits = 6, StateItems = 5;
-    private const int SampleBitsMax = PrefixBitsMax + 64 + 2 + LeadingBits + WidthBits + 64;
+    private const int SampleBitsMin = 2, SampleBitsMax = PrefixBitsMax + 64 + 2 + LeadingBits + WidthBits + 64;
 
     /// <summary>A chunk starts with this many leading and trailing zeros, which is an empty window.</summary>
     private const int InitialZeros = 32;
@@ -33,10 +33,25 @@ internal sealed class GorillaChunk(int chunkBytes) : IChunkEncoder
 
     private static ReadOnlySpan<byte> StepWidths => [0, 5, 8, 11, 15, 32, 64];
 
-    public static bool TryRead(ref DumpReader dump, SeriesBuilder series)
+    /// <summary>
+    /// How many samples the rest of a dump may hold. A sample can take two bits, which LZF shrinks 88 times more, so
+    /// without this limit a small payload would keep a shard busy for seconds. Samples beyond those that fit without
+    /// LZF count as decompressed data, and none takes less than a byte when it is stored.
+    /// </summary>
+    public static long SamplesMaxOf(in DumpReader dump) => Math.Min(
+        dump.ExpandedBytesMax,
+        (dump.Remaining * 8L / SampleBitsMin) + (dump.ExpandedBytesMax / PlainChunk.SampleBytes));
+
+    public static bool TryRead(ref DumpReader dump, SeriesBuilder series, ref long samplesLeft)
     {
         dump.SkipItems(1);
         long count = dump.ReadBoundedItem(), usedBits = dump.ReadBoundedItem();
+        if (count > samplesLeft)
+        {
+            dump.FailAsTooLong();
+            return false;
+        }
+        samplesLeft -= count;
         ulong value = dump.ReadNumberItem();
         long time = dump.ReadBoundedItem(), step = 0;
         dump.SkipItems(StateItems);

@@ -13,12 +13,13 @@ internal static class SeriesDumpReader
         if (header.Unsupported is not null)
             return false;
         using var series = new SeriesBuilder();
+        long samplesLeft = GorillaChunk.SamplesMaxOf(dump);
         for (int left = dump.ReadCountItem(); left > 0; left--)
         {
             bool isRead = version < SeriesEncoding.WithChunks
                 ? series.TryAppend(new Sample(dump.ReadBoundedItem(), dump.ReadDoubleItem()))
                 : header.Settings.IsUncompressed ? PlainChunk.TryRead(ref dump, series)
-                : GorillaChunk.TryRead(ref dump, series);
+                : GorillaChunk.TryRead(ref dump, series, ref samplesLeft);
             if (!isRead || dump.Failed)
                 return false;
         }

@@ -15,12 +15,29 @@ internal static class SeriesDumpWriter
         ? SeriesEncoding.WithoutResetFlag
         : SeriesEncoding.WithIgnore;
 
-    public static void Write(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>Returns false, and writes nothing, if the chunks would be longer than the limit.</summary>
+    public static bool TryWrite(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int bytesMax)
     {
         using var row = new SeriesRow(new ElementReader(RowKind.Series, value, 0));
         SeriesSettings settings = row.Head.Settings;
-        var links = SeriesLinks.Of(key, row.Head.Links);
         int chunkBytes = Math.Clamp(settings.ChunkBytes, ChunkBytesMin, ChunkBytesMax) / sizeof(ulong) * sizeof(ulong);
+        if (settings.IsUncompressed && row.CountFrom(0) > bytesMax / PlainChunk.SampleBytes)
+            return false;
+        using var chunks = new ByteWriter();
+        IChunkEncoder encoder = settings.IsUncompressed ? new PlainChunk(chunkBytes) : new GorillaChunk(chunkBytes);
+        if (!TryWriteChunks(chunks, value, encoder, bytesMax, out int count))
+            return false;
+        WriteHeader(to, key, value, row, chunkBytes);
+        to.WriteNumberItems(count);
+        to.Write(chunks.Written);
+        return true;
+    }
+
+    private static void WriteHeader(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, scoped in SeriesRow row, int chunkBytes)
+    {
+        SeriesSettings settings = row.Head.Settings;
+        var links = SeriesLinks.Of(key, row.Head.Links);
         int options = settings.IsUncompressed ? SeriesEncoding.UncompressedOption : SeriesEncoding.CompressedOption;
         Sample newest = row.Newest ?? default;
         to.WriteTextItem(key);
@@ -44,7 +61,6 @@ internal static class SeriesDumpWriter
             to.WriteNumberItems(bucketMs, alignment, Array.IndexOf(SeriesEncoding.Aggregators, kind));
             new OpenBucket(row, value, rule.Aggregation).Write(to);
         }
-        WriteChunks(to, value, settings.IsUncompressed ? new PlainChunk(chunkBytes) : new GorillaChunk(chunkBytes));
     }
 
     private static void WriteLabels(ByteWriter to, List<(byte[] Name, byte[] Value)> labels)
@@ -58,19 +74,20 @@ internal static class SeriesDumpWriter
     }
 
     /// <summary>A series without samples gets one empty chunk, because Redis appends to the last chunk.</summary>
-    private static void WriteChunks(ByteWriter to, ReadOnlySpan<byte> value, IChunkEncoder chunk)
+    private static bool TryWriteChunks(
+        ByteWriter to, ReadOnlySpan<byte> value, IChunkEncoder chunk, int bytesMax, out int count)
     {
-        using var chunks = new ByteWriter();
-        int count = 1;
+        count = 1;
         for (var samples = new SampleScan(value); samples.MoveNext(); chunk.Append(samples.Current))
         {
             if (!chunk.IsFull)
                 continue;
-            chunk.Flush(chunks);
+            chunk.Flush(to);
             count++;
+            if (to.Length > bytesMax)
+                return false;
         }
-        chunk.Flush(chunks);
-        to.WriteNumberItems(count);
-        to.Write(chunks.Written);
+        chunk.Flush(to);
+        return to.Length <= bytesMax;
     }
 }

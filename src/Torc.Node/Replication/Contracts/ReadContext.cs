@@ -45,6 +45,11 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// <summary>The shard that read the row. Null in transactions and coalesced reads.</summary>
     internal Shard? Shard { get; }
 
+    /// <summary>Provides the cluster map where <see cref="Shard"/> is null.</summary>
+    internal Shard? MapSource { private readonly get; set; }
+
+    internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map!.Level;
+
     public readonly CommandBuffer Arguments => Request.Arguments;
 
     /// <summary>The row as stored, expired or deleted ones included; see <see cref="IsLive"/>.</summary>

@@ -307,6 +307,7 @@ internal sealed class TransactionRow : ITurnRow
         if (request.Kind == CommandKind.Read)
         {
             var read = new ReadContext(request, now, reply);
+            read.MapSource = limits;
             View(out read.Found);
             read.EvaluateLiveness();
             request.Spec.OnRead!(read);

@@ -1,7 +1,9 @@
 using Torc.Base;
+using Torc.Commands.Dumps;
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Tests.Commands.Documents;
 using Torc.Tests.Commands.Dumps;
 using Torc.Tests.Node;
 
@@ -108,6 +110,61 @@ public sealed class SeriesDumpTests
     }
 
     [Fact]
+    public void Below_level_7_every_node_can_restore_a_dump()
+    {
+        LoopNode old = new LoopCluster(3, levelMax: 6)[0];
+        old.CallPatiently("TS.ADD", "s", "5", "1.5");
+        Run("TS.ADD s 5 1.5");
+        byte[] released = ModuleDumps.Of("torc-tser", 1, ModuleDumps.Load(_node.Dump("s"))!);
+
+        old.Dump("s").ShouldBe(released);
+        old.Ask("EVAL", "return redis.call('DUMP', KEYS[1])", "1", "s").Bytes.ToArray().ShouldBe(released);
+        old.Restore("copy", released).ShouldBe("OK");
+        old.Restore("other", _node.Dump("s")).ShouldContain("requires cluster level 7");
+    }
+
+    [Theory]
+    [InlineData("COMPRESSED")]
+    [InlineData("UNCOMPRESSED")]
+    public void A_series_that_is_too_long_in_the_encoding_of_Redis_is_dumped_as_stored(string encoding)
+    {
+        const int bytesMax = 4_000;
+        Run($"TS.CREATE s {encoding} CHUNK_SIZE 48");
+        Run("TS.MADD" + string.Concat(Enumerable.Range(0, 1_000).Select(static time => $" s {time} 0.{time % 10}")));
+        byte[] stored = ModuleDumps.Load(_node.Dump("s"))!;
+        using var dump = new ByteWriter();
+
+        DumpWriter.End(dump, ValueDump.Write(dump, RowKind.Series, "s"u8, stored, wallMs: 0, bytesMax));
+
+        dump.Length.ShouldBeLessThan(bytesMax);
+        _node.Restore("copy", dump.Written.ToArray()).ShouldBe("OK");
+        _node.Samples("TS.RANGE copy - +").ShouldBe(_node.Samples("TS.RANGE s - +"));
+    }
+
+    [Theory]
+    [InlineData(1, "OK")]
+    [InlineData(10, "exceeds maximum allowed size")]
+    public void A_small_payload_cannot_expand_into_very_many_samples(int chunks, string expected)
+    {
+        // Zeros repeat the first sample, and each LZF reference stands for 264 of these bytes.
+        const int references = 20, bytes = 1 + (references * 264), samples = 4 * bytes;
+        byte[] zeros = [0, 0, .. Enumerable.Repeat<byte[]>([0xE0, 255, 0], references).SelectMany(static one => one)];
+        using var dump = new ByteWriter();
+        dump.Write(ModuleDumps.Of(Type, 7, "s", 0, bytes, 2, 0, 0.0, 0, 0, 0, 0, 0, chunks).AsSpan(..^11));
+        for (int chunk = 0; chunk < chunks; chunk++)
+        {
+            dump.WriteNumberItems(bytes, samples, 8 * bytes, 0, chunk, 0, 0, 0, 0, 0);
+            dump.Write([ModuleItems.TextOpcode, DumpReader.Compressed, (byte)zeros.Length]);
+            DumpWriter.Number(dump, bytes);
+            dump.Write(zeros);
+        }
+        dump.WriteByte(ModuleItems.EndOpcode);
+        DumpWriter.End(dump, version: 9);
+
+        _node.Restore("s", dump.Written.ToArray()).ShouldContain(expected);
+    }
+
+    [Fact]
     public void Imported_NaN_samples_are_kept_and_left_out_of_aggregates()
     {
         _node.Restore("s", ModuleDumps.Of(Type, 0, "s", 0, 360, 0, 0, 3, 1, 2.0, 2, double.NaN, 11, double.NaN))
@@ -137,7 +194,7 @@ public sealed class SeriesDumpTests
         foreach (byte[] value in ModuleDumps.LoadCorrupted(_node.Dump("s")))
         {
             using var again = new ByteWriter();
-            ((ModuleType)DataTypes.Of(RowKind.Series)).DumpKey(again, "s"u8, value);
+            ((ModuleType)DataTypes.Of(RowKind.Series)).DumpKey(again, "s"u8, value, int.MaxValue);
             ModuleDumps.Load([.. again.Written, .. new byte[10]]).ShouldNotBeNull();
         }
     }

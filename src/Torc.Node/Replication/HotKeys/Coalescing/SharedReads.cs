@@ -159,6 +159,7 @@ internal sealed class SharedReads(CoalescedKey key)
     private void Answer(Request read, in RowView row, Instant now, bool isReady)
     {
         var context = new ReadContext(read, now, Shard.Replies.Begin(read));
+        context.MapSource = Shard;
         context.Found = row;
         context.EvaluateLiveness();
         read.Spec.OnRead!(context);
