@@ -74,7 +74,7 @@ internal sealed class AddManyPlan : CommandPlan
             for (int sample = _series[_issued].First; sample >= 0; sample = Next(sample))
             {
                 request.Arguments.Add(Argument(context, sample, 1));
-                request.Arguments.Add(Argument(context, sample, 2));
+                request.Arguments.Add(SampleWrites.ValueFor(context, Argument(context, sample, 2)));
             }
             _seriesByPart[context.Issue(request)] = _issued;
         }

@@ -18,7 +18,11 @@ internal sealed class SampleWritePlan(string command) : CommandPlan
     {
         Request request = context.NewRequest(command);
         for (int place = 1; place < context.Arguments.Count; place++)
-            request.Arguments.Add(context.Arguments[place]);
+        {
+            ReadOnlySpan<byte> argument = context.Arguments[place];
+            bool isValue = place == 3 && command == SampleWrites.Add;
+            request.Arguments.Add(isValue ? SampleWrites.ValueFor(context, argument) : argument);
+        }
         context.Issue(request);
     }
 

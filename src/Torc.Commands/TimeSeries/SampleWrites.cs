@@ -1,5 +1,7 @@
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -23,6 +25,13 @@ internal static class SampleWrites
     private const string OwesTooMuch = "BUSY the roll-ups of this series cannot be written, and its backlog for them "
         + "is full; check their nodes, or use TS.DELETERULE";
 
+    /// <summary>
+    /// The argument to send for a sample's value. Below cluster level 7, NaN becomes an invalid value, because older
+    /// nodes would not leave it out of aggregates.
+    /// </summary>
+    public static ReadOnlySpan<byte> ValueFor(PlanContext context, ReadOnlySpan<byte> value) =>
+        value.Is("NAN"u8) && context.Session.View.Map!.Level < ClusterLevel.Redis8 ? [] : value;
+
     public static void OnAdd(ref WriteContext context)
     {
         var options = new SeriesOptions(SeriesSettings.Default);
@@ -38,6 +47,7 @@ internal static class SampleWrites
         var options = new SeriesOptions(SeriesSettings.Default, takesTime: true);
         Sample sample = default;
         string? error = options.Read(context.Arguments, 3) ?? ReadSample(options.TimeAt == 0 ? "*"u8 : context.Arguments[options.TimeAt], context.Arguments[2], context.Now, out sample);
+        error ??= double.IsNaN(sample.Value) ? SeriesErrors.BadValue : null;
         if (error is not null)
             context.Reply.Error(error);
         else if (!context.IsLive || context.HasSeries())
@@ -112,7 +122,8 @@ internal static class SampleWrites
     {
         long time = timeText is [(byte)'*'] ? now.WallMs : ArgumentText.TryInteger(timeText, out long given) ? given : -1;
         sample = new Sample(time, ArgumentText.TryDouble(valueText, out double value) ? value : double.NaN);
-        return !double.IsFinite(sample.Value) ? SeriesErrors.BadValue : time < 0 ? SeriesErrors.BadTime : null;
+        bool isValid = double.IsFinite(sample.Value) || valueText.Is("NAN"u8);
+        return !isValid ? SeriesErrors.BadValue : time < 0 ? SeriesErrors.BadTime : null;
     }
 
     /// <summary>Returns the error, or null and the time to answer.</summary>
@@ -124,6 +135,8 @@ internal static class SampleWrites
         {
             Addition.TooOld => SeriesErrors.Mark + "Timestamp is older than retention",
             Addition.Blocked => SeriesErrors.Mark + "Error at upsert, update is not supported when DUPLICATE_POLICY is set to BLOCK mode",
+            Addition.Incomparable => SeriesErrors.Mark
+                + "Error at upsert, the duplicate policies MIN, MAX and SUM cannot combine NaN with a number",
             _ => null,
         };
     }

@@ -14,6 +14,9 @@ internal enum Addition
     Ignored,
     TooOld,
     Blocked,
+
+    /// <summary>The duplicate policy would have to combine NaN with a number.</summary>
+    Incomparable,
 }
 
 internal ref struct SeriesChange
@@ -61,6 +64,9 @@ internal ref struct SeriesChange
         {
             if (policy == DuplicatePolicy.Block)
                 return Addition.Blocked;
+            if (policy is not (DuplicatePolicy.First or DuplicatePolicy.Last)
+                && double.IsNaN(old.Value) != double.IsNaN(sample.Value))
+                return Addition.Incomparable;
             sample = sample with { Value = Merged(policy, old.Value, sample.Value) };
         }
         if (sample.Time > newest?.Time)

@@ -179,6 +179,29 @@ public sealed class SeriesDumpTests
     }
 
     [Fact]
+    public void NaN_can_be_added_but_not_combined_with_a_number()
+    {
+        Run("TS.ADD s 1 NaN", "TS.MADD s 2 5 s 3 nan", "TS.ADD s 1 nan ON_DUPLICATE sum");
+
+        _node.Call("TS.ADD", "s", "2", "nan", "ON_DUPLICATE", "max").ShouldContain("cannot combine NaN");
+        _node.Call("TS.INCRBY", "s", "1").ShouldContain("invalid value");
+        _node.Call("TS.INCRBY", "new", "nan").ShouldContain("invalid value");
+        _node.Samples("TS.RANGE s - +").ShouldBe([(1, double.NaN), (2, 5), (3, double.NaN)]);
+        _node.Samples("TS.RANGE s - + AGGREGATION avg 10").ShouldBe([(0, 5)]);
+    }
+
+    [Fact]
+    public void NaN_is_refused_below_level_7()
+    {
+        LoopNode old = new LoopCluster(1, copies: 1, levelMax: 6)[0];
+        old.Call("TS.CREATE", "s");
+
+        old.Call("TS.ADD", "s", "1", "nan").ShouldContain("invalid value");
+        old.Call("TS.MADD", "s", "1", "nan", "s", "2", "5").ShouldContain("invalid value");
+        old.Samples("TS.RANGE s - +").ShouldBe([(2, 5)]);
+    }
+
+    [Fact]
     public void A_rule_that_Torc_cannot_run_is_named() =>
         _node.Restore("s", ModuleDumps.Of(Type, 7, "s", 0, 48, 2, 0, 0.0, 0, 0, 0, 0, 1, "t", 10, 0, 14, -1, 0.0, 0))
             .ShouldContain("Torc does not support a time series with a rule that uses countNaN");
