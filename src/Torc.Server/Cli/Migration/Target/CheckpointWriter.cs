@@ -56,8 +56,8 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
             transaction.Add(command.Arguments.AsSpan());
             queued.Add(command);
         }
-        transaction.Add("TORC.CHECKPOINT", _key, next).Add("EXEC");
-        queued.Add(null);
+        transaction.Add("SELECT", 0).Add("TORC.CHECKPOINT", _key, next).Add("EXEC");
+        queued.AddRange(null, null);
         if (FailoverChannel.Retry(() => TryCommit(transaction, next)) is [_, .. var accepted, var result])
         {
             if (result.IsError)

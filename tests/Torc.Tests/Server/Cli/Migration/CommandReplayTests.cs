@@ -5,7 +5,7 @@ using Torc.Server.Cli.Migration;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
 using Torc.Server.Services.Migration;
-using Torc.Tests.Node;
+using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
@@ -22,7 +22,7 @@ public sealed class CommandReplayTests
         HashSet<ImportPhase> phases = [];
         for (int callsLeft = 0; callsLeft < 20; callsLeft++)
         {
-            var cluster = new LoopChannel(nodes: 1);
+            var cluster = new LoopChannel();
             using CommandReplay replay = Begin(cluster);
             Replay(replay, "SELECT 1", "SET held 1 EX 100", "SELECT 0");
             cluster.CallsLeft = callsLeft;
@@ -45,7 +45,7 @@ public sealed class CommandReplayTests
     [Fact]
     public void An_import_whose_checkpoint_was_deleted_is_unfinished_but_cannot_resume()
     {
-        var cluster = new LoopChannel(nodes: 1);
+        var cluster = new LoopChannel();
         using CommandReplay replay = Begin(cluster);
 
         cluster.Require(0, "DEL", Checkpoint.KeyOf(0));
@@ -59,7 +59,7 @@ public sealed class CommandReplayTests
     [InlineData(true, "refused a replayed command")]
     public void A_failed_command_stops_the_import_and_prevents_resuming(bool losesReply, string expected)
     {
-        var cluster = new LoopChannel(nodes: 3);
+        var cluster = new LoopChannel();
         using CommandReplay replay = Begin(cluster);
         cluster.LosesExecReply = losesReply;
 
@@ -72,7 +72,7 @@ public sealed class CommandReplayTests
     [Fact]
     public void Commands_whose_reply_is_lost_are_applied_once()
     {
-        var cluster = new LoopChannel(nodes: 3);
+        var cluster = new LoopChannel();
         using CommandReplay replay = Begin(cluster);
         cluster.LosesExecReply = true;
 
@@ -101,9 +101,9 @@ public sealed class CommandReplayTests
     }
 
     /// <summary>A connection to a cluster in this process.</summary>
-    private sealed class LoopChannel(int nodes) : IRetryingChannel
+    private sealed class LoopChannel : IRetryingChannel
     {
-        private readonly LoopCluster _cluster = new(nodes, copies: nodes);
+        private readonly IndexedCluster _cluster = new(nodes: 3);
 
         /// <summary>The importer is killed before it makes more calls than this.</summary>
         public int CallsLeft { get; set; } = int.MaxValue;
@@ -117,9 +117,12 @@ public sealed class CommandReplayTests
             if (CallsLeft-- <= 0)
                 throw new OperationCanceledException();
             _cluster[0].Receive(batch.Bytes);
-            _cluster.Run();
-            for (int step = 0; step < 100 && !_cluster[0].IsAtRest; step++)
-                _cluster.Elapse(100);
+            _cluster.Loop.Run();
+            for (int step = 0; step < 1_000 && !_cluster[0].IsAtRest; step++)
+            {
+                _cluster.PassOnWishes(0);
+                _cluster.Loop.Elapse(20);
+            }
             ReadOnlySpan<byte> output = _cluster[0].TakeOutputBytes();
             if (LosesExecReply && batch.Bytes.EndsWith("EXEC\r\n"u8))
                 throw new IOException("the connection broke");
