@@ -23,8 +23,10 @@ public sealed class BrokerCalls(Session session)
     private int _inFlight;
     private Subscriber? _left;
     private TrackedReads? _reads;
-    private ByteWriter? _heldPushes;
-    private long _heldForTicket;
+    private HeldPushes? _heldPushes;
+
+    /// <summary>The last pending write, which is searched again only after another command has started.</summary>
+    private (long Commands, long Ticket) _lastWrite;
 
     /// <summary>What the host has for the connection: it finds that by every delivery.</summary>
     public object? Client { get; set; }
@@ -75,27 +77,24 @@ public sealed class BrokerCalls(Session session)
             SendHeldPushes();
     }
 
-    /// <summary>A push waits for the reply to the connection's running write, which may have caused it.</summary>
     private ByteWriter PushOutput()
     {
-        if (_heldPushes is not null)
-            return _heldPushes;
-        _heldForTicket = session.RunningWriteTicket;
-        return _heldForTicket == 0 ? Output : _heldPushes = new ByteWriter();
+        if (_lastWrite.Commands != session.CommandsReceived)
+            _lastWrite = (session.CommandsReceived, session.FindLastWriteTicket());
+        return _heldPushes is null && _lastWrite.Ticket < session.AwaitedTicket
+            ? Output
+            : (_heldPushes ??= new HeldPushes()).After(_lastWrite.Ticket);
     }
 
     internal void OnRepliesWritten()
     {
-        if (_heldPushes is not null && session.RunningWriteTicket != _heldForTicket)
-            SendHeldPushes();
+        if (_heldPushes?.Release(session.AwaitedTicket, Output) == true)
+            _heldPushes = null;
     }
 
     internal void SendHeldPushes()
     {
-        if (_heldPushes is null)
-            return;
-        Output.Write(_heldPushes.Written);
-        _heldPushes.Dispose();
+        _heldPushes?.Release(long.MaxValue, Output);
         _heldPushes = null;
     }
 

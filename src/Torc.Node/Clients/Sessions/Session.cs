@@ -572,12 +572,24 @@ public sealed class Session
     /// <summary>Whether all earlier commands have had their replies written to the output.</summary>
     internal bool IsNext(Request request) => _queue.Peek() == request;
 
-    /// <summary>The ticket of the oldest pending command if it may write or publish without blocking, or 0.</summary>
-    internal long RunningWriteTicket =>
-        _queue.TryPeek(out Request? head) && head.Spec is { } spec && !IsWaiting && !IsBlocked
-        && (spec.IsForReplicas || spec.IsScript || spec.Has(CommandTraits.RunsTransaction))
-            ? head.Ticket
-            : 0;
+    /// <summary>
+    /// The ticket of the oldest pending command. Above all tickets if there is none, or if a command may block.
+    /// </summary>
+    internal long AwaitedTicket =>
+        _queue.TryPeek(out Request? head) && !IsWaiting && !IsBlocked ? head.Ticket : long.MaxValue;
+
+    /// <summary>The ticket of the last pending command that may write or publish, or 0.</summary>
+    internal long FindLastWriteTicket()
+    {
+        long ticket = 0;
+        foreach (Request request in _queue)
+        {
+            if (request.Spec is { } spec
+                && (spec.IsForReplicas || spec.IsScript || spec.Has(CommandTraits.RunsTransaction)))
+                ticket = request.Ticket;
+        }
+        return ticket;
+    }
 
     private bool HeadIsAnswered => _queue.TryPeek(out Request? head) && head.IsAnswered;
 

@@ -1,3 +1,6 @@
+using Torc.Base;
+using Torc.Node.Clients.Sessions;
+
 namespace Torc.Tests.Node.Clients.Sessions;
 
 /// <summary>The order of pushes and replies on a RESP3 connection.</summary>
@@ -21,6 +24,34 @@ public sealed class PushOrderTests
         _cluster[0].CallTogether("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
 
         _cluster[0].CallTogether("SET k v").ShouldBe("+OK >2 $10 invalidate *1 $1 k");
+    }
+
+    [Fact]
+    public void Messages_follow_the_replies_to_a_pipeline_of_publications() =>
+        _cluster[0].CallTogether("PUBLISH c m", "PUBLISH c m").ShouldBe($":1 :1 {Message} {Message}");
+
+    [Theory]
+    [InlineData("GET other", "_")]
+    [InlineData("SET other v", "+OK")]
+    public void A_push_waits_for_a_write_that_is_not_first_in_its_pipeline(string first, string reply)
+    {
+        _cluster[0].CallTogether("CLIENT TRACKING ON", "GET k").ShouldBe("+OK _");
+
+        _cluster[0].CallTogether(first, "SET k v").ShouldBe($"{reply} +OK >2 $10 invalidate *1 $1 k");
+    }
+
+    [Fact]
+    public void A_push_does_not_wait_for_writes_that_arrive_after_it()
+    {
+        var held = new HeldPushes();
+        using var output = new ByteWriter();
+        held.After(ticket: 2).Write("first"u8);
+        held.After(ticket: 5).Write("second"u8);
+
+        held.Release(ticket: 3, output).ShouldBeFalse();
+
+        output.Written.ToArray().ShouldBe([.. "first"u8]);
+        held.Length.ShouldBe("second".Length);
     }
 
     [Fact]
