@@ -42,8 +42,14 @@ internal sealed class JsonRowReader : IRowReader
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
         {
-            throw new InvalidDataException(
-                $"each line must be one JSON object. {error.Message.Split(" LineNumber")[0]}", error);
+            throw new InvalidDataException($"each line must be one JSON object. {AdviceFor(line, error)}", error);
         }
     }
+
+    private static string AdviceFor(string line, Exception error) => line.Trim() switch
+    {
+        ['[', ..] => "To convert a JSON array, run jq -c '.[]'",
+        "{" => "To convert indented JSON, run jq -c '.'",
+        _ => error.Message.Split([" Change the reader options", " LineNumber"], StringSplitOptions.None)[0],
+    };
 }

@@ -18,6 +18,13 @@ internal sealed record TextRow(
     /// <summary>A smaller number could also be Unix seconds, or a TTL.</summary>
     private const long UnixMsMin = 100_000_000_000;
 
+    /// <summary>
+    /// Spreadsheets and pandas write whole numbers as 2.0 or 2E+00. A time must have all its digits, because a
+    /// spreadsheet rounds a long number when it adds an exponent.
+    /// </summary>
+    private const NumberStyles TimeStyles = NumberStyles.AllowDecimalPoint,
+        DatabaseStyles = NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
+
     private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF";
 
     /// <summary>The names of the <see cref="Fields"/>.</summary>
@@ -41,7 +48,7 @@ internal sealed record TextRow(
     /// <exception cref="InvalidDataException">A field is wrong.</exception>
     internal KeyRecord ToRecord()
     {
-        if (!uint.TryParse(Database ?? "0", NumberStyles.None, CultureInfo.InvariantCulture, out uint database))
+        if (!uint.TryParse(Database ?? "0", DatabaseStyles, CultureInfo.InvariantCulture, out uint database))
             throw new InvalidDataException($"db {Quote(Database!)} is not a database number");
         if ((Key is null) == (KeyBase64 is null))
             throw new InvalidDataException("a row must have either key or key_base64");
@@ -73,7 +80,7 @@ internal sealed record TextRow(
     {
         if (ExpiresAt is null)
             return 0;
-        if (long.TryParse(ExpiresAt, NumberStyles.None, CultureInfo.InvariantCulture, out long ms) && ms >= UnixMsMin)
+        if (long.TryParse(ExpiresAt, TimeStyles, CultureInfo.InvariantCulture, out long ms) && ms >= UnixMsMin)
             return ms;
         return DateTimeOffset.TryParseExact(
             ExpiresAt.Replace(' ', 'T'), [TimeFormat + "'Z'", TimeFormat + "zzz"], CultureInfo.InvariantCulture,

@@ -106,6 +106,8 @@ internal static class TextValue
     {
         JsonValueKind.String => value.GetString()!,
         JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False => value.GetRawText(),
+        JsonValueKind.Null => throw new InvalidDataException("an element is null, which only the type json can store. "
+            + "Leave it out, or write an empty string"),
         _ => throw new InvalidDataException($"{TextRow.Quote(value.GetRawText())} is not a string or a number. Check "
             + "the row's type: nested values need the type json"),
     };

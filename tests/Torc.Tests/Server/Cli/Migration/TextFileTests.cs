@@ -38,6 +38,22 @@ public sealed class TextFileTests
     }
 
     [Theory]
+    [InlineData("db,key,value,expires_at\n2E+00,a,1,2222222222001.0\n", FileFormat.Csv)]
+    [InlineData("""{"db":2.0,"key":"a","value":"1","expires_at":2222222222001.0}""", FileFormat.Jsonl)]
+    internal void Whole_numbers_may_be_written_as_floating_point(string text, FileFormat format)
+    {
+        KeyRecord key = Read(Encoding.UTF8.GetBytes(text), format).OfType<KeyRecord>().Single();
+
+        key.Database.ShouldBe(2);
+        key.Value.Head.DeadlineMs.ShouldBe(2_222_222_222_001);
+    }
+
+    [Theory]
+    [InlineData("db,key,value\n2.5,a,1\n", "line 2: db")]
+    [InlineData("key,value,expires_at\na,1,2.22222E+12\n", "line 2: expires_at")]
+    [InlineData("""[{"key":"a","value":"1"}]""", "To convert a JSON array")]
+    [InlineData("{\n\"key\": \"a\"", "To convert indented JSON")]
+    [InlineData("""{"key":"a","type":"hash","value":{"b":null}}""", "an element is null")]
     [InlineData("a,1\n", "line 1: there is no header")]
     [InlineData("key,value,ttl\n", "line 1: the column \"ttl\"")]
     [InlineData("key,value\na,1\n\na,2\n", "line 4: an earlier row has the same key")]
@@ -53,7 +69,7 @@ public sealed class TextFileTests
     [InlineData("""{"key":"a","value":"1","ttl":5}""", "the field \"ttl\"")]
     public void An_error_names_its_cause(string text, string expected)
     {
-        FileFormat format = text[0] == '{' ? FileFormat.Jsonl : FileFormat.Csv;
+        FileFormat format = text[0] is '{' or '[' ? FileFormat.Jsonl : FileFormat.Csv;
 
         Should.Throw<MigrationException>(() => Read(Encoding.Latin1.GetBytes(text), format))
             .Message.ShouldContain(expected);
