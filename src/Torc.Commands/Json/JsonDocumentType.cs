@@ -31,10 +31,12 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
 
     protected override bool KnowsVersion(int version) => version is Tree or TextWithIndex or Text or Cbor;
 
-    protected override int DumpVersionOf(ReadOnlySpan<byte> value) => Text;
-
-    protected override void DumpItems(ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+    protected override void DumpItems(
+        ByteWriter to, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int convertedBytesMax)
+    {
+        WriteId(to, Text);
         to.WriteTextItem(value);
+    }
 
     protected override bool TryLoadItems(ref DumpReader dump, ulong dumpId, ByteWriter value)
     {
@@ -53,7 +55,8 @@ internal sealed class JsonDocumentType() : ModuleType(RowKind.Json, "ReJSON-RL")
         return TryCompact(text, value);
     }
 
-    private static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
+    /// <summary>Converts JSON text to its stored form. Returns false if JSON.SET would refuse it.</summary>
+    internal static bool TryCompact(ReadOnlySpan<byte> text, ByteWriter value)
     {
         try
         {
