@@ -103,8 +103,7 @@ internal sealed class TransactionExecutor(Transaction unit)
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);
-            if ((KeyEvents.KindOf(number) & Session.Node.Broker.WantedEvents) != 0)
-                KeyEventRecord.Write(unit.Events, number, request.Keyspace, request.Key);
+            Notify(number, request.Keyspace, request.Key);
         }
     }
 
@@ -113,6 +112,13 @@ internal sealed class TransactionExecutor(Transaction unit)
         Session.Broker.Reads?.OnReadInTransaction(request);
         if (request.Spec.Has(CommandTraits.AlwaysTouches) && unit.Workspace is { } workspace)
             TransactionTouch.Apply(workspace.Shard, row, request);
+    }
+
+    /// <summary>Records a keyspace notification, which is published after the commit.</summary>
+    public void Notify(byte keyEvent, byte keyspace, ReadOnlySpan<byte> key)
+    {
+        if ((KeyEvents.KindOf(keyEvent) & Session.Node.Broker.WantedEvents) != 0)
+            KeyEventRecord.Write(unit.Events, keyEvent, keyspace, key);
     }
 
     /// <summary>Runs the steps of a command that has a plan or a <see cref="TransactionHandler"/>.</summary>
