@@ -27,7 +27,7 @@ internal struct AddOptions
         return options;
     }
 
-    /// <summary>What is wrong with the options and the pairs behind them; empty for nothing.</summary>
+    /// <summary>What is wrong with the options and the number of pairs; empty for nothing.</summary>
     public readonly ReadOnlySpan<byte> ErrorIn(CommandBuffer arguments)
     {
         int rest = arguments.Count - ScoresAt;
@@ -39,11 +39,6 @@ internal struct AddOptions
             return "ERR GT, LT, and/or NX options at the same time are not compatible"u8;
         if (Adds && rest > 2)
             return "ERR INCR option supports a single increment-element pair"u8;
-        for (int i = ScoresAt; i < arguments.Count; i += 2)
-        {
-            if (!ArgumentText.TryDouble(arguments[i], out _))
-                return CommandErrors.NotFloat;
-        }
         return default;
     }
 

@@ -63,7 +63,20 @@ internal static class ScoreCommands
         ReadOnlySpan<byte> error = options.ErrorIn(request.Arguments);
         if (!error.IsEmpty)
             reply.Error(error);
-        return error.IsEmpty;
+        bool isValid = error.IsEmpty;
+        for (int i = options.ScoresAt; isValid && i < request.Arguments.Count; i += 2)
+            isValid = CheckScore(request, i, reply);
+        return isValid;
+    }
+
+    private static bool CheckScore(Request request, int at, ByteWriter reply)
+    {
+        if (ArgumentText.TryDouble(request.Arguments[at], out _))
+            return true;
+        if (HexadecimalDouble.TryParse(request.Arguments[at], out _))
+            return Redis8Options.Check(request, "a hexadecimal score", reply);
+        reply.Error(CommandErrors.NotFloat);
+        return false;
     }
 
     private static void OnAdd(ref WriteContext context)
@@ -78,7 +91,7 @@ internal static class ScoreCommands
         double? score = null;
         for (int i = options.ScoresAt; i < arguments.Count; i += 2)
         {
-            Check.That(ArgumentText.TryDouble(arguments[i], out double given));
+            Check.That(ArgumentText.TryAnyDouble(arguments[i], out double given));
             int place = members.Find(arguments[i + 1]);
             if (!options.Concerns(isThere: place >= 0))
                 continue;
@@ -112,19 +125,13 @@ internal static class ScoreCommands
             context.Reply.Null(context.Request.Protocol);
     }
 
-    private static bool CheckIncrement(Request request, ByteWriter reply)
-    {
-        bool isValid = ArgumentText.TryDouble(request.Arguments[2], out _);
-        if (!isValid)
-            reply.Error(CommandErrors.NotFloat);
-        return isValid;
-    }
+    private static bool CheckIncrement(Request request, ByteWriter reply) => CheckScore(request, 2, reply);
 
     private static void OnIncrement(ref WriteContext context)
     {
         if (!context.TryPartialElements(RowKind.SortedSet, out ElementTable members))
             return;
-        Check.That(ArgumentText.TryDouble(context.Arguments[2], out double score));
+        Check.That(ArgumentText.TryAnyDouble(context.Arguments[2], out double score));
         int place = members.Find(context.Arguments[3]);
         if (place >= 0)
             score += members.Score(place);

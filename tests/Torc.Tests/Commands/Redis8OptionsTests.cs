@@ -13,6 +13,7 @@ public sealed class Redis8OptionsTests
         "XACKDEL k g IDS 1 1", "XNACK k g FAIL IDS 1 1", "XCFGSET k IDMP-MAXSIZE 1", "XIDMPRECORD k p i 1",
         "HSETEX k NX FIELDS 1 f v", "HSETEX k PXAT 0 FIELDS 1 f v", "HEXPIRE k 1 FIELDS 1 f NX", "INCREX k",
         "DELIFEQ k v", "ZSCAN k 0 NOSCORES", "GEOSEARCH k BYPOLYGON 3 0 0 0 1 1 1",
+        "ZADD k 0x1 m", "ZINCRBY k 0x1 m",
     ];
 
     [Fact]

@@ -105,7 +105,8 @@ internal static class BitCommands
         else if (count > 6)
             reply.Error(CommandErrors.Syntax);
         else
-            return ArgumentText.AreIntegers(request, 3, Math.Min(count - 1, 4), reply) && CheckUnit(request, 5, reply);
+            return ArgumentText.AreIntegers(request, 3, Math.Min(count - 1, 3), reply) && CheckUnit(request, 5, reply)
+                && ArgumentText.AreIntegers(request, 4, Math.Min(count - 1, 4), reply);
         return false;
     }
 

@@ -47,7 +47,7 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
     {
         if (text is [>= (byte)'0' and <= (byte)'9'])
             return true; // the usual timeouts, without the cost of parsing a double
-        bool isNumber = ArgumentText.TryDouble(text, out double seconds) && !double.IsInfinity(seconds);
+        bool isNumber = ArgumentText.TryAnyDouble(text, out double seconds) && !double.IsInfinity(seconds);
         if (!isNumber || seconds > SecondsMax)
             reply.Error(isNumber ? "ERR timeout is out of range"u8 : "ERR timeout is not a float or out of range"u8);
         else if (seconds < 0)
@@ -59,7 +59,7 @@ internal sealed record Blocking(RowKind Kind, KeyPositions Keys, Func<CommandBuf
 
     public static double Seconds(ReadOnlySpan<byte> text)
     {
-        bool isNumber = ArgumentText.TryDouble(text, out double seconds);
+        bool isNumber = ArgumentText.TryAnyDouble(text, out double seconds);
         Check.That(isNumber);
         return Math.Ceiling(seconds * 1000);
     }

@@ -58,6 +58,10 @@ internal static class ArgumentText
     public static bool TryDouble(ReadOnlySpan<byte> text, out double value) =>
         RespDouble.TryParse(text, out value) && !double.IsNaN(value) && !text.ContainsAnyInRange((byte)0, (byte)' ') && !IsOutOfRange(text, value);
 
+    /// <summary>Like <see cref="TryDouble"/>, but also accepts hexadecimal notation.</summary>
+    public static bool TryAnyDouble(ReadOnlySpan<byte> text, out double value) =>
+        TryDouble(text, out value) || HexadecimalDouble.TryParse(text, out value);
+
     /// <summary>Digits that make an infinity, or nothing.</summary>
     private static bool IsOutOfRange(ReadOnlySpan<byte> text, double value)
     {
