@@ -19,9 +19,10 @@ internal static class InfoCommand
         {
             Name = "info", Arity = -1, Kind = CommandKind.Plan, MakePlan = static () => new Plan(), Flags = CommandFlags.Loading | CommandFlags.Stale,
             Tips = CommandTips.OfOneShard, Categories = CategoryNames.Dangerous, Group = "server", Since = "1.0.0", Syntax = "[section [section ...]]",
-            Complexity = "O(1); the keyspace section is O(P) for P partitions",
+            MakeJob = static () => new KeySizesJob(),
+            Complexity = "O(1); the keyspace section is O(P) for P partitions, and keysizes is O(N) for N keys",
             Summary = "Reports this node's state and counters. The keyspace section counts the keys of the whole "
-                + "cluster.",
+                + "cluster. The keysizes section scans them, so it is included only if you name it.",
         },
     ];
 
@@ -31,12 +32,29 @@ internal static class InfoCommand
         private readonly long[] _withDeadline = new long[KeyspaceSettings.UserKeyspacesMax];
         private readonly long[] _withFieldDeadlines = new long[KeyspaceSettings.UserKeyspacesMax];
         private int _unanswered;
+        private KeySizesQuery? _sizes;
+
+        public override bool EndsWithClient => _sizes is { IsOver: false };
 
         public override void Start(PlanContext context)
         {
             bool counts = context.Session.View.Map is not null && IsWanted(context, "keyspace");
             Begin(context, counts ? context.Partitions.Count : 0);
         }
+
+        public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        {
+            if (_sizes is null)
+            {
+                base.OnReply(context, part, reply);
+                return;
+            }
+            _sizes.OnReply(part, reply);
+            if (_sizes.IsOver)
+                Answer(context);
+        }
+
+        public override void OnClosed(PlanContext context) => _sizes?.Cancel();
 
         protected override void Issue(PlanContext context, int part)
         {
@@ -67,6 +85,14 @@ internal static class InfoCommand
 
         protected override void OnAllDone(PlanContext context)
         {
+            _sizes = IsWanted(context, InfoSections.KeySizesName) ? new KeySizesQuery(context) : null;
+            _sizes?.Start();
+            if (_sizes is not { IsOver: false })
+                Answer(context);
+        }
+
+        private void Answer(PlanContext context)
+        {
             var text = new StringBuilder();
             foreach (InfoSection section in InfoSections.All)
             {
@@ -76,6 +102,8 @@ internal static class InfoCommand
                 section.Write(context.Session, text);
                 if (section.Name == "keyspace")
                     WriteKeyspaces(context.Session, text);
+                if (section.Name == InfoSections.KeySizesName)
+                    _sizes!.AppendLines(text);
             }
             context.Reply.VerbatimString(text.ToString(), context.Call.Protocol);
             context.Finish();
@@ -103,7 +131,7 @@ internal static class InfoCommand
                 text.Append($"torc_partitions_not_counted:{_unanswered}\r\n");
         }
 
-        /// <summary>No section named: all but those that are long. "all" and "everything": all.</summary>
+        /// <summary>No section named: all but those that are long. "all" and "everything": all but keysizes.</summary>
         private static bool IsWanted(PlanContext context, string section)
         {
             if (context.Arguments.Count == 1)
@@ -111,7 +139,8 @@ internal static class InfoCommand
             for (int i = 1; i < context.Arguments.Count; i++)
             {
                 ReadOnlySpan<byte> asked = context.Arguments[i];
-                if (asked.Is("all"u8) || asked.Is("everything"u8) || Ascii.EqualsIgnoreCase(asked, section))
+                bool asksForAll = asked.Is("all"u8) || asked.Is("everything"u8);
+                if ((asksForAll && section != InfoSections.KeySizesName) || Ascii.EqualsIgnoreCase(asked, section))
                     return true;
                 if (asked.Is("default"u8) && InfoSections.IsDefault(section))
                     return true;

@@ -46,6 +46,7 @@ internal static class InfoCounts
         InfoSections.Line(text, "expired_subkeys", keys.ExpiredFields);
         InfoSections.Line(text, "expired_fields", keys.ExpiredFields); // Valkey's name
         InfoSections.Line(text, "expired_keys", keys.Expired);
+        InfoSections.Line(text, "expired_keys_active", keys.ExpiredBySweep);
         InfoSections.Line(text, "evicted_keys", keys.Evicted);
         InfoSections.Line(text, "keyspace_hits", keys.Hits);
         InfoSections.Line(text, "keyspace_misses", keys.Misses);

@@ -17,6 +17,8 @@ internal sealed record InfoSection(string Name, string Title, Action<Session, St
 /// </summary>
 internal static class InfoSections
 {
+    public const string KeySizesName = "keysizes";
+
     public static readonly IReadOnlyList<InfoSection> All =
     [
         new("server", "Server", Server),
@@ -34,9 +36,11 @@ internal static class InfoSections
         new("latencystats", "Latencystats", InfoCounts.Latencies),
         new("cluster", "Cluster", Cluster),
         new("keyspace", "Keyspace", static (_, _) => { }),
+        new(KeySizesName, "Keysizes", static (_, _) => { }),
     ];
 
-    public static bool IsDefault(string section) => section is not ("tls" or "commandstats" or "latencystats");
+    public static bool IsDefault(string section) =>
+        section is not ("tls" or "commandstats" or "latencystats" or KeySizesName);
 
     private static void Server(Session session, StringBuilder text)
     {
@@ -100,6 +104,7 @@ internal static class InfoSections
         Line(text, "used_memory_startup", process.UsedBytesAtStart);
         Line(text, "used_memory_dataset", dataset);
         Line(text, "used_memory_dataset_perc", Percent(dataset, Math.Max(used - process.UsedBytesAtStart, dataset)));
+        Line(text, "allocator_allocated", MemoryUse.Allocated(process, storage));
         Size(text, "total_system_memory", process.MachineBytes);
         Size(text, "used_memory_lua", 0);
         Line(text, "used_memory_scripts", 0);
@@ -115,6 +120,7 @@ internal static class InfoSections
         Line(text, "mem_replication_backlog", 0);
         Line(text, "active_defrag_running", 0);
         Line(text, "lazyfree_pending_objects", 0);
+        Line(text, "lazyfreed_objects", session.Node.Keys.Flushed);
         Line(text, "torc_managed_bytes", process.ManagedBytes);
         Line(text, "torc_directory_bytes", storage.DirectoryBytes);
         Line(text, "torc_resident_bytes", storage.ResidentBytes);

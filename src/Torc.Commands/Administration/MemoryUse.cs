@@ -12,8 +12,12 @@ internal readonly record struct MemoryUse(long Used, long Peak, long Dataset)
     {
         long used = node.Options.ProcessBytesMax > 0 ? process.ResidentBytes
             : node.Options.DataBytesMax > 0 ? node.Shards.Sum(static shard => shard.Eviction.UsedBytes)
-            : Math.Min(process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes, process.ResidentBytes);
+            : Math.Min(Allocated(process, storage), process.ResidentBytes);
         long dataset = Math.Min(storage.RecordBytes, storage.ResidentBytes);
         return new MemoryUse(used, Math.Max(process.UsedBytesMax, used), dataset);
     }
+
+    /// <summary>The managed heap and the store's native memory, whether or not their pages are resident.</summary>
+    public static long Allocated(ProcessDescription process, StorageDescription storage) =>
+        process.ManagedBytes + storage.ResidentBytes + storage.DirectoryBytes;
 }

@@ -37,7 +37,7 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
         _inProgress.Remove(request.GateKey, out ExpiredParts parts);
         if (!reply.SequenceEqual(":1\r\n"u8))
             return;
-        shard.Keys.Expire(parts);
+        shard.Keys.Expire(parts, isBySweep: true);
         shard.Emit(new NodeEvent(NodeEventKind.Expired, request.Partition));
     }
 

@@ -37,12 +37,14 @@ internal sealed class FlushSweep(Shard shard) : IScanVisitor, IResumable
             shard.Park(this, cold);
             return;
         }
+        long live = shard.Store.Counts(keyspace, partition).Live;
         foreach (byte[] key in _covered)
         {
             var record = new RecordKey(keyspace, partition, key);
             if (shard.Store.Find(record, _finished, out _, out _) == FindOutcome.Found)
                 shard.Store.Forget(record);
         }
+        shard.Keys.Flush(live - shard.Store.Counts(keyspace, partition).Live);
         foreach (byte[] key in _coveredInPart)
         {
             if (!shard.Rows.TryStoreJoined(new RecordKey(keyspace, partition, key), _finished, shard.Outbox))

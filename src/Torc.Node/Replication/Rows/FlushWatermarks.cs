@@ -7,6 +7,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Rows;
@@ -18,7 +19,7 @@ namespace Torc.Node.Replication.Rows;
 /// </param>
 internal readonly record struct FlushWatermark(Version Version, long EndOffset);
 
-internal sealed class FlushWatermarks(ShardStore store)
+internal sealed class FlushWatermarks(ShardStore store, KeyCounters keys)
 {
     // By keyspace and partition: read for each command.
     private readonly FlushWatermark[]?[] _watermarks = new FlushWatermark[KeyspaceSettings.UserKeyspacesMax][];
@@ -54,7 +55,10 @@ internal sealed class FlushWatermarks(ShardStore store)
             return;
         bool allOlder = counts.VersionMax <= version.ToNumber();
         if (allOlder && store.DropPartition(keyspace, partition) == PutOutcome.Done)
+        {
+            keys.Flush(counts.Live);
             return;
+        }
         if (!_toSweep.Contains(index))
             _toSweep.Add(index);
     }

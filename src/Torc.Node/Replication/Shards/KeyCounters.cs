@@ -10,17 +10,23 @@ namespace Torc.Node.Replication.Shards;
 /// <param name="Changes">Writes that changed a key.</param>
 /// <param name="Evicted">Keys that were evicted to free memory.</param>
 /// <param name="ExpiredFields">Expired hash fields that were removed in the background or by a past TTL.</param>
-public sealed record KeyCounts(long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields)
+/// <param name="ExpiredBySweep">The expired keys that the background sweep found.</param>
+/// <param name="Flushed">Keys of this node's replicas that a flush has left to compaction.</param>
+public sealed record KeyCounts(
+    long Hits, long Misses, long Expired, long Changes, long Evicted, long ExpiredFields, long ExpiredBySweep,
+    long Flushed)
 {
-    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0);
+    public static readonly KeyCounts None = new(0, 0, 0, 0, 0, 0, 0, 0);
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) =>
         new(left.Hits + right.Hits, left.Misses + right.Misses, left.Expired + right.Expired,
-            left.Changes + right.Changes, left.Evicted + right.Evicted, left.ExpiredFields + right.ExpiredFields);
+            left.Changes + right.Changes, left.Evicted + right.Evicted, left.ExpiredFields + right.ExpiredFields,
+            left.ExpiredBySweep + right.ExpiredBySweep, left.Flushed + right.Flushed);
 
     public static KeyCounts operator -(KeyCounts left, KeyCounts right) =>
         new(left.Hits - right.Hits, left.Misses - right.Misses, left.Expired - right.Expired,
-            left.Changes - right.Changes, left.Evicted - right.Evicted, left.ExpiredFields - right.ExpiredFields);
+            left.Changes - right.Changes, left.Evicted - right.Evicted, left.ExpiredFields - right.ExpiredFields,
+            left.ExpiredBySweep - right.ExpiredBySweep, left.Flushed - right.Flushed);
 }
 
 /// <summary>
@@ -31,10 +37,11 @@ public sealed record KeyCounts(long Hits, long Misses, long Expired, long Change
 public sealed class KeyCounters
 {
     private readonly double[] _meanMsToLive = new double[KeyspaceSettings.UserKeyspacesMax];
-    private long _hits, _misses, _expired, _changes, _evicted, _expiredFields;
+    private long _hits, _misses, _expired, _changes, _evicted, _expiredFields, _expiredBySweep, _flushed;
 
     public KeyCounts Now => new(Volatile.Read(ref _hits), Volatile.Read(ref _misses), Volatile.Read(ref _expired),
-        Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields));
+        Volatile.Read(ref _changes), Volatile.Read(ref _evicted), Volatile.Read(ref _expiredFields),
+        Volatile.Read(ref _expiredBySweep), Volatile.Read(ref _flushed));
 
     /// <summary>
     /// About how long keys with a deadline have to live, in milliseconds, of those that the sweep for expired keys saw
@@ -53,11 +60,14 @@ public sealed class KeyCounters
     internal void Expire() => _expired++;
 
     /// <summary>As in Redis, a hash that ends with its last field does not count as an expired key.</summary>
-    internal void Expire(ExpiredParts parts)
+    internal void Expire(ExpiredParts parts, bool isBySweep = false)
     {
+        _expiredBySweep += isBySweep && parts.Fields == 0 ? 1 : 0;
         _expired += parts.Fields == 0 ? 1 : 0;
         _expiredFields += parts.Fields;
     }
+
+    internal void Flush(long keys) => _flushed += keys;
 
     internal void Evict() => _evicted++;
 

@@ -108,7 +108,7 @@ public sealed class Shard
         RecordBytesMax = storage.RecordBytesMax;
         View = node.View;
         Clock = new HybridClock(node.Actor);
-        FlushWatermarks = new FlushWatermarks(store);
+        FlushWatermarks = new FlushWatermarks(store, Keys);
         Trees = new RowTrees(store, FlushWatermarks, node.PartitionCount);
         _syncState = SyncState.Open(store, disk, storage.Durability, node.PartitionCount, report, node.Identity.Incarnation);
         // A node that was no member may still be told that it was one.

@@ -28,6 +28,7 @@ public sealed class SwapTests
         _cluster[2].Call("KEYS", "only").ShouldBe("*1 $4 only");
         _cluster[2].Call("INFO", "keyspace").ShouldContain("db0:keys=2,");
         _cluster[2].Call("INFO", "keyspace").ShouldContain("db5:keys=20,");
+        _cluster[2].Call("INFO", "keysizes").ShouldEndWith("db5_distrib_strings_sizes:4=20");
         _cluster[2].CallTogether("COPY only there DB 5", "MOVE only 5", "FLUSHDB", "DBSIZE").ShouldBe(":1 :1 +OK :0");
         _cluster[1].CallTogether("DBSIZE", "GET there", "GET only").ShouldBe(":22 $1 5 $1 5");
         Swap(1, "5", "0");

@@ -44,7 +44,7 @@ internal sealed class Registers
     /// <summary>Counts and publishes the expiry that a rewrite has made final.</summary>
     public static void OnExpired(KeyOperation operation, ExpiredParts expired)
     {
-        operation.Shard.Keys.Expire(expired);
+        operation.Shard.Keys.Expire(expired, isBySweep: operation.Request.Owner is ExpirySweep);
         operation.Shard.Notify(operation.Request.Keyspace, operation.Request.Key, KeyEvents.Of(expired));
     }
 

@@ -1,0 +1,39 @@
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Node.Clients.ScatterGather;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Commands.Administration;
+
+/// <summary>One shard's part of a <see cref="KeySizesQuery"/>: visits the rows of all databases in steps.</summary>
+internal sealed class KeySizesJob : ShardJob
+{
+    private readonly KeySizes _sizes = new();
+
+    public override IEnumerable<PendingIoWait> Compute(ByteWriter partial)
+    {
+        foreach (ushort partition in Partitions)
+        {
+            for (Keyspace = 0; Keyspace < KeyspaceSettings.UserKeyspacesMax; Keyspace++)
+            {
+                if (Shard.Store.Counts(Keyspace, partition).Live == 0)
+                    continue;
+                var walk = new RowWalk(Shard, Keyspace, partition, static _ => true, Visit);
+                while (!walk.IsOver)
+                    yield return walk.Step(Finished) ?? PendingIoWait.ForOthers;
+                if (walk.MetDamage)
+                    FailForDamage();
+            }
+        }
+        _sizes.Write(partial);
+    }
+
+    /// <summary>The query reads one replica, so there is nothing to compare or repair.</summary>
+    public override IEnumerable<PendingIoWait> List(KeyListing keys) => [];
+
+    private void Visit(ReadOnlySpan<byte> key, in RowView row)
+    {
+        if (row.IsLive(WallMs))
+            _sizes.Add(Keyspace, row, WallMs);
+    }
+}
