@@ -1,4 +1,5 @@
 using Torc.Commands.Search.Indexes;
+using Torc.Core.Cells.Streams;
 using Torc.Node;
 using Torc.Node.Replication.Contracts;
 using Torc.Scripts;
@@ -14,4 +15,19 @@ public sealed record CommandOptions : IFamilyOptions
 
     /// <summary>The limits of one run of a script or a function.</summary>
     public ScriptLimits Scripts { get; init; } = new();
+
+    /// <summary>The time after which a script makes the node answer BUSY, or 0 for never.</summary>
+    public int BusyThresholdMs { get; init; }
+
+    /// <summary>The size above which a HyperLogLog changes to the dense encoding.</summary>
+    public int SparseHyperLogLogBytesMax { get; init; } = 3_000;
+
+    /// <summary>The most entries in a block of a stream, or 0 to limit only its bytes.</summary>
+    public int StreamBlockEntriesMax { get; init; } = 100;
+
+    /// <summary>The limits that a stream gets when it first uses idempotency.</summary>
+    public IdempotencyHeader StreamIdempotency { get; init; } = IdempotencyHeader.Default;
+
+    /// <summary>Whether RESTORE refuses a payload whose RDB version is unknown.</summary>
+    public bool RefusesUnknownRdbVersions { get; init; }
 }

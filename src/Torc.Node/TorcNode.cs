@@ -110,6 +110,13 @@ public sealed class TorcNode
     /// <summary>The state of CLIENT PAUSE.</summary>
     public ClientPause Pause { get; } = new();
 
+    /// <summary>While this is set, it is the reply to every command without the allow_busy flag. Thread-safe.</summary>
+    internal string? BusyError
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>
     /// Identifies this run of the node in the versions that it issues. A joining node gets its actor when it becomes a
     /// member, and issues no versions before that.

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
@@ -8,6 +9,9 @@ namespace Torc.Commands.Dumps;
 /// <summary>DUMP and RESTORE. They use Redis's format, so that values can move between Torc and Redis.</summary>
 internal static class DumpCommands
 {
+    /// <summary>The RDB versions of Redis 8.8 and Valkey 9.</summary>
+    private const int RedisVersionMax = 14, ValkeyVersion = 80;
+
     public static IEnumerable<CommandSpec> Specs =>
     [
         new()
@@ -106,7 +110,7 @@ internal static class DumpCommands
             context.Reply.Error(CommandErrors.NotInteger);
         else if (deadlineMs < 0 || !ArgumentText.TryAdd(deadlineMs, context.Now.WallMs, out long afterMs))
             context.Reply.Error("ERR Invalid TTL value, must be >= 0"u8);
-        else if (!DumpReader.TryOpen(arguments[3], context.ValueBytesMax, out DumpReader dump))
+        else if (!TryOpen(context, arguments[3], out DumpReader dump))
             context.Reply.Error("ERR DUMP payload version or checksum are wrong"u8);
         else if (!ValueDump.TryRead(ref dump, value, out RowKind kind))
             RefusePayload(arguments[3], dump.IsTooLong, context.Reply);
@@ -114,6 +118,17 @@ internal static class DumpCommands
             context.Reply.Error(CommandErrors.StringTooLong);
         else
             Store(ref context, kind, value.Written, options.IsAbsolute || deadlineMs == 0 ? deadlineMs : afterMs);
+    }
+
+    /// <summary>As in Redis 8, a checksum of zero means that the payload has none.</summary>
+    private static bool TryOpen(scoped in WriteContext context, ReadOnlySpan<byte> payload, out DumpReader dump)
+    {
+        if (payload.Length >= DumpReader.FooterBytes && !payload[^sizeof(ulong)..].ContainsAnyExcept((byte)0))
+            dump = new DumpReader(payload[..^DumpReader.FooterBytes], context.ValueBytesMax);
+        else if (!DumpReader.TryOpen(payload, context.ValueBytesMax, out dump))
+            return false;
+        int version = BinaryPrimitives.ReadUInt16LittleEndian(payload[^DumpReader.FooterBytes..]);
+        return version is <= RedisVersionMax or ValkeyVersion || !context.Options.Commands.RefusesUnknownRdbVersions;
     }
 
     private static void RefusePayload(ReadOnlySpan<byte> payload, bool isTooLong, ByteWriter reply)

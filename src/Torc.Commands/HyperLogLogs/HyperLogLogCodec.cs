@@ -15,9 +15,6 @@ internal static class HyperLogLogCodec
     private const int EncodingAt = 4, EstimateAt = 8, HeaderBytes = 16;
     private const int RegisterBits = 6, DenseBytes = HeaderBytes + Registers.Count * RegisterBits / 8;
 
-    /// <summary>As Redis is configured unless it is told otherwise.</summary>
-    private const int SparseBytesMax = 3000;
-
     private const int SparseValueMax = 32, SparseRunMax = 4, ShortZerosMax = 64;
 
     public static ReadOnlySpan<byte> NotOneError => "WRONGTYPE Key is not a valid HyperLogLog string value."u8;
@@ -52,12 +49,12 @@ internal static class HyperLogLogCodec
         return true;
     }
 
-    /// <summary>Writes registers, sparse if that is allowed and short.</summary>
-    public static void Write(ReadOnlySpan<byte> registers, bool isDense, ByteWriter to)
+    /// <summary>Writes registers, in the sparse encoding if that takes no more than the given bytes.</summary>
+    public static void Write(ReadOnlySpan<byte> registers, int sparseBytesMax, ByteWriter to)
     {
         int start = to.Length;
         WriteHeader(1, to);
-        if (!isDense && TryWriteSparse(registers, start + SparseBytesMax, to))
+        if (TryWriteSparse(registers, start + sparseBytesMax, to))
             return;
         to.Truncate(start);
         WriteHeader(0, to);

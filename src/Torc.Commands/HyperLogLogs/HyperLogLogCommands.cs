@@ -58,7 +58,8 @@ internal static class HyperLogLogCommands
         if (isChanged)
         {
             using var value = new ByteWriter();
-            HyperLogLogCodec.Write(registers, context.IsLive && HyperLogLogCodec.IsDense(old), value);
+            bool isDense = context.IsLive && HyperLogLogCodec.IsDense(old);
+            HyperLogLogCodec.Write(registers, isDense ? 0 : context.Options.Commands.SparseHyperLogLogBytesMax, value);
             context.UpdateString(value.Written);
         }
         context.Reply.Integer(isChanged ? 1 : 0);
@@ -107,7 +108,8 @@ internal static class HyperLogLogCommands
                 return;
             }
             using var value = new ByteWriter();
-            HyperLogLogCodec.Write(registers, isDense, value);
+            int sparseBytesMax = isDense ? 0 : context.Session.Node.Options.Commands.SparseHyperLogLogBytesMax;
+            HyperLogLogCodec.Write(registers, sparseBytesMax, value);
             StoreRow(context, 1, rows[0]?.With(value.Written) ?? new MovedRow(RowKind.String, value.Written));
         }
 

@@ -60,7 +60,7 @@ internal static class RegisterCommand
         if (!isDense)
         {
             using var dense = new ByteWriter();
-            HyperLogLogCodec.Write(registers, isDense: true, dense);
+            HyperLogLogCodec.Write(registers, sparseBytesMax: 0, dense);
             context.UpdateString(dense.Written);
         }
         context.Reply.Integer(isDense ? 0 : 1);

@@ -57,7 +57,7 @@ internal static class SelfTestCommand
     private static bool IsReadAgain(ReadOnlySpan<byte> registers, bool isDense)
     {
         using var value = new ByteWriter();
-        HyperLogLogCodec.Write(registers, isDense, value);
+        HyperLogLogCodec.Write(registers, isDense ? 0 : CommandOptions.Default.SparseHyperLogLogBytesMax, value);
         var read = new byte[Registers.Count];
         return HyperLogLogCodec.IsOne(value.Written) && HyperLogLogCodec.TryMerge(value.Written, read) && registers.SequenceEqual(read);
     }

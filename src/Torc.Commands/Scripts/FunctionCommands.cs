@@ -89,7 +89,7 @@ internal static class FunctionCommands
         RespProtocol protocol = context.Call.Protocol;
         context.Reply.MapHeader(2, protocol);
         context.Reply.Bulk("running_script"u8);
-        context.Reply.Null(protocol);
+        DescribeBusyFunction(context);
         context.Reply.Bulk("engines"u8);
         context.Reply.MapHeader(1, protocol);
         context.Reply.Bulk("LUA"u8);
@@ -99,6 +99,25 @@ internal static class FunctionCommands
         context.Reply.Bulk("functions_count"u8);
         context.Reply.Integer(functions.FunctionCount);
         context.Finish();
+    }
+
+    private static void DescribeBusyFunction(PlanContext context)
+    {
+        ByteWriter reply = context.Reply;
+        if (context.Session.Node.Scripts.Running.FindBusyFunction() is not { BusyCommand: { } command } busy)
+        {
+            reply.Null(context.Call.Protocol);
+            return;
+        }
+        reply.MapHeader(3, context.Call.Protocol);
+        reply.Bulk("name"u8);
+        reply.Bulk(command[1]);
+        reply.Bulk("command"u8);
+        reply.ArrayHeader(command.Length);
+        foreach (byte[] argument in command)
+            reply.Bulk(argument);
+        reply.Bulk("duration_ms"u8);
+        reply.Integer(Math.Max(context.Session.Now.MonotonicMicros - busy.StartedMicros, 0) / Instant.MicrosPerMs);
     }
 
     private static void List(PlanContext context, FunctionTable functions)

@@ -20,10 +20,11 @@ public sealed class ScriptCache
     private readonly ConcurrentDictionary<string, CompiledScript> _scripts = new(StringComparer.Ordinal);
     private readonly ConcurrentQueue<string> _order = new();
     private readonly CompiledScript?[] _recent = new CompiledScript?[64]; // by the length of the text
-    private long _killedMicros;
 
     /// <summary>As they were when they were last read from the store.</summary>
     internal FunctionTable Functions { get; set; } = FunctionTable.Empty;
+
+    internal RunningScripts Running { get; } = new();
 
     public int Count => _scripts.Count;
 
@@ -60,16 +61,4 @@ public sealed class ScriptCache
         _scripts.Clear();
         _order.Clear();
     }
-
-    private int _running;
-
-    /// <summary>A script runs for longer than a slice.</summary>
-    public bool IsRunning => Volatile.Read(ref _running) > 0;
-
-    internal void CountRunning(int change) => Interlocked.Add(ref _running, change);
-
-    /// <summary>SCRIPT KILL and FUNCTION KILL: what runs now is to end.</summary>
-    internal void Kill(Instant now) => Interlocked.Exchange(ref _killedMicros, now.MonotonicMicros);
-
-    internal bool IsKilled(long startedMicros) => Interlocked.Read(ref _killedMicros) >= startedMicros;
 }

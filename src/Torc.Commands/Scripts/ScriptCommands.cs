@@ -70,14 +70,11 @@ internal static class ScriptCommands
 
     internal static void OnKill(in SessionContext context)
     {
-        ScriptCache cache = context.Session.Node.Scripts;
-        if (!cache.IsRunning)
-        {
-            context.Reply.Error("NOTBUSY No scripts in execution right now."u8);
-            return;
-        }
-        cache.Kill(context.Session.Now);
-        context.Reply.Ok();
+        bool isFunctionKill = ScriptCall.IsOfFunction(context.Request.Spec);
+        if (context.Session.Node.Scripts.Running.TryKill(isFunctionKill) is { } error)
+            context.Reply.Error(error);
+        else
+            context.Reply.Ok();
     }
 
     /// <summary>Whether the words behind a FLUSH are known.</summary>

@@ -1,4 +1,5 @@
 using Torc.Node;
+using Torc.Node.Clients.Monitoring;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
 using Torc.Node.Replication.Contracts;
@@ -24,7 +25,9 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private int _turnPart = -1, _lookPart = -1;
     private long _startedMicros;
     private int? _seed; // the same for all runs
-    private bool _isCounted;
+    private RunningScript? _running;
+    private ScriptTrace? _trace; // of the current run
+    private int _commandCount; // of the last run that has ended
 
     private ScriptCache Cache => _context.Session.Node.Scripts;
 
@@ -104,7 +107,9 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _cpuNanos = 0;
         _context.Reply.Clear();
         _commands = new TransactionExecutor(unit);
-        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed ??= _context.NewSeed());
+        _trace = ScriptTrace.IfWanted(_context.Session);
+        _seed ??= _context.NewSeed();
+        _run = new ScriptRun(_context.Session, _context.Call, _script!, _seed.Value) { Trace = _trace };
         TransactionOutcome outcome = Handle(_run.Start(_commands, _context.Reply));
         if (unit.IsInTurn)
             EndRun(); // the next script of the group reuses the machine
@@ -169,7 +174,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
                 _unit!.Discard();
                 return TransactionOutcome.Waits;
             case ScriptWait.Turn:
-                CountRunning(true);
+                if (_running is null)
+                    Cache.Running.Add(_running = new(ScriptCall.IsOfFunction(_context.Call.Spec), _startedMicros));
                 _turnPart = _context.Issue(LockCommands.NewRequest(_context, LockCommands.Release, _context.Call.Keyspace, default, hold: 0));
                 return TransactionOutcome.Waits;
             default:
@@ -180,12 +186,22 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     private void OnTurn()
     {
         _renewal ??= new LockRenewal(_context);
-        if (Cache.IsKilled(_startedMicros))
-            Abort("Script killed by user with SCRIPT KILL.");
+        MarkIfBusy(_running!);
+        if (_running!.KilledBy is { } command)
+            Abort($"Script killed by user with {command}.");
         else if (_cpuNanos > _run!.Limits.CpuMsMax * 1_000_000)
             Abort(_run.Limits.StepsError);
         else if (!_renewal.TryBegin(_unit!.Rows))
             _unit.Continue(Handle(RunSlice()));
+    }
+
+    private void MarkIfBusy(RunningScript running)
+    {
+        TorcNode node = _context.Session.Node;
+        int thresholdMs = node.Options.Commands.BusyThresholdMs;
+        long elapsedMs = (_context.Session.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
+        if (thresholdMs > 0 && elapsedMs >= thresholdMs && running.BusyCommand is null)
+            Cache.Running.MarkBusy(node, running, CommandLog.Shorten(_context.Call));
     }
 
     /// <summary>Measures the slices after the first one, so that short scripts never read the clock.</summary>
@@ -200,7 +216,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
 
     private void OnRenewed(LockRenewal renewal)
     {
-        if (renewal.IsLost && !Cache.IsKilled(_startedMicros))
+        if (renewal.IsLost && _running!.KilledBy is null)
             _unit!.RunAgain();
         else
             OnTurn();
@@ -213,24 +229,21 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _unit!.Discard();
     }
 
-    private void CountRunning(bool isRunning)
-    {
-        if (_isCounted == isRunning)
-            return;
-        _isCounted = isRunning;
-        Cache.CountRunning(isRunning ? 1 : -1);
-    }
-
     private void EndRun()
     {
+        _commandCount = _run?.CommandCount ?? _commandCount;
         _run?.Dispose();
         _run = null;
-        CountRunning(false);
+        if (_running is not null)
+            Cache.Running.Remove(_context.Session.Node, _running);
+        _running = null;
     }
 
     private void Finish()
     {
         EndRun();
+        _context.Session.ScriptCommandsRun += _commandCount;
+        _trace?.Log();
         _context.Finish();
     }
 }

@@ -64,6 +64,12 @@ internal sealed class ScriptRun : IDisposable
     /// <summary>Each command starts a new slice of the machine, so steps are added up across commands.</summary>
     public int StepsBetweenPausesMax { get; init; } = 2_000_000;
 
+    /// <summary>Null unless the commands are timed for the slow log.</summary>
+    public ScriptTrace? Trace { get; init; }
+
+    /// <summary>The number of commands that the script has called, excluding those that were refused.</summary>
+    public int CommandCount { get; private set; }
+
     /// <summary>The limits that were in effect when the run started.</summary>
     public ScriptLimits Limits => Lua.Limits;
 
@@ -156,12 +162,14 @@ internal sealed class ScriptRun : IDisposable
     {
         long bytesBefore = commands.BytesWorkedOn;
         commands.Show(Request, isOfScript: true);
+        Trace?.BeginCommand();
         if (Request.Kind == CommandKind.Broker && Request.Spec.IsForReplicas)
             _reply.Integer(commands.Publish(Request));
         else if (Request.Kind == CommandKind.Broker || TransactionExecutor.IsDatabaseWide(Request))
             return false;
         else
             commands.Run(Request, _reply);
+        Trace?.EndCommand(Request);
         Lua.Charge(Math.Min((commands.BytesWorkedOn - bytesBefore) / RowBytesPerStep, StepsOfRowsMax));
         return true;
     }
@@ -207,6 +215,7 @@ internal sealed class ScriptRun : IDisposable
         }
         if (!CommandGate.TryAdmit(_session, Request, _reply, isOfScript: true))
             return false;
+        CommandCount++;
         if (Request.Spec.Name != "select")
             return true;
         Select();

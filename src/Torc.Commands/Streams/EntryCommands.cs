@@ -91,8 +91,9 @@ internal static class EntryCommands
         ByteWriter? producers =
             options.ProducerAt > 0 ? IdempotencyCommands.WithEntry(context, stream, options, id) : null;
         var edit = new StreamEdit(stream) { References = references, Producers = producers };
-        edit.Add(id, fields);
-        if (options.Trim is { } trim && edit.Trim(trim) > 0)
+        int blockEntriesMax = context.Options.Commands.StreamBlockEntriesMax;
+        edit.Add(id, fields, blockEntriesMax);
+        if (options.TrimFor(blockEntriesMax) is { } trim && edit.Trim(trim) > 0)
             context.NextEvent = Trimmed;
         context.Store(edit);
         references?.Dispose();
@@ -116,7 +117,7 @@ internal static class EntryCommands
         TrimOptions.TryParse(context.Arguments, isAdd: false, out TrimOptions options);
         using GroupReferences? references = options.OpenReferences(stream);
         var edit = new StreamEdit(stream) { References = references };
-        int removed = edit.Trim(options.Trim!.Value);
+        int removed = edit.Trim(options.TrimFor(context.Options.Commands.StreamBlockEntriesMax)!.Value);
         if (removed > 0)
             context.Store(edit);
         context.Reply.Integer(removed);

@@ -33,10 +33,13 @@ internal static class GroupReading
         if (TryParseAfter(arguments[options.KeysAt + 1], context.Reply, out StreamId after))
         {
             long nowMs = context.Now.WallMs;
+            int consumersBefore = group.Consumers.Length;
             bool isNoted = GroupAccess.See(ref context, group, arguments[options.GroupAt + 1], nowMs, out int consumer);
             bool? isGiven = after == StreamId.Max
                 ? GiveNew(context.Request, context.Reply, stream, group, consumer, options, nowMs)
                 : GiveAgain(context.Request, context.Reply, stream, group, consumer, options, after, nowMs);
+            bool deliversNew = after == StreamId.Max && isGiven is true;
+            context.IsBookkeeping = !deliversNew && group.Consumers.Length == consumersBefore;
             if (isGiven is true || (isNoted && isGiven is false))
                 GroupAccess.Store(ref context, stream, name, group);
         }

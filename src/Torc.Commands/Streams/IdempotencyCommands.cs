@@ -33,7 +33,7 @@ internal static class IdempotencyCommands
         // The source of a replay has decided by its own clock. It gives a new entry an ID, and a duplicate none.
         if (options.IsReplay && !context.Arguments[options.IdAt].Is("*"u8))
             return false;
-        StreamProducers producers = stream.Producers(context.Now.WallMs);
+        StreamProducers producers = ProducersOf(context, stream);
         ProducerRecords records = producers.RecordsOf(context.Arguments[options.ProducerAt]);
         if (records.Find(IdempotencyIdOf(context.Arguments, options)) is not { } original)
         {
@@ -54,10 +54,14 @@ internal static class IdempotencyCommands
         in WriteContext context, in StreamView stream, in TrimOptions options, StreamId id)
     {
         var section = new ByteWriter();
-        stream.Producers(context.Now.WallMs).WriteWith(
+        ProducersOf(context, stream).WriteWith(
             section, context.Arguments[options.ProducerAt], IdempotencyIdOf(context.Arguments, options), id);
         return section;
     }
+
+    /// <summary>A stream that has not used idempotency yet gets the limits from this node's settings.</summary>
+    private static StreamProducers ProducersOf(scoped in WriteContext context, scoped in StreamView stream) =>
+        stream.Producers(context.Now.WallMs, context.Options.Commands.StreamIdempotency);
 
     private static ReadOnlySpan<byte> IdempotencyIdOf(CommandBuffer arguments, scoped in TrimOptions options) =>
         options.HashesFields ? HashFields(arguments, options.IdAt + 1) : arguments[options.ProducerAt + 1];
@@ -97,14 +101,15 @@ internal static class IdempotencyCommands
     {
         if (!context.TryStream(out StreamView stream))
             return;
-        IdempotencyHeader old = stream.Producers(context.Now.WallMs).Header, header = old;
+        StreamProducers producers = ProducersOf(context, stream);
+        IdempotencyHeader header = producers.Header;
         string? error = context.IsLive ? TryParse(context.Arguments, ref header) : CommandErrors.NoSuchKey.Text();
         if (error is not null)
         {
             context.Reply.Error(error);
             return;
         }
-        if (header != old)
+        if (header != producers.Header || !producers.IsStored)
         {
             using var section = new ByteWriter();
             header.Write(section);
@@ -161,7 +166,7 @@ internal static class IdempotencyCommands
             context.Reply.Error(context.IsLive ? "ERR No such message in stream"u8 : CommandErrors.NoSuchKey);
             return;
         }
-        StreamProducers producers = stream.Producers(context.Now.WallMs);
+        StreamProducers producers = ProducersOf(context, stream);
         StreamId? recorded = producers.RecordsOf(producer).Find(idempotencyId);
         if (recorded is null)
         {

@@ -113,7 +113,7 @@ internal static class ReleaseCommand
     private static void Store(ref WriteContext context, scoped in StreamView stream, StreamGroup group)
     {
         using ByteWriter section = ByteWriter.Small();
-        IdempotencyHeader.Default.Write(section);
+        context.Options.Commands.StreamIdempotency.Write(section);
         bool hasSection = stream.Producers(context.Now.WallMs).IsStored;
         var edit = new StreamEdit(stream) { Producers = hasSection ? null : section };
         edit.SetGroup(context.Arguments[GroupAt], group);

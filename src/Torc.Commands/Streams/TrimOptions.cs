@@ -7,8 +7,8 @@ namespace Torc.Commands.Streams;
 /// <summary>The options of XADD and XTRIM: how to trim the stream, and the positions of XADD's ID and fields.</summary>
 internal struct TrimOptions
 {
-    /// <summary>Entries that one command removes with <c>~</c>, unless it says another limit.</summary>
-    private const long RemovedDefaultMax = 10_000;
+    /// <summary>Without LIMIT, trimming with <c>~</c> removes at most this many full blocks.</summary>
+    private const long RemovedBlocksMax = 100;
 
     private bool _isRough;
     private long? _limit;
@@ -77,6 +77,15 @@ internal struct TrimOptions
         return options.Complete(isAdd);
     }
 
+    /// <summary><see cref="Trim"/> with its limit, whose default depends on the size of blocks.</summary>
+    public readonly StreamTrim? TrimFor(int blockEntriesMax)
+    {
+        if (Trim is not { ByWholeBlocks: true } trim)
+            return Trim;
+        int entries = blockEntriesMax == 0 ? CommandOptions.Default.StreamBlockEntriesMax : blockEntriesMax;
+        return trim with { RemovedMax = _limit ?? RemovedBlocksMax * entries };
+    }
+
     /// <summary>Opens the stream's groups if trimming has to consult them.</summary>
     public readonly GroupReferences? OpenReferences(scoped in StreamView stream) =>
         Policy is { } policy and not ReferencePolicy.Keep && Trim is not null ? new(stream, policy) : null;
@@ -143,7 +152,7 @@ internal struct TrimOptions
         return limit < 0 ? "ERR The LIMIT argument must be >= 0."u8 : default;
     }
 
-    private ReadOnlySpan<byte> Complete(bool isAdd)
+    private readonly ReadOnlySpan<byte> Complete(bool isAdd)
     {
         if (_limit > 0 && Trim is null)
             return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"u8;
@@ -151,7 +160,6 @@ internal struct TrimOptions
             return "ERR syntax error, XTRIM must be called with a trimming strategy"u8;
         if (_limit is not null && !_isRough && !IsReplay)
             return "ERR syntax error, LIMIT cannot be used without the special ~ option"u8;
-        Trim = Trim is { } trim ? trim with { RemovedMax = _isRough ? _limit ?? RemovedDefaultMax : 0 } : null;
         return default;
     }
 }

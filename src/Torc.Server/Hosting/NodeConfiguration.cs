@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using Torc.Commands;
+using Torc.Core.Cells.Streams;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Core.Replication;
@@ -51,6 +52,15 @@ internal static class NodeConfiguration
                 StepsMax = (long)settings.Get(SettingTable.ScriptTimeMaxMs) * ScriptLimits.StepsPerMs,
                 MemoryBytesMax = settings.Get(SettingTable.ScriptMemoryMax),
             },
+            BusyThresholdMs = settings.Get(SettingTable.BusyReplyThreshold),
+            SparseHyperLogLogBytesMax = (int)settings.Get(DataTypeSettings.SparseBytesMax),
+            StreamBlockEntriesMax = settings.Get(DataTypeSettings.StreamBlockEntriesMax),
+            StreamIdempotency = IdempotencyHeader.Default with
+            {
+                DurationSeconds = settings.Get(DataTypeSettings.IdempotencySeconds),
+                IdsMax = settings.Get(DataTypeSettings.IdempotencyIdsMax),
+            },
+            RefusesUnknownRdbVersions = settings.Get(DataTypeSettings.VersionCheck) == RdbVersionCheck.Strict,
         },
         MapReduceTimeoutMs = settings.Get(MapReduceSettings.TimeoutMs),
         MapReduceMemoryBytesMax = settings.Get(MapReduceSettings.MemoryMax),

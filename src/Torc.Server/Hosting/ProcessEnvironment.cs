@@ -161,8 +161,6 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
             bool mayChange = !isKnown || setting is { IsLive: true, IsSecret: false };
             if (!mayChange && wish.Value.Equals(shown, StringComparison.OrdinalIgnoreCase))
                 continue;
-            if (RedisSettings.IsAlwaysMet(name, wish.Value))
-                continue;
             if (isKnown && setting is null)
                 return LiveSettings.Failed(given.Key, RedisSettings.WhyFixed(name, shown!));
             own.Add(wish);

@@ -46,5 +46,7 @@ internal readonly ref struct StreamBlock
     public int EntriesStart { get; }
 
     /// <summary>Whether one more entry belongs here, and not into a block of its own.</summary>
-    public bool Takes(NewStreamFields fields) => Count + Removed < EntriesMax && End - Start + fields.Names.Length + fields.Values.Length < BytesMax;
+    public bool Takes(NewStreamFields fields, int entriesMax) =>
+        (entriesMax == 0 || Count + Removed < entriesMax)
+        && End - Start + fields.Names.Length + fields.Values.Length < BytesMax;
 }

@@ -55,11 +55,11 @@ public ref struct StreamEdit
     /// <summary>Replaces the section of <see cref="StreamProducers"/>.</summary>
     public ByteWriter? Producers { readonly get; init; }
 
-    /// <summary>Adds an entry, above all that ever were there.</summary>
-    public void Add(StreamId id, NewStreamFields fields)
+    /// <summary>Adds an entry, above all that ever were there. A limit of 0 limits only a block's bytes.</summary>
+    public void Add(StreamId id, NewStreamFields fields, int blockEntriesMax = StreamBlock.EntriesMax)
     {
         Check.That(id > LastId && _added is null && _kept == 0 && _gaps is null);
-        _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).Takes(fields);
+        _isInLastBlock = _blocks.Length > 0 && _blocks.At(_lastBlock).Takes(fields, blockEntriesMax);
         _added = fields;
         Count++;
         Added = unchecked(Added + 1);

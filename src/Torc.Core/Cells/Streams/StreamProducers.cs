@@ -19,11 +19,11 @@ public ref struct StreamProducers
     private PackedParts _parts;
     private ReadOnlySpan<byte> _current;
 
-    internal StreamProducers(ReadOnlySpan<byte> packed, long nowMs)
+    internal StreamProducers(ReadOnlySpan<byte> packed, long nowMs, IdempotencyHeader? defaults = null)
     {
         _parts = new PackedParts(packed);
         IsStored = !packed.IsEmpty;
-        Header = IsStored ? IdempotencyHeader.Read(ref _parts) : IdempotencyHeader.Default;
+        Header = IsStored ? IdempotencyHeader.Read(ref _parts) : defaults ?? IdempotencyHeader.Default;
         _oldestMs = (ulong)Math.Max(nowMs - (Header.DurationSeconds * 1000) + 1, 0);
     }
 

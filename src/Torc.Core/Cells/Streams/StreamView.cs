@@ -80,7 +80,8 @@ public readonly ref struct StreamView
     internal ReadOnlySpan<byte> Groups { get; }
 
     /// <summary>The idempotency IDs that have not expired at a Unix time in milliseconds.</summary>
-    public StreamProducers Producers(long nowMs) => new(GroupList.Trailer(), nowMs);
+    public StreamProducers Producers(long nowMs, IdempotencyHeader? defaults = null) =>
+        new(GroupList.Trailer(), nowMs, defaults);
 
     /// <summary>Whether the stream has producers or released entries, which nodes below level 7 cannot read.</summary>
     public bool UsesRedis8Format() => HasReleasedEntries() || !GroupList.Trailer().IsEmpty;

@@ -60,11 +60,20 @@ public sealed class CommandLog
 
     internal void Observe(Session session, Request request, long cost, Instant now)
     {
+        if (Accepts(cost))
+            Add(session, Shorten(request), cost, now);
+    }
+
+    /// <summary>A copy of a command's arguments as an entry shows them.</summary>
+    internal static byte[][] Shorten(Request request) =>
+        ShownArguments.Of(request.Spec, request.Arguments, ArgumentsMax, ArgumentBytesMax);
+
+    internal void Add(Session session, byte[][] arguments, long cost, Instant now)
+    {
         LoggedCommand?[] entries = Volatile.Read(ref _entries);
-        if (entries.Length == 0 || !Accepts(cost))
+        if (entries.Length == 0)
             return;
         long id = Interlocked.Increment(ref _next) - 1;
-        byte[][] arguments = ShownArguments.Of(request.Spec, request.Arguments, ArgumentsMax, ArgumentBytesMax);
         var entry = new LoggedCommand(id, now.WallMs / 1_000, cost, arguments, session.Address, session.Name);
         Volatile.Write(ref entries[id % entries.Length], entry);
     }

@@ -50,6 +50,9 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>CLIENT PAUSE holds a command. Any thread may look.</summary>
     public bool IsPaused => Volatile.Read(ref _paused) is not null;
 
+    /// <summary>Like <see cref="IsPaused"/>, for a command such as BLPOP.</summary>
+    public bool HasPausedBlockingCommand => Volatile.Read(ref _paused) is { Spec.Blocking.IsOptional: false };
+
     /// <summary>The plan under way that may wait for a key to have something; any thread may look whether there is one.</summary>
     public BlockingPlan? Blocking => Volatile.Read(ref _exclusive)?.Plan as BlockingPlan;
 

@@ -158,6 +158,9 @@ public sealed class Session
     /// <summary>The number of commands, excluding those that were rejected before they ran.</summary>
     public long CommandsReceived { get; private set; }
 
+    /// <summary>The number of commands that this connection's scripts have run.</summary>
+    public long ScriptCommandsRun { get; internal set; }
+
     /// <summary>The bytes of a partly received command, and the free space in its buffer. Thread-safe.</summary>
     public (long Held, long Free) Input => _next?.Arguments is { } coming ? (coming.ArgumentBytes, Math.Max(coming.CapacityBytes - coming.HeldBytes, 0)) : (0, 0);
 
@@ -280,10 +283,18 @@ public sealed class Session
     internal void Admit(Request request)
     {
         _scratch.Clear();
-        if (!CommandGate.TryAdmit(this, request, _scratch))
+        if (!CommandGate.TryAdmit(this, request, _scratch) || IsRefusedAsBusy(request))
             Refuse(request);
         else if (!_node.Pause.MayDelay || !_scheduler.TryPause(request))
             Proceed(request);
+    }
+
+    private bool IsRefusedAsBusy(Request request)
+    {
+        if (_node.BusyError is not { } error || request.Spec.Has(CommandFlags.AllowBusy))
+            return false;
+        _scratch.Error(error);
+        return true;
     }
 
     /// <summary>The shard that last had a large or busy key of a transaction. Later transactions prefer it.</summary>
@@ -398,6 +409,11 @@ public sealed class Session
     public bool IsBlocked => _scheduler.Unblockable is not null;
 
     /// <summary>
+    /// Whether CLIENT PAUSE has ended, and a blocking command that it held has yet to start. Thread-safe.
+    /// </summary>
+    public bool IsAboutToBlock => _scheduler.HasPausedBlockingCommand && !_node.Pause.MayDelay;
+
+    /// <summary>
     /// Whether a command is waiting for a key to get data, for CLIENT PAUSE to end, or for a long-running query.
     /// </summary>
     public bool IsWaiting => _scheduler.Blocking is { IsWaiting: true } || _scheduler.IsPaused || _scheduler.EndsWithClient;
@@ -417,6 +433,11 @@ public sealed class Session
     public void Unblock(bool withError, Instant now)
     {
         _now = now;
+        if (IsAboutToBlock)
+        {
+            ReadOnlySequence<byte> nothing = ReadOnlySequence<byte>.Empty;
+            Receive(ref nothing, now);
+        }
         _scheduler.Unblock(withError);
         FlushReady();
     }

@@ -19,7 +19,7 @@ namespace Torc.Node.Replication.Contracts;
 /// <see cref="Operations.WritePhase"/>. The handler of a <see cref="CommandKind.Write"/> must not depend on the row,
 /// because only the local replica was read.
 /// </remarks>
-public ref struct WriteContext(Request request, Instant now, int valueBytesMax, ByteWriter delta, ByteWriter reply)
+public ref struct WriteContext(Request request, Instant now, Shard shard, ByteWriter delta, ByteWriter reply)
 {
     /// <summary>As in Redis.</summary>
     private const int LongestString = 512 << 20;
@@ -28,12 +28,13 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     private const int GapOneIn = 4;
 
     private readonly ByteWriter _delta = delta;
+    private readonly Shard _shard = shard;
     private RowView _row;
     private Version _stamp;
 
     /// <summary>For a key's only replica. It avoids the copy that an object initializer would make.</summary>
     internal WriteContext(Shard shard, Request request, ByteWriter reply)
-        : this(request, shard.Now, shard.RecordBytesMax, shard.Delta, reply)
+        : this(request, shard.Now, shard, shard.Delta, reply)
     {
         AllowsEdits = true;
         Chunks = shard.Chunks;
@@ -48,7 +49,10 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
     public bool IsLive { readonly get; private set; }
 
     /// <summary>A longer value is sure to be refused by the store: checked before one is built.</summary>
-    public readonly int ValueBytesMax { get; } = valueBytesMax;
+    public readonly int ValueBytesMax => _shard.RecordBytesMax;
+
+    /// <summary>The options of the node that runs the handler.</summary>
+    public readonly NodeOptions Options => _shard.Options;
 
     /// <summary>Null: the change may not be the stub of a row in parts.</summary>
     internal ChunkedRows? Chunks { get; init; }
@@ -63,6 +67,9 @@ public ref struct WriteContext(Request request, Instant now, int valueBytesMax, 
 
     /// <summary>The command answers what the key held: that counts as a look-up, as a read does.</summary>
     public bool IsLookUp { readonly get; set; }
+
+    /// <summary>The change only updates times or counters, so INFO does not count it, as in Redis.</summary>
+    internal bool IsBookkeeping { readonly get; set; }
 
     /// <summary>
     /// What keyspace notifications call the change, where the command alone does not tell; 0: what they call the

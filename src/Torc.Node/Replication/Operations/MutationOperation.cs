@@ -260,7 +260,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         _delta.Clear();
         _reply.Clear();
         bool isOnlyCopy = isLocal && Replicas.Length == 1;
-        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, _delta, _reply) { CountsAbove = CountsAbove, AllowsEdits = isOnlyCopy, Chunks = isOnlyCopy ? Shard.Chunks : null };
+        var context = new WriteContext(Request, Shard.Now, Shard, _delta, _reply) { CountsAbove = CountsAbove, AllowsEdits = isOnlyCopy, Chunks = isOnlyCopy ? Shard.Chunks : null };
         context.Found = row;
         context.RunHandler(stamp);
         if (!_wasSent)
@@ -308,7 +308,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     {
         if (context.IsLookUp)
             shard.Keys.LookedUp(context.IsLive);
-        if (context.Changed)
+        if (context.Changed && !context.IsBookkeeping)
             shard.Keys.Change();
         if (!context.Expired.IsNone)
             shard.Keys.Expire(context.Expired);

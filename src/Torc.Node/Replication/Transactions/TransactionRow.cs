@@ -315,7 +315,7 @@ internal sealed class TransactionRow : ITurnRow
         }
         _delta.Clear();
         int replyStart = reply.Length;
-        var write = new WriteContext(request, now, limits.RecordBytesMax, _delta, reply) { WritesFullRow = true, AllowsEdits = true };
+        var write = new WriteContext(request, now, limits, _delta, reply) { WritesFullRow = true, AllowsEdits = true };
         View(out write.Found);
         write.RunHandler(Version.Max(_version, First).Following);
         if (!write.Changed || IsRemote)

@@ -90,6 +90,8 @@ internal sealed class ConfConversion
             "loglevel" => Set(SettingTable.LogLevel, RedisSettings.Translate(new(line.Name, value)).Value),
             "commandlog-execution-slower-than" => Set(SettingTable.SlowLogSlowerThan, value),
             "commandlog-slow-execution-max-len" => Set(SettingTable.SlowLogMaxLength, value),
+            "lua-time-limit" or "busy-reply-threshold" => Copy(SettingTable.BusyReplyThreshold, line)
+                .WithCaveat("Torc also aborts a script after script-time-max-ms."),
             "client-output-buffer-limit" => AddOutputLimit(value),
             "loadmodule" when BuiltInModules.Contains(Path.GetFileNameWithoutExtension(line.Arguments[0])) =>
                 new Outcome(DirectiveStatus.Review, "Torc has its own implementation. Check the command reference."),

@@ -178,13 +178,29 @@ internal sealed class ClientConnection : IRequestSource
     }
 
     /// <summary>
-    /// Ends the wait of a command that blocks; false when none does. Another connection asks from within its lock, and two may ask each other: so it is done soon, by nobody who has one.
+    /// Ends the wait of a blocking command, and returns false if there is none. The caller holds the lock of its own
+    /// connection, and two connections may unblock each other, so this method never waits for the lock. It also leaves
+    /// the sending of replies and requests to a thread that holds no lock.
     /// </summary>
     internal bool Unblock(bool withError)
     {
-        if (!_session.IsBlocked)
+        if (!_session.IsBlocked && !_session.IsAboutToBlock)
             return false;
-        ActSoon(session => session.Unblock(withError, HostClock.Now));
+        if (_gate.IsHeldByCurrentThread || !_gate.TryEnter())
+        {
+            ActSoon(session => session.Unblock(withError, HostClock.Now));
+            return true;
+        }
+        try
+        {
+            if (!IsClosed)
+                _session.Unblock(withError, HostClock.Now);
+        }
+        finally
+        {
+            _gate.Exit();
+        }
+        ActSoon(static _ => { });
         return true;
     }
 

@@ -40,7 +40,7 @@ internal static class ClientListing
             AwaitedKeys = session.AwaitedKeys,
             TotalInputBytes = client.InputBytes,
             TotalOutputBytes = client.OutputBytes,
-            TotalCommands = client.CommandsReceived - (session.IsBlocked ? 1 : 0),
+            TotalCommands = client.CommandsReceived + session.ScriptCommandsRun - (session.IsBlocked ? 1 : 0),
             IsBlocked = session.IsWaiting,
             QueuedCommands = session.QueuedCommands,
             IsMonitor = session.Broker.Subscriber is { IsMonitor: true },

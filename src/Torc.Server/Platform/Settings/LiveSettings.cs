@@ -34,7 +34,7 @@ internal sealed class LiveSettings(SettingValues start, Func<SettingValues> read
                     return $"Unknown option or number of arguments for CONFIG SET - '{given}'";
                 last = given;
                 if (setting.Parse(text) is not { } value)
-                    return Failed(given, $"expected {setting.Range}");
+                    return Failed(given, setting.Refusal);
                 if (!changes.TryAdd(setting.Name, new WrittenValue(value, CommandPlace)))
                     return Failed(given, "duplicate parameter");
                 if (!setting.IsLive && !setting.IsSame(value, _now.Written(setting).Value))

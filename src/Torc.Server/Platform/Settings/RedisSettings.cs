@@ -13,9 +13,6 @@ internal static class RedisSettings
     private const string ByLevel =
         "the write consistency level decides how many replicas must have a write before it is acknowledged; see torc "
         + "keyspace and TORC.CONSISTENCY";
-    private const string ScriptTime =
-        "it mirrors script-time-max-ms, after which a script is aborted instead of blocking other clients; change that "
-            + "setting instead";
     private const string NoMaster = "every node accepts writes";
 
     private static readonly (string Name, string Value, string Why)[] Table =
@@ -33,37 +30,26 @@ internal static class RedisSettings
         ("daemonize", "no", "a node always runs in the foreground"),
     ];
 
-    /// <summary>
-    /// They show the time limit of scripts, but do not set it: Redis lets a script finish after that time, so a program
-    /// that lowers them does not expect its scripts to be aborted.
-    /// </summary>
-    private static readonly string[] BusyThresholds = ["lua-time-limit", "busy-reply-threshold"];
-
     private static readonly (string OfRedis, string Own)[] LogLevels = [("debug", "debug"), ("verbose", "debug"), ("notice", "info"), ("warning", "warning"), ("nothing", "error")];
 
-    /// <summary>Valkey's names for the settings of the slow log.</summary>
+    /// <summary>Other names under which Redis or Valkey show a setting.</summary>
     private static readonly Dictionary<string, Setting<int>> Aliases = new(StringComparer.OrdinalIgnoreCase)
     {
         ["commandlog-execution-slower-than"] = SettingTable.SlowLogSlowerThan,
         ["commandlog-slow-execution-max-len"] = SettingTable.SlowLogMaxLength,
+        ["lua-time-limit"] = SettingTable.BusyReplyThreshold,
     };
 
     /// <summary>By name, with their values.</summary>
     internal static IEnumerable<KeyValuePair<string, string>> Shown(SettingValues settings) =>
         Table.Select(static row => KeyValuePair.Create(row.Name, row.Value))
-            .Concat(BusyThresholds.Select(name => KeyValuePair.Create(
-                name, SettingTable.ScriptTimeMaxMs.Show(settings.Get(SettingTable.ScriptTimeMaxMs)))))
             .Concat(Aliases.Select(pair => KeyValuePair.Create(pair.Key, pair.Value.Show(settings.Get(pair.Value)))))
             .Append(KeyValuePair.Create(LogLevel, Array.FindLast(LogLevels, level => level.Own == SettingTable.LogLevel.Show(settings.Get(SettingTable.LogLevel))).OfRedis));
-
-    /// <summary>A threshold of 0 asks that a script never makes other clients get BUSY, which is always so.</summary>
-    internal static bool IsAlwaysMet(string name, string value) => value == "0" && BusyThresholds.Contains(name);
 
     /// <summary>Why another value is refused.</summary>
     internal static string WhyFixed(string name, string value)
     {
-        string why = BusyThresholds.Contains(name) ? ScriptTime
-            : Array.Find(Table, row => row.Name == name).Why ?? "it is derived from Torc's own settings";
+        string why = Array.Find(Table, row => row.Name == name).Why ?? "it is derived from Torc's own settings";
         return $"can't set immutable config: in Torc it is '{value}', because {why}";
     }
 

@@ -23,6 +23,13 @@ public abstract record Setting(string Name, string Default, string Meaning, stri
     /// <summary>Another name by which it can be given, or empty.</summary>
     public string Alias { get; init; } = "";
 
+    /// <summary>Why CONFIG SET refuses a value that does not parse.</summary>
+    public string Refusal
+    {
+        get => field ?? $"expected {Range}";
+        init;
+    }
+
     /// <summary>A password: its value is not shown in messages.</summary>
     public bool IsSecret { get; init; }
 

@@ -278,6 +278,13 @@ public static class SettingTable
         with
     { IsLive = true };
 
+    public static readonly Setting<int> BusyReplyThreshold = Number(
+        ScriptsGroup, "busy-reply-threshold", 0, 0, int.MaxValue, " ms; 0: never",
+        "When a script has run for this long, the node answers BUSY to other commands until the script ends, as Redis "
+            + "does. With 0, only commands on the script's keys wait for it.")
+        with
+    { IsLive = true, Alias = "lua-time-limit" };
+
     public static readonly Setting<ProcessorChoice> ProcessorPolicy = Choice(Operation, "processor-policy",
         ProcessorChoice.Batch,
         "Linux scheduling policy. With batch (SCHED_BATCH), a new request does not preempt another program, so the "
@@ -338,7 +345,8 @@ public static class SettingTable
         HotKeySettings.Taming,
         DashboardSettings.Commands,
         DashboardSettings.Watch,
-        ScriptTimeMaxMs, ScriptMemoryMax,
+        ScriptTimeMaxMs, ScriptMemoryMax, BusyReplyThreshold,
+        .. DataTypeSettings.All,
         MapReduceSettings.TimeoutMs, MapReduceSettings.MemoryMax,
         .. SqlSettings.Limits,
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,

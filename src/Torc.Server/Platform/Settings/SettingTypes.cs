@@ -21,7 +21,10 @@ internal static class SettingTypes
         new(name, Text(standard), meaning, $"{least} to {most}{unit}", group,
             (string text, out int value) =>
                 int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value) && value >= least && value <= most,
-            static value => Text(value));
+            static value => Text(value))
+        {
+            Refusal = $"argument must be between {least} and {most}{unit}", // begins as in Redis
+        };
 
     /// <summary>A port, or 0 for none; <see cref="AutoPort"/> where another setting decides.</summary>
     internal static Setting<int> PortOrNone(string group, string name, string meaning) =>

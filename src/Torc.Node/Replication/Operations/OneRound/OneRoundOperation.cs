@@ -51,6 +51,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private int _local; // this node's index among the replicas
     private int _reservedBytes;
     private bool? _lookupHit;
+    private bool _isBookkeeping;
     private bool _isInDoubt;
     private bool _wasOverwritten;
 
@@ -181,7 +182,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         Shard.Delta.Clear();
         row.ClearAndKeep(RetainedBytesMax);
         reply.ClearAndKeep(RetainedBytesMax);
-        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Shard.Delta, reply)
+        var context = new WriteContext(Request, Shard.Now, Shard, Shard.Delta, reply)
         {
             WritesFullRow = true,
             AllowsEdits = true,
@@ -190,6 +191,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         context.Found = basis;
         context.RunHandler(_version);
         _lookupHit = context.IsLookUp ? context.IsLive : null;
+        _isBookkeeping = context.IsBookkeeping;
         if (!context.Changed)
         {
             _result.Set(row: default, reply.Written);
@@ -408,7 +410,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         int required = Levels.Required(Request.WriteLevel, OneRoundCommands.ReplicaCount);
         long ageMicros = Shard.Deadline(PatienceMs) - _patientUntilMicros;
         Shard.TraceLevelMet(Request, Map, _version, _accepted, required, ageMicros: ageMicros);
-        Shard.Keys.Change();
+        Shard.Keys.Change(_isBookkeeping ? 0 : 1);
         Shard.Notify(Request, _events);
         Reply(isReady: _accepted.Without(_local).Count == Majority);
     }

@@ -538,7 +538,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             ReadOperation.Answer(Shard, Request, row, Reply);
             return false;
         }
-        var context = new WriteContext(Request, Shard.Now, Shard.RecordBytesMax, Delta, Reply) { WritesFullRow = true, AllowsEdits = true, Chunks = Shard.Chunks };
+        var context = new WriteContext(Request, Shard.Now, Shard, Delta, Reply) { WritesFullRow = true, AllowsEdits = true, Chunks = Shard.Chunks };
         context.Found = row;
         context.RunHandler(stamp);
         if (!_isCounted)

@@ -88,6 +88,17 @@ public sealed class PauseTests
     }
 
     [Fact]
+    public void A_held_blocking_command_can_be_unblocked_as_soon_as_the_pause_has_ended()
+    {
+        Node.CallTogether("CLIENT PAUSE 100000 WRITE", "BLPOP k 0").ShouldBe("+OK");
+        Node.Session.IsAboutToBlock.ShouldBeFalse();
+        Ask(Other(), "CLIENT UNPAUSE").ShouldBe("+OK\r\n");
+        Node.Session.IsAboutToBlock.ShouldBeTrue();
+        Node.Session.Unblock(withError: true, _cluster.Now);
+        Node.Call("PING").ShouldBe("-UNBLOCKED client unblocked via CLIENT UNBLOCK +PONG");
+    }
+
+    [Fact]
     public void A_transaction_that_pauses_is_finished_and_one_that_writes_waits()
     {
         Node.CallTogether("MULTI", "SET a 1", "CLIENT PAUSE 1000 WRITE", "SET b 2", "EXEC").ShouldBe("+OK +QUEUED +QUEUED +QUEUED *3 +OK +OK +OK");

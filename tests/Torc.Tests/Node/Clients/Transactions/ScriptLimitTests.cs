@@ -130,7 +130,7 @@ public sealed class ScriptLimitTests
         var cluster = new LoopCluster(3);
         LoopNode node = cluster[cluster[0].ReplicasOf("")[1]];
         node.Send("EVAL", "for i = 1, 100 do for j = 1, 9e4 do end redis.call('PING') end", "0").ShouldBeEmpty();
-        node.Node.Scripts.IsRunning.ShouldBeTrue();
+        node.Node.Scripts.Running.TryKill(isFunctionKill: false).ShouldBeNull();
     }
 
     /// <summary>The node does not coordinate the empty key, so each pause of the script is a round trip.</summary>

@@ -21,7 +21,8 @@ public sealed class LiveSettingsTests
 
     [Theory]
     [InlineData("nothing-like-this", "1", "Unknown option or number of arguments for CONFIG SET - 'nothing-like-this'")]
-    [InlineData("timeout", "soon", "CONFIG SET failed (possibly related to argument 'timeout') - expected 0 to 31536000 seconds; 0: never")]
+    [InlineData("timeout", "soon",
+        "CONFIG SET failed (possibly related to argument 'timeout') - argument must be between 0 and 31536000 seconds; 0: never")]
     [InlineData("port", "7000", "CONFIG SET failed (possibly related to argument 'port') - can't set immutable config")]
     [InlineData("maxclients", "8", "CONFIG SET failed (possibly related to argument 'maxclients') - duplicate parameter")]
     [InlineData("client-query-buffer-limit", "1mb", "client-query-buffer-limit (CONFIG SET): it must be at least the maximum argument size")]

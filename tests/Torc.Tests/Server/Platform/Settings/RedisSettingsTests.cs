@@ -19,8 +19,6 @@ public sealed class RedisSettingsTests
 
     [Theory]
     [InlineData("min-replicas-to-write", "0", null)]
-    [InlineData("lua-time-limit", "10", "in Torc it is '5000', because it mirrors script-time-max-ms")]
-    [InlineData("busy-reply-threshold", "0", null)]
     [InlineData("MIN-REPLICAS-TO-WRITE", "1", "in Torc it is '0', because the write consistency level decides")]
     [InlineData("appendfsync", "everysec", "in Torc it is 'always', because it is derived from Torc's own settings")]
     [InlineData("daemonize", "yes", "immutable")]
@@ -58,9 +56,11 @@ public sealed class RedisSettingsTests
     [Fact]
     public void The_limits_of_scripts_are_live_and_shown_under_the_names_of_Redis()
     {
-        Set(("script-time-max-ms", "20000"), ("script-memory-max", "100mb")).ShouldBeNull();
-        _process.Configuration["lua-time-limit"].ShouldBe("20000");
-        _process.Configuration["busy-reply-threshold"].ShouldBe("20000");
+        _process.Configuration["lua-time-limit"].ShouldBe("0");
+        Set(("script-time-max-ms", "20000"), ("script-memory-max", "100mb"), ("lua-time-limit", "10")).ShouldBeNull();
+        _process.Configuration["lua-time-limit"].ShouldBe("10");
+        _process.Configuration["busy-reply-threshold"].ShouldBe("10");
+        NodeConfiguration.Options(_live.Now).Commands.BusyThresholdMs.ShouldBe(10);
         NodeConfiguration.Options(_live.Now).Scripts
             .ShouldBe(new ScriptLimits { StepsMax = 20_000L * ScriptLimits.StepsPerMs, MemoryBytesMax = 100 << 20 });
     }
