@@ -6,7 +6,7 @@ namespace eval ::outside {
     variable client [expr {[namespace exists ::valkey] ? "valkey" : "redis"}]
     variable read_ms_max 20000
     # The suites choose Redis's encodings before they test a type. Torc has one encoding and no such settings.
-    variable encoding_settings {ziplist|listpack|intset|stream-node|compress-depth|hll-sparse}
+    variable encoding_settings {ziplist|listpack|intset|stream-node-max-bytes|compress-depth}
 }
 
 # Fails a test that waits for a message that never comes, instead of stalling its unit.
