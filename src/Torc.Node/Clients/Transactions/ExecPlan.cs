@@ -46,6 +46,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
     private int _next, _end; // the current transaction's range of the queue
     private int _position; // the command in that range that is being prepared or run
     private int _start; // of the current transaction's replies
+    private int _checkedEnd; // of those of its replies that are known not to be errors
     private int _seed; // for scripts, the same in all runs
     private byte _keyspace; // selected by the commands that are prepared so far
     private byte _firstKeyspace; // restored if EXEC aborts
@@ -123,6 +124,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         if (_isAborted && !unit.IsIncomplete)
             return TransactionOutcome.Done;
         _context.Reply.Truncate(_start);
+        _checkedEnd = _start;
         _executor = new TransactionExecutor(unit);
         _external?.Rewind();
         return RunFrom(_next);
@@ -287,13 +289,19 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
             _executor.Show(request);
             if (TryWritePreparedReply(_position) || !MayRun(request, _context.Reply))
                 continue;
-            if (request.Spec.Has(CommandTraits.SkippedAfterError)
-                && ReplyReader.HasError(_context.Reply.Written[_start..]))
+            if (request.Spec.Has(CommandTraits.SkippedAfterError) && HasFailedCommand())
                 _context.Reply.Error(NotRunError);
             else if (!TryRun(request) || _executor.NeedsSession)
                 return TransactionOutcome.Waits;
         }
         return TransactionOutcome.Done;
+    }
+
+    /// <summary>Whether a reply of the current transaction is an error. Each reply is parsed only once.</summary>
+    private bool HasFailedCommand()
+    {
+        _checkedEnd += ReplyReader.LengthBeforeError(_context.Reply.Written[_checkedEnd..]);
+        return _checkedEnd < _context.Reply.Length;
     }
 
     /// <summary>Returns false if the command has to wait.</summary>

@@ -57,13 +57,13 @@ internal ref struct ReplyReader(ReadOnlySpan<byte> reply)
         return value;
     }
 
-    /// <summary>Whether one of several consecutive replies is an error. Errors inside a reply do not count.</summary>
-    public static bool HasError(ReadOnlySpan<byte> replies)
+    /// <summary>The bytes of consecutive replies up to the first error. Errors inside a reply do not count.</summary>
+    public static int LengthBeforeError(ReadOnlySpan<byte> replies)
     {
         var reader = new ReplyReader(replies);
         while (!reader.Rest.IsEmpty && !IsError(reader.Rest))
             reader.Skip();
-        return !reader.Rest.IsEmpty;
+        return replies.Length - reader.Rest.Length;
     }
 
     /// <summary>Skips one reply of any type, in either protocol.</summary>
