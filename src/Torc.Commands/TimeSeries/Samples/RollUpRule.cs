@@ -59,8 +59,8 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     public Sample? Compute(scoped in SeriesRow row, long start)
     {
         long last = aggregation.LastOf(start);
-        if (row.Nearest(start, isBackwards: false) is not { } first || first.Time > last)
-            return null;
+        if (row.FindNumber(start, last) is null)
+            return null; // the query would search the rest of the series for a number
         var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
         return query.Run(row, floor: 0) is [var bucket] && bucket.Time <= last ? bucket : null;
     }

@@ -51,7 +51,7 @@ internal sealed record SampleQuery(long From, long To)
 
     private bool HasRoom(List<Sample> found) => found.Count < Count && found.Count <= SamplesMax;
 
-    /// <summary>Aggregates skip NaN, which marks a missing measurement in a series imported from Redis.</summary>
+    /// <summary>Aggregates skip NaN, which marks a missing measurement.</summary>
     private bool Accepts(Sample sample) =>
         (Times is null || Array.BinarySearch(Times, sample.Time) >= 0)
         && (Values is not var (min, max) || (sample.Value >= min && sample.Value <= max))
@@ -70,8 +70,9 @@ internal sealed record SampleQuery(long From, long To)
     private void Aggregate(scoped in SeriesRow row, Aggregation buckets, (long Floor, long From, long To) range, List<Sample> found)
     {
         bool looksOutside = TellsEmpty || buckets.Kind == Aggregator.Twa;
-        Sample? earlier = looksOutside && row.Before(range.From) is { } before && before.Time >= range.Floor && Accepts(before) ? before : null;
-        Sample? later = looksOutside && row.After(range.To) is { } after && Accepts(after) ? after : null;
+        Sample? earlier = looksOutside && row.NumberBefore(range.From) is { } before
+            && before.Time >= range.Floor && Accepts(before) ? before : null;
+        Sample? later = looksOutside && row.NumberAfter(range.To) is { } after && Accepts(after) ? after : null;
         (Sample? passed, Sample? beyond, long entry, long exit) = IsBackwards ? (later, earlier, range.To, range.From) : (earlier, later, range.From, range.To);
         SampleCursor cursor = row.Walk(range.From, range.To, IsBackwards);
         Sample? next = Next(ref cursor);

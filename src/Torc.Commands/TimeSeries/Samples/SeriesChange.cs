@@ -28,12 +28,15 @@ internal ref struct SeriesChange
     private readonly Instant _now;
     private readonly long _oldFloor;
     private readonly List<long>? _touched; // times whose buckets may have other values now
+    private readonly List<long>? _changedNumbers; // the times at which a value other than NaN was added or removed
 
     public SeriesChange(SeriesRow row, scoped ReadOnlySpan<byte> key, Instant now)
     {
         _row = row;
         (_now, _oldFloor, Links) = (now, row.Floor, row.Head.Links.IsEmpty ? null : SeriesLinks.Of(key, row.Head.Links));
         _touched = Links is { Rules.Count: > 0 } ? [] : null;
+        if (Links?.Rules.Exists(static rule => rule.Aggregation.Kind == Aggregator.Twa) == true)
+            _changedNumbers = [];
     }
 
     /// <summary>Null: it has none.</summary>
@@ -60,6 +63,7 @@ internal ref struct SeriesChange
         }
         if (sample.Time < _row.Floor)
             return Addition.TooOld;
+        bool changesNumber = !double.IsNaN(sample.Value);
         if (sample.Time <= newest?.Time && _row.Nearest(sample.Time, isBackwards: false) is { } old && old.Time == sample.Time)
         {
             if (policy == DuplicatePolicy.Block)
@@ -67,11 +71,14 @@ internal ref struct SeriesChange
             if (policy is not (DuplicatePolicy.First or DuplicatePolicy.Last)
                 && double.IsNaN(old.Value) != double.IsNaN(sample.Value))
                 return Addition.Incomparable;
+            changesNumber |= !double.IsNaN(old.Value);
             sample = sample with { Value = Merged(policy, old.Value, sample.Value) };
         }
         if (sample.Time > newest?.Time)
             _touched?.Add(newest.Value.Time);
         _touched?.Add(sample.Time);
+        if (changesNumber)
+            _changedNumbers?.Add(sample.Time);
         _row.Put(sample);
         HasChanged = true;
         return Addition.Stored;
@@ -92,6 +99,7 @@ internal ref struct SeriesChange
         foreach (RollUpRule rule in Links!.Rules)
             rule.Owe(rule.Aggregation.StartOf(takesNewest ? _row.Newest?.Time ?? first.Time : first.Time), rule.Aggregation.StartOf(last), null, _now);
         _touched.AddRange(first.Time, last);
+        _changedNumbers?.AddRange(first.Time, last);
         OwesMore = true;
         return removed;
     }
@@ -152,24 +160,37 @@ internal ref struct SeriesChange
 
     private void Owe(RollUpRule rule)
     {
-        Aggregation buckets = rule.Aggregation;
+        foreach (long start in FindClosedBuckets(rule.Aggregation) ?? Enumerable.Empty<long>())
+        {
+            if (!(_row.Nearest(start, isBackwards: false)?.Time <= rule.Aggregation.LastOf(start)))
+                continue;
+            // A bucket that holds only NaN has no aggregate, so its earlier one is removed.
+            rule.Owe(start, start, rule.Compute(_row, start)?.Value, _now);
+            OwesMore = true;
+        }
+    }
+
+    /// <summary>Returns the starts of the closed buckets whose aggregates may have changed, or null for none.</summary>
+    private readonly SortedSet<long>? FindClosedBuckets(Aggregation buckets)
+    {
         long open = buckets.StartOf(_row.Newest?.Time ?? 0), oldest = buckets.StartOf(_oldFloor);
         SortedSet<long>? closed = null;
         foreach (long time in _touched!)
+            Note(time);
+        if (buckets.Kind != Aggregator.Twa)
+            return closed;
+        // A time-weighted average interpolates between neighboring numbers, across buckets and NaN samples.
+        foreach (long time in _changedNumbers!)
         {
-            bool hasLines = buckets.Kind == Aggregator.Twa; // they reach into the buckets of the neighbours
-            foreach (long? near in (ReadOnlySpan<long?>)[time, hasLines ? _row.Before(time)?.Time : null, hasLines ? _row.After(time)?.Time : null])
-            {
-                if (near < open && near >= oldest)
-                    (closed ??= []).Add(buckets.StartOf(near.Value));
-            }
+            Note(_row.NumberBefore(time)?.Time);
+            Note(_row.NumberAfter(time)?.Time);
         }
-        foreach (long start in closed ?? Enumerable.Empty<long>())
+        return closed;
+
+        void Note(long? time)
         {
-            if (rule.Compute(_row, start) is not { } sample)
-                continue;
-            rule.Owe(start, start, sample.Value, _now);
-            OwesMore = true;
+            if (time < open && time >= oldest)
+                (closed ??= []).Add(buckets.StartOf(time.Value));
         }
     }
 }

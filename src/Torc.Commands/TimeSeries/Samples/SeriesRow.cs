@@ -86,6 +86,23 @@ internal readonly ref struct SeriesRow
 
     public Sample? After(long time) => time == long.MaxValue ? null : Nearest(time + 1, isBackwards: false);
 
+    /// <summary>The first sample in a range whose value is not NaN, or the last one if searching backwards.</summary>
+    public Sample? FindNumber(long from, long to, bool isBackwards = false)
+    {
+        if (from > to)
+            return null;
+        for (SampleCursor cursor = Walk(from, to, isBackwards); cursor.MoveNext();)
+        {
+            if (!double.IsNaN(cursor.Current.Value))
+                return cursor.Current;
+        }
+        return null;
+    }
+
+    public Sample? NumberBefore(long time) => FindNumber(0, time - 1, isBackwards: true);
+
+    public Sample? NumberAfter(long time) => time == long.MaxValue ? null : FindNumber(time + 1, long.MaxValue);
+
     /// <summary>Samples from a time on. Only the first block is decoded.</summary>
     public long CountFrom(long time)
     {
