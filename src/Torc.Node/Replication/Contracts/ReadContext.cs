@@ -48,7 +48,7 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
     /// <summary>Provides the cluster map where <see cref="Shard"/> is null.</summary>
     internal Shard? MapSource { private readonly get; set; }
 
-    internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map!.Level;
+    internal readonly byte ClusterLevel => (Shard ?? MapSource)!.View.Map?.Level ?? 0;
 
     public readonly CommandBuffer Arguments => Request.Arguments;
 
