@@ -296,7 +296,10 @@ internal sealed class EventLoop : IDisposable
         long deadline = _clock().MonotonicMicros + Rounds.BlockedMicrosMax;
         do
         {
-            Thread.SpinWait(1);
+            if (Rounds.Yields)
+                Thread.Yield();
+            else
+                Thread.SpinWait(1);
             RunUnblocked();
         }
         while (_staged.Count > 0 && _clock().MonotonicMicros < deadline);
