@@ -81,8 +81,8 @@ def take_sample(cluster: Torc, client: clients.Client) -> tuple[float, float]:
 
 
 def size_of(torc: str) -> int:
-    """A torc.dll needs its whole directory, and any other program is a single file."""
-    if not torc.endswith(".dll"):
+    """A torc.dll, or the launcher next to one, needs its whole directory. Any other program is a single file."""
+    if not torc.endswith(".dll") and not os.path.exists(f"{torc}.dll"):
         return os.path.getsize(torc)
     walk = os.walk(os.path.dirname(os.path.abspath(torc)))
     return sum(os.path.getsize(os.path.join(directory, name)) for directory, _, names in walk for name in names)
