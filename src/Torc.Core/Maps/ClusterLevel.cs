@@ -89,6 +89,9 @@ public static class ClusterLevel
     /// <summary>From this level on WATCH and key locks learn when a missing key was last written.</summary>
     public const byte Absences = 7;
 
+    /// <summary>From this level on shards read, filter and add up exact decimals for SQL.</summary>
+    public const byte ExactDecimals = 7;
+
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
 

@@ -8,7 +8,13 @@ namespace Torc.Search.Indexing;
 
 internal sealed class NumericField(Field field) : FieldIndex(field)
 {
+    /// <summary>The scale of a value whose decimal digits cannot be recovered from its double.</summary>
+    public const byte UnknownScale = byte.MaxValue;
+
     private const int ExactDigitsMax = 15;
+
+    /// <summary>Has no pages as long as all values are small integers.</summary>
+    private readonly Column<byte> _scales = new();
 
     public DoubleColumn Numbers { get; } = new();
 
@@ -27,6 +33,11 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
         return true;
     }
 
+    /// <summary>
+    /// The decimal places with which a document's first value was written. SQL needs them to be exact.
+    /// </summary>
+    public byte ScaleOf(int id) => _scales[id];
+
     public override void Approach(int id) => Numbers.Approach(id);
 
     public override bool TrySet(int id, ReadOnlySpan<byte> values, Intake intake)
@@ -39,6 +50,19 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
             intake.Numbers.Add(value);
         }
         Numbers.Set(id, CollectionsMarshal.AsSpan(intake.Numbers));
+        byte scale = values.IsEmpty ? (byte)0 : ScaleOf(new ByteReader(values).ReadBlob());
+        if (scale != _scales[id])
+            _scales.At(id) = scale;
         return true;
+    }
+
+    /// <param name="number">A valid number.</param>
+    private static byte ScaleOf(ReadOnlySpan<byte> number)
+    {
+        ReadOnlySpan<byte> digits = number.TrimStart((byte)'-');
+        int point = digits.IndexOf((byte)'.');
+        bool isPlain = !digits.ContainsAnyExceptInRange((byte)'.', (byte)'9');
+        return !isPlain || digits.Length - (point < 0 ? 0 : 1) > ExactDigitsMax ? UnknownScale
+            : (byte)(point < 0 ? 0 : digits.Length - 1 - point);
     }
 }

@@ -10,6 +10,9 @@ public enum CellKind : byte
     Real = 2,
     Text = 3,
     Bytes = 4,
+
+    /// <summary>An exact number in the form of <see cref="DecimalText"/>. From cluster level 7.</summary>
+    Decimal = 5,
 }
 
 /// <summary>
@@ -46,7 +49,8 @@ public readonly ref struct Cell
 
     public static Cell Of(long integer) => new(CellKind.Integer, integer, default);
 
-    public static Cell Of(double real) => double.IsNaN(real) ? default : new(CellKind.Real, BitConverter.DoubleToInt64Bits(real + 0.0), default);
+    public static Cell Of(double real) =>
+        double.IsNaN(real) ? default : new(CellKind.Real, BitConverter.DoubleToInt64Bits(real), default);
 
     /// <summary>A whole number as an integer: so equal numbers have equal bytes.</summary>
     public static Cell OfNumber(double number) => double.IsInteger(number) && Math.Abs(number) <= ExactMax ? Of((long)number) : Of(number);
@@ -55,10 +59,12 @@ public readonly ref struct Cell
 
     public static Cell OfBytes(ReadOnlySpan<byte> bytes) => new(CellKind.Bytes, 0, bytes);
 
+    public static Cell OfDecimal(ReadOnlySpan<byte> text) => new(CellKind.Decimal, 0, text);
+
     public static Cell Read(scoped ref ByteReader from) => (CellKind)from.ReadByte() switch
     {
         (CellKind.Integer or CellKind.Real) and var kind => new Cell(kind, from.ReadInt64(), default),
-        (CellKind.Text or CellKind.Bytes) and var kind => new Cell(kind, 0, from.ReadBlob()),
+        (CellKind.Text or CellKind.Bytes or CellKind.Decimal) and var kind => new Cell(kind, 0, from.ReadBlob()),
         _ => default,
     };
 
@@ -71,11 +77,14 @@ public readonly ref struct Cell
         return Read(ref cells);
     }
 
-    /// <summary>Numbers by value, and before texts; texts by their bytes.</summary>
+    /// <summary>
+    /// Numbers by value, and before texts; texts by their bytes. Decimals compare only with decimals.
+    /// </summary>
     public static int Compare(scoped in Cell one, scoped in Cell other) =>
         one.Kind == CellKind.Integer && other.Kind == CellKind.Integer ? one._bits.CompareTo(other._bits)
         : one.IsNumber && other.IsNumber ? one.Real.CompareTo(other.Real)
         : one.Kind != other.Kind ? ((int)one.Kind).CompareTo((int)other.Kind)
+        : one.Kind == CellKind.Decimal ? DecimalText.Compare(one.Bytes, other.Bytes)
         : one.Bytes.SequenceCompareTo(other.Bytes);
 
     public void Write(ByteWriter to)

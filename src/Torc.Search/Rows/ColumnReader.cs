@@ -35,9 +35,11 @@ internal sealed class ColumnReader
             Origin.Key => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.Reading),
             Origin.WholeKey => Cell.OfBytes(key),
             Origin.Kind => Cell.Of((long)kind),
-            Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column.Reading),
-            _ when document.IsJson => FromJson(_paths[place]!, column.Reading, document.Bytes),
-            _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value) ? StoredValues.Read(value, column.Reading) : default,
+            Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column),
+            _ when document.IsJson => FromJson(_paths[place]!, column, document.Bytes),
+            _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value)
+                ? StoredValues.Read(value, column)
+                : default,
         };
     }
 
@@ -55,8 +57,9 @@ internal sealed class ColumnReader
     }
 
     /// <summary>As an index sees it: an array is several values. Of several a text is all of them as an array, and any other type is the first.</summary>
-    private Cell FromJson(FieldPath path, Reading reading, ReadOnlySpan<byte> json)
+    private Cell FromJson(FieldPath path, RowColumn column, ReadOnlySpan<byte> json)
     {
+        Reading reading = column.Reading;
         _selected.Clear();
         if (!path.TrySelect(json, _work, _selected) || _selected.Length == 0)
             return default;
@@ -73,10 +76,10 @@ internal sealed class ColumnReader
         if (reader.TokenType == JsonTokenType.StartObject || (reading == Reading.Text && TryReadValue(ref rest)))
             return reading == Reading.Text ? Cell.OfText(value) : default;
         if (reader.TokenType != JsonTokenType.String || !reader.ValueIsEscaped)
-            return StoredValues.Read(reader.ValueSpan, reading);
+            return StoredValues.Read(reader.ValueSpan, column);
         ByteWriter unescaped = values.Remaining > 0 ? _selected : _text;
         unescaped.Clear();
-        return LooseJson.TryWriteString(ref reader, unescaped) ? StoredValues.Read(unescaped.Written, reading) : default;
+        return LooseJson.TryWriteString(ref reader, unescaped) ? StoredValues.Read(unescaped.Written, column) : default;
     }
 
     private static bool TryReadValue(ref Utf8JsonReader reader)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Torc.Search.Definitions;
 using Torc.Search.Queries;
 using Torc.Search.Words;
@@ -9,6 +10,9 @@ public static class IndexedFilters
 {
     /// <summary>With more, to look at each row is quicker.</summary>
     private const int RangesMax = 16, TagsMax = 1_024;
+
+    /// <summary>Covers the rounding errors of converting a bound to a double.</summary>
+    private const double RelativeSlack = 1e-15;
 
     public static bool Serves(IndexDefinition index, RowColumn column, RowFilter filter) => ClauseOf(index, column, filter) is not null;
 
@@ -24,17 +28,29 @@ public static class IndexedFilters
 
     private static Clause? ClauseOf(IndexDefinition index, RowColumn column, RowFilter filter) => KeptField(index, column) switch
     {
-        { IsIndexed: true, Type: FieldType.Numeric } field when Array.TrueForAll(filter.Values, static value => Cell.At(value).IsNumber) => OfNumbers(field, column, filter),
+        { IsIndexed: true, Type: FieldType.Numeric } field when Array.TrueForAll(filter.Values, IsNumber) =>
+            OfNumbers(field, column, filter),
         { IsIndexed: true, Type: FieldType.Tag } field when column.Reading == Reading.Text && filter is { Comparison: Comparison.In, Values.Length: <= TagsMax } => OfTags(field, filter),
         _ => null,
     };
 
+    private static bool IsNumber(byte[] value) => Cell.At(value) is var cell && (cell.IsNumber
+        || (cell.Kind == CellKind.Decimal && double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out _)));
+
     private static Clause? OfNumbers(Field field, RowColumn column, RowFilter filter)
     {
-        // A time is rounded to microseconds when it is read.
-        (double unit, double slack) = column.Reading == Reading.Time ? (StoredValues.MicrosPerSecond, 1) : (1.0, 0.0);
-        double Low(byte[] value) => (Cell.At(value).Real - slack) / unit;
-        double High(byte[] value) => (Cell.At(value).Real + slack) / unit;
+        // A time is rounded to microseconds when it is read, and a decimal to the scale of its column.
+        double unit = column.Reading == Reading.Time ? StoredValues.MicrosPerSecond : 1;
+        double slack = column.Reading == Reading.Time ? 1 : column.Scale is int scale ? Math.Pow(10, -scale) : 0;
+        double Widened(byte[] value, int sign)
+        {
+            Cell cell = Cell.At(value);
+            double bound = cell.IsNumber ? cell.Real : double.Parse(cell.Bytes, CultureInfo.InvariantCulture);
+            bool isExact = slack == 0 || double.IsInfinity(bound);
+            return isExact ? bound : (bound + (sign * (slack + (Math.Abs(bound) * RelativeSlack)))) / unit;
+        }
+        double Low(byte[] value) => Widened(value, -1);
+        double High(byte[] value) => Widened(value, 1);
         return filter.Comparison switch
         {
             Comparison.In when filter.Values.Length <= RangesMax => Any([.. filter.Values.Select(value => new RangeClause(field, Low(value), High(value)))]),

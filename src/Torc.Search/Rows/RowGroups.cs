@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Base;
 using Torc.Search.Tables;
 
@@ -6,7 +7,7 @@ namespace Torc.Search.Rows;
 /// <summary>The sums of rows that have the same cells in their shown columns.</summary>
 internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
 {
-    private const int BytesOfTotal = 48;
+    private const int BytesOfTotal = 56, BytesOfDecimalSum = 56;
 
     /// <summary>With more groups, of which most have one row, to look for a row's group costs more than it saves.</summary>
     private const int LoneGroupsMax = 16_384;
@@ -14,9 +15,9 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
     private readonly RowSum[] _sums = [.. sums];
     private readonly NameTable _groups = new(seed: 0);
     private Total[] _totals = [];
-    private long _extremeBytes, _rows;
+    private long _heldBytes, _rows;
 
-    public long Bytes => _groups.Bytes + ((long)_groups.Count * _sums.Length * BytesOfTotal) + _extremeBytes;
+    public long Bytes => _groups.Bytes + ((long)_groups.Count * _sums.Length * BytesOfTotal) + _heldBytes;
 
     /// <param name="group">The shown cells.</param>
     /// <param name="row">All cells.</param>
@@ -33,15 +34,16 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
         int first = (group.IsEmpty && _groups.Count > 0 ? 0 : _groups.FindOrAdd(group, out _)) * _sums.Length;
         if (first == _totals.Length)
             Array.Resize(ref _totals, Math.Max(2 * first, _sums.Length));
+        int next = first;
         foreach (RowSum sum in _sums)
         {
-            ref Total total = ref _totals[first++];
+            ref Total total = ref _totals[next++];
             ReadOnlySpan<byte> encoded = sum.Summing == Summing.Rows ? default : row[starts[sum.Column]..starts[sum.Column + 1]];
             if (encoded is [(byte)CellKind.Null])
                 continue;
             total.Count++;
             if (sum.Summing == Summing.Sum)
-                total.Add(Cell.At(encoded));
+                AddTerm(ref total, Cell.At(encoded), group, next - 1 - first, lone);
             else if (sum.Summing >= Summing.Min)
                 KeepExtreme(ref total.Extreme, encoded, sum.Summing == Summing.Min ? -1 : 1);
         }
@@ -61,6 +63,29 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
         }
     }
 
+    /// <summary>An integer sum that would overflow, and an infinite decimal, leave as a group of their own.</summary>
+    private void AddTerm(ref Total total, in Cell term, ReadOnlySpan<byte> group, int place, ByteWriter lone)
+    {
+        if (term.Kind == CellKind.Decimal)
+        {
+            _heldBytes += total.Decimals is null ? BytesOfDecimalSum : 0;
+            if (!(total.Decimals ??= new DecimalSum()).TryAdd(term.Bytes))
+                WritePartSum(group, place, term, lone);
+        }
+        else if (!total.TryAdd(term))
+        {
+            WritePartSum(group, place, Cell.Of(total.Whole), lone);
+            total.Whole = term.Integer;
+        }
+    }
+
+    private void WritePartSum(ReadOnlySpan<byte> group, int place, in Cell part, ByteWriter to)
+    {
+        to.Write(group);
+        for (int other = 0; other < _sums.Length; other++)
+            (other == place ? part : _sums[other].Summing <= Summing.Count ? Cell.Of(0L) : default).Write(to);
+    }
+
     private void WriteLone(ReadOnlySpan<byte> group, ReadOnlySpan<byte> row, int[] starts, ByteWriter to)
     {
         to.Write(group);
@@ -75,34 +100,40 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
     {
         if (extreme is not null && Math.Sign(Cell.Compare(Cell.At(encoded), Cell.At(extreme))) != sign)
             return;
-        _extremeBytes += encoded.Length - (extreme?.Length ?? 0);
+        _heldBytes += encoded.Length - (extreme?.Length ?? 0);
         if (extreme?.Length != encoded.Length)
             extreme = new byte[encoded.Length];
         encoded.CopyTo(extreme);
     }
 
-    /// <summary>Integers add up exactly, and the rest with Neumaier's correction.</summary>
+    /// <summary>Integers and decimals add up exactly, and doubles with Neumaier's correction.</summary>
     private struct Total
     {
-        public long Count;
+        public long Count, Whole;
         public byte[]? Extreme;
-        private long _whole;
+        public DecimalSum? Decimals;
         private double _rest, _lost;
         private bool _hasRest;
 
-        public readonly Cell Sum => _hasRest ? Cell.Of(_rest + (double.IsFinite(_lost) ? _lost : 0) + _whole) : Cell.Of(_whole);
+        public readonly Cell Sum =>
+            Decimals is not null ? Cell.OfDecimal(Encoding.ASCII.GetBytes(Decimals.Total.ToString()))
+            : _hasRest ? Cell.Of(_rest + (double.IsFinite(_lost) ? _lost : 0) + Whole)
+            : Cell.Of(Whole);
 
-        public void Add(in Cell cell)
+        /// <summary>Returns false, and adds nothing, if the sum of the integers would overflow.</summary>
+        public bool TryAdd(in Cell cell)
         {
-            long whole = _whole + cell.Integer;
-            if (cell.Kind == CellKind.Integer && ((_whole ^ whole) & (cell.Integer ^ whole)) >= 0)
+            if (cell.Kind == CellKind.Integer)
             {
-                _whole = whole;
-                return;
+                long whole = Whole + cell.Integer;
+                bool fits = ((Whole ^ whole) & (cell.Integer ^ whole)) >= 0;
+                Whole = fits ? whole : Whole;
+                return fits;
             }
             double added = cell.Real, rest = _rest + added;
             _lost += Math.Abs(_rest) >= Math.Abs(added) ? _rest - rest + added : added - rest + _rest;
             (_rest, _hasRest) = (rest, true);
+            return true;
         }
     }
 }

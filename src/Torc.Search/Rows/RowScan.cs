@@ -28,7 +28,7 @@ public enum Reading : byte
     Integer = 1,
     Real = 2,
 
-    /// <summary>An integer where it is whole.</summary>
+    /// <summary>An integer where it is whole, and otherwise a double. Only earlier releases ask for it.</summary>
     Number = 3,
     Truth = 4,
 
@@ -36,6 +36,9 @@ public enum Reading : byte
     Time = 5,
     Bytes = 6,
     Json = 7,
+
+    /// <summary>An exact decimal number. From cluster level 7.</summary>
+    Decimal = 8,
 }
 
 public enum Summing : byte
@@ -48,7 +51,27 @@ public enum Summing : byte
     Max = 4,
 }
 
-public sealed record RowColumn(Origin Origin, Reading Reading, string Path = "");
+public sealed record RowColumn(Origin Origin, Reading Reading, string Path = "")
+{
+    /// <summary>The decimal places that <see cref="Reading.Decimal"/> rounds to. Null keeps the stored ones.</summary>
+    public int? Scale { get; init; }
+
+    internal static RowColumn Read(ref ByteReader from)
+    {
+        var origin = (Origin)from.ReadByte();
+        var column = new RowColumn(origin, (Reading)from.ReadByte(), Encoding.UTF8.GetString(from.ReadBlob()));
+        bool hasScale = column.Reading == Reading.Decimal && from.ReadByte() != 0;
+        return hasScale ? column with { Scale = from.ReadByte() } : column;
+    }
+
+    internal void Write(ByteWriter to)
+    {
+        to.Write([(byte)Origin, (byte)Reading]);
+        to.WriteBlob(Encoding.UTF8.GetBytes(Path));
+        if (Reading == Reading.Decimal)
+            to.Write(Scale is int scale ? [1, (byte)scale] : [0]);
+    }
+}
 
 public sealed record RowSum(Summing Summing, int Column);
 
@@ -97,7 +120,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         List<RowSum> sums = [];
         List<RowOrder> order = [];
         for (int left = from.ReadUInt16(); left > 0; left--)
-            columns.Add(new RowColumn((Origin)from.ReadByte(), (Reading)from.ReadByte(), Encoding.UTF8.GetString(from.ReadBlob())));
+            columns.Add(RowColumn.Read(ref from));
         for (int left = from.ReadUInt16(); left > 0; left--)
             filters.Add(RowFilter.Read(ref from));
         for (int left = from.ReadUInt16(); left > 0; left--)
@@ -122,10 +145,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         using var to = new ByteWriter();
         to.WriteUInt16((ushort)Columns.Count);
         foreach (RowColumn column in Columns)
-        {
-            to.Write([(byte)column.Origin, (byte)column.Reading]);
-            to.WriteBlob(Encoding.UTF8.GetBytes(column.Path));
-        }
+            column.Write(to);
         to.WriteUInt16((ushort)Filters.Count);
         foreach (RowFilter filter in Filters)
             filter.Write(to);

@@ -56,6 +56,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         private const int WorkOfCell = 3;
 
         private readonly RowSieve _sieve = new(scan);
+        private readonly IndexedNumbers _numbers = new();
         private readonly RowColumn[] _columns = [.. scan.Columns];
         private readonly Field?[] _kept = [.. scan.Columns.Select(column => IndexedFilters.KeptField(definition, column))];
         private readonly int _work = WorkOfCell * (1 + scan.Columns.Count + scan.Filters.Count + scan.Sums.Count);
@@ -85,15 +86,16 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
             return _sieve.HasTooMuch ? throw new SearchException(RowScan.TooMuch) : taken;
         }
 
-        private bool IsBeyondLimit(int id, Matches matches) => _firstOfOrder >= 0 && _kept[_firstOfOrder] is { Type: FieldType.Numeric } field
-            && matches.Number(id, field) is var number && Math.Abs(number) < Cell.ExactMax && _sieve.TryPassOver(StoredValues.Read(number, _columns[_firstOfOrder].Reading));
+        private bool IsBeyondLimit(int id, Matches matches) =>
+            _firstOfOrder >= 0 && _kept[_firstOfOrder] is { Type: FieldType.Numeric } field
+            && _numbers.TryRead(matches, id, field, _columns[_firstOfOrder], out Cell first)
+                && _sieve.TryPassOver(first);
 
         private bool TryAddKept(int id, Matches matches)
         {
             _sieve.BeginRow();
             for (int place = 0; place < _columns.Length; place++)
             {
-                Reading reading = _columns[place].Reading;
                 if (_kept[place] is not { } field)
                 {
                     if (_columns[place].Origin is Origin.Field or Origin.Document)
@@ -102,10 +104,9 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                 }
                 else if (field.Type == FieldType.Numeric)
                 {
-                    double number = matches.Number(id, field);
-                    if (Math.Abs(number) >= Cell.ExactMax)
+                    if (!_numbers.TryRead(matches, id, field, _columns[place], out Cell number))
                         return false;
-                    _sieve.Add(StoredValues.Read(number, reading));
+                    _sieve.Add(number);
                 }
                 else
                 {
@@ -114,7 +115,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                     if (count > 1)
                         return false;
                     matches.Spend(text.Length / 16);
-                    _sieve.Add(count == 0 ? default : StoredValues.Read(text, reading));
+                    _sieve.Add(count == 0 ? default : StoredValues.Read(text, _columns[place]));
                 }
             }
             _sieve.EndRow();

@@ -6,36 +6,49 @@ using Torc.Search.Indexing;
 namespace Torc.Search.Rows;
 
 /// <summary>Reads the text of a stored value as a column's type.</summary>
-internal static class StoredValues
+public static class StoredValues
 {
     public const double MicrosPerSecond = 1e6;
 
     private const int TimeBytesMax = 40;
 
-    /// <summary>The years 1 to 9999.</summary>
-    private const double SecondsMin = -62_135_596_800, SecondsMax = 253_402_300_799;
+    /// <summary>Up to this many seconds from 1970, a double tells microseconds apart.</summary>
+    public const double ExactSecondsMax = 1L << 32;
 
-    public static Cell Read(ReadOnlySpan<byte> text, Reading reading) => reading switch
+    /// <summary>The years 1 to 9999.</summary>
+    private const long SecondsMin = -62_135_596_800, SecondsEnd = 253_402_300_800;
+
+    public static Cell Read(ReadOnlySpan<byte> text, RowColumn column) =>
+        column.Reading != Reading.Decimal ? Read(text, column.Reading)
+        : DecimalText.Normalize(text, column.Scale) is { IsEmpty: false } number ? Cell.OfDecimal(number)
+        : default;
+
+    private static Cell Read(ReadOnlySpan<byte> text, Reading reading) => reading switch
     {
         Reading.Text or Reading.Json => Cell.OfText(text),
         Reading.Bytes => Cell.OfBytes(text),
         Reading.Truth => TruthOf(text),
         Reading.Integer or Reading.Number when Utf8Parser.TryParse(text, out long whole, out int used) && used == text.Length => Cell.Of(whole),
+        Reading.Time when Utf8Parser.TryParse(text, out decimal seconds, out int used) && used == text.Length =>
+            seconds is >= SecondsMin and < SecondsEnd ? Cell.Of((long)Math.Round(seconds * 1_000_000)) : default,
         _ when NumericField.TryParse(text, out double number) => Read(number, reading),
         Reading.Time => TimeOf(text),
         _ => default,
     };
 
-    /// <summary>For a reading that <see cref="IsOfNumbers"/>.</summary>
+    /// <summary>For a reading that <see cref="IsOfNumbers"/>, other than <see cref="Reading.Decimal"/>.</summary>
     public static Cell Read(double number, Reading reading) => reading switch
     {
         Reading.Real => Cell.Of(number),
         Reading.Number => Cell.OfNumber(number),
-        Reading.Time => number is >= SecondsMin and <= SecondsMax ? Cell.Of((long)Math.Round(number * MicrosPerSecond)) : default,
+        Reading.Time when number is < SecondsMin or >= SecondsEnd or double.NaN => default,
+        Reading.Time when double.IsInteger(number) => Cell.Of((long)number * 1_000_000),
+        Reading.Time => Cell.Of((long)Math.Round(number * MicrosPerSecond)),
         _ => Cell.OfNumber(number) is { Kind: CellKind.Integer } whole ? whole : default,
     };
 
-    public static bool IsOfNumbers(Reading reading) => reading is Reading.Integer or Reading.Real or Reading.Number or Reading.Time;
+    public static bool IsOfNumbers(Reading reading) =>
+        reading is Reading.Integer or Reading.Real or Reading.Number or Reading.Time or Reading.Decimal;
 
     /// <summary>Of the end of a key. A number has one spelling there, so that each value has one key.</summary>
     public static Cell ReadKey(ReadOnlySpan<byte> text, Reading reading) =>

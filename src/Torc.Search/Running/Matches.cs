@@ -78,6 +78,9 @@ public sealed class Matches
     /// <summary>The first number of a NUMERIC field; NaN when it is missing.</summary>
     public double Number(int id, Field field) => ((NumericField)Contents.Fields[field.Number]).Numbers.At(id, 0);
 
+    /// <inheritdoc cref="NumericField.ScaleOf(int)"/>
+    internal byte Scale(int id, Field field) => ((NumericField)Contents.Fields[field.Number]).ScaleOf(id);
+
     /// <summary>The first number of each document, or NaN.</summary>
     public void Numbers(ReadOnlySpan<int> ids, Field field, Span<double> to) => ((NumericField)Contents.Fields[field.Number]).Numbers.CopyFirst(ids, to);
 

@@ -1,5 +1,6 @@
 using Torc.Search.Rows;
 using Torc.Sql.Functions;
+using Torc.Sql.Sqlite;
 using Torc.Sql.Syntax;
 using Torc.Sql.Values;
 
@@ -8,8 +9,26 @@ namespace Torc.Sql.Binding;
 /// <summary>Aggregates and window functions. An aggregate that SQLite has not gathers its values in an array, of which a function of ours makes the result.</summary>
 internal sealed class AggregateBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
-    public static bool IsAggregate(string name) => name is "count" or "sum" or "avg" or "min" or "max" or "bool_and" or "every" or "bool_or" or "string_agg" or "array_agg" or "json_agg" or "jsonb_agg"
-        or "variance" or "var_samp" or "var_pop" or "stddev" or "stddev_samp" or "stddev_pop" or "percentile_cont" or "percentile_disc";
+    public static IReadOnlyList<string> Aggregates { get; } =
+    [
+        "count", "sum", "avg", "min", "max", "bool_and", "every", "bool_or", "string_agg", "array_agg", "json_agg",
+        "jsonb_agg", "variance", "var_samp", "var_pop", "stddev", "stddev_samp", "stddev_pop", "percentile_cont",
+        "percentile_disc",
+    ];
+
+    public static bool IsAggregate(string name) => Aggregates.Contains(name);
+
+    /// <summary>
+    /// The SQLite aggregate for values of a type. Its own sum is exact only while it fits in 64 bits.
+    /// </summary>
+    public static string FunctionOf(Summing summing, SqlType? type) => (summing, type?.Family) switch
+    {
+        (Summing.Rows or Summing.Count, _) => "count",
+        (Summing.Min, _) => "min",
+        (Summing.Max, _) => "max",
+        (_, Family.Interval) => ExactArithmetic.SumOfIntervals,
+        _ => ResultOf("sum", type!) == SqlType.Numeric ? ExactArithmetic.SumOfNumerics : "sum",
+    };
 
     public Typed Bind(Call call)
     {
@@ -36,52 +55,78 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     private static SqlType? ResultOf(string name, SqlType type) => (name, type.Family) switch
     {
         ("count", _) => SqlType.Int8,
-        ("min" or "max", not (Family.Json or Family.Boolean)) => type.Family == Family.Text ? SqlType.Text : type with { Length = 0 },
-        ("sum", Family.Integer) => type.Size < 8 ? SqlType.Int8 : SqlType.Numeric with { Scale = 0 },
-        ("sum", Family.Numeric or Family.Real or Family.Interval) => type with { Length = 0 },
+        ("min" or "max", not (Family.Json or Family.Boolean)) =>
+            type.IsPadded ? type : type.Family == Family.Text ? SqlType.Text : type.Bare,
+        ("sum", Family.Integer) => type.Size < 8 ? SqlType.Int8 : SqlType.Numeric,
+        ("sum", Family.Numeric or Family.Real or Family.Interval) => type.Bare,
         ("avg", Family.Integer or Family.Numeric) => SqlType.Numeric,
         ("avg", Family.Real) => SqlType.Float8,
-        ("avg", Family.Interval) => type,
+        ("avg", Family.Interval) => type.Bare,
         _ => null,
     };
 
-    private Typed Finished(string name, string sql, SqlType type) =>
-        name == "sum" ? new Operators(translation).Rounded(sql, type) : new Typed(name == "avg" && type.Family == Family.Interval ? $"CAST(round({sql}) AS INTEGER)" : sql, type);
+    /// <summary>Builds count, sum, avg, min or max from the parts that a shard can compute.</summary>
+    private Typed Combined(string name, SqlType type, Func<Summing, string> part)
+    {
+        if (name == "avg")
+        {
+            var sum = new Typed(part(Summing.Sum), type);
+            return new Operators(translation).Apply("/", sum, new Typed(part(Summing.Count), SqlType.Int8), -1);
+        }
+        var value = new Typed(part(Enum.Parse<Summing>(name, ignoreCase: true)), type);
+        return name == "sum" && type == SqlType.Float4
+            ? translation.Convert(value with { Type = SqlType.Float8 }, type)
+            : value;
+    }
 
     private Typed? Partly(Call call)
     {
         if (call is not { Name: "count" or "sum" or "avg" or "min" or "max", Over: null, IsDistinct: false, Filter: null, Arguments: [] or [ColumnName] or [Literal { Kind: LiteralKind.Number }] })
             return null;
         Attribute? argument = call.Arguments is [ColumnName name] ? scope.FindHere(name) : null;
-        if (call.Arguments is [ColumnName] ? argument?.Column is null : call.Name != "count")
+        if (call.Arguments is [ColumnName]
+            ? argument?.Column is null || StoredForm.Differs(argument.Type)
+            : call.Name != "count")
             return null;
         SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.Missing(call, [new Typed("", argument!.Type)]);
-        Summing? summing = call.Name switch { "count" => argument is null ? Summing.Rows : Summing.Count, "sum" => Summing.Sum, "min" => Summing.Min, "max" => Summing.Max, _ => null };
-        PartlyAggregate? same = scope.PartlyAggregates.Find(other => other.Summing == summing && other.Argument == argument);
-        if (same is null)
-            scope.PartlyAggregates.Add(same = new PartlyAggregate($"[{translation.NewName()}]", summing, argument));
-        return Finished(call.Name, same.Mark, type);
+        return Combined(call.Name, type, part =>
+        {
+            Summing summing = argument is null ? Summing.Rows : part;
+            PartlyAggregate? same = scope.PartlyAggregates.Find(other =>
+                other.Summing == summing && other.Argument == argument);
+            if (same is null)
+                scope.PartlyAggregates.Add(same = new PartlyAggregate($"[{translation.NewName()}]", summing, argument));
+
+            // The SQL that replaces the mark has the argument's collation, which enclosing expressions must see.
+            return new Typed(same.Mark, argument?.Type ?? type).Collated;
+        });
     }
 
     private Typed Whole(Call call)
     {
-        Typed[] arguments = [.. call.Arguments.Select(expressions.Bind)];
+        Typed[] arguments = expressions.ArgumentsOf(call);
         Typed[] keys = [.. call.Order.Select(by => expressions.Settled(by.Key))];
-        string order = keys.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(call.Order, static (key, by) => ExpressionBinder.Ordered(key.Sql, by)));
-        string behind = (call.Filter is null ? "" : $" FILTER (WHERE {expressions.Condition(call.Filter, "FILTER")})") + (call.Over is null ? "" : $" OVER ({WindowOf(call.Over)})");
-        string Of(string function, params Typed[] values) => $"{function}({(call.IsDistinct ? "DISTINCT " : "")}{string.Join(", ", values.Select(static value => value.Sql))}{order}){behind}";
+        string order = QueryBinder.OrderBy(keys.Select(static key => key.Collated), call.Order);
+        string behind = (call.Filter is null ? "" : $" FILTER (WHERE {expressions.Condition(call.Filter, "FILTER")})")
+            + (call.Over is null ? "" : $" OVER ({new WindowBinder(translation, scope, expressions).Bind(call.Over)})");
+        string Of(string function, params Typed[] values) =>
+            $"{function}({(call.IsDistinct ? "DISTINCT " : "")}{Typed.CollatedList(values)}{order}){behind}";
         if (!IsAggregate(call.Name))
             return OfWindow(call, arguments, Of) ?? throw CallBinder.Missing(call, arguments);
         arguments = [.. arguments.Select((argument, place) => call.IsWithinGroup ? translation.Coerce(argument, SqlType.Float8, call.Name) : translation.Settled(argument))];
         Typed? bound = (call.Name, arguments) switch
         {
             ("count", []) => new Typed(Of("count"), SqlType.Int8),
-            (_, [var value]) when ResultOf(call.Name, value.Type) is { } type => Finished(call.Name, Of(call.Name, value), type),
+            (_, [var value]) when ResultOf(call.Name, value.Type) is { } type =>
+                Combined(call.Name, type, part => Of(FunctionOf(part, value.Type), value)),
             ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } truth]) => new Typed(Of(call.Name == "bool_or" ? "max" : "min", truth), SqlType.Boolean),
             ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct ? new Typed(Of("group_concat", text, separator), SqlType.Text)
                 : Gathered("joined", SqlType.Text, static (items, given) => items.Any(static item => item is not null) ? TextFunctions.Joined((string?)given[1] ?? "", items.Cast<string?>()) : null, Of("json_group_array", text), separator.Sql),
             ("percentile_cont" or "percentile_disc", [var fraction]) when keys is [var key] && (call.Name == "percentile_cont") is var isContinuous && (key.Type.IsNumber || !isContinuous) =>
-                Gathered(call.Name, isContinuous ? SqlType.Float8 : key.Type, (items, given) => given[1] is { } share ? NumberFunctions.Percentile(items, Numbers.Real(share), isContinuous) : null, Of("json_group_array", key), fraction.Sql),
+                Gathered(call.Name, isContinuous ? SqlType.Float8 : key.Type,
+                    (items, given) =>
+                        given[1] is { } share ? Statistics.Percentile(items, Numbers.Real(share), isContinuous) : null,
+                    Of("json_group_array", key), fraction.Sql),
             (_, [var value]) => OfAll(call, value.Type, Of("json_group_array", value)),
             _ => null,
         };
@@ -92,8 +137,9 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     {
         "array_agg" => new Typed($"nullif({array}, '[]')", ExpressionBinder.ArrayTypeOf(type, call.At)),
         "json_agg" or "jsonb_agg" => Gathered($"json {Translation.KeyOf(type)}", SqlType.Named(call.Name[..^4]), (items, _) => items.Length == 0 ? null : $"[{string.Join(", ", items.Select(item => JsonValues.Of(item, type)))}]", array),
-        ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => Gathered(name, type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric, (items, _) =>
-            NumberFunctions.Variance(items, isOfSample: !name.EndsWith("_pop", StringComparison.Ordinal)) is double variance ? (name[0] == 'v' ? variance : Math.Sqrt(variance)) : null, array),
+        ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => Gathered(
+            $"{name} {type.Family}", type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric,
+            (items, _) => Statistics.Spread(name, items, type), array),
         _ => null,
     };
 
@@ -113,24 +159,5 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             ("lag" or "lead", 3) when translation.Unify([arguments[0], arguments[2]], call.Name) is [var value, var otherwise] => new Typed(of(call.Name, [value, Place(1), otherwise]), value.Type),
             _ => null,
         };
-    }
-
-    private string WindowOf(Window window)
-    {
-        for (int visible = scope.Windows.Length; window.Base is { } name;)
-        {
-            visible = Array.FindIndex(scope.Windows, 0, visible, named => named.Name == name);
-            Window under = visible >= 0 ? scope.Windows[visible].Window : throw new SqlException(SqlState.NoObject, $"window {SqlException.Quote(name)} does not exist", window.At);
-            window = under with { Order = window.Order.Length > 0 ? window.Order : under.Order, Frame = window.Frame ?? under.Frame };
-        }
-        Typed[] keys = [.. window.Order.Select(by => expressions.Settled(by.Key))];
-        string sql = (window.Partition.Length == 0 ? "" : "PARTITION BY " + string.Join(", ", window.Partition.Select(key => ExpressionBinder.Key(expressions.Settled(key).Sql))))
-            + (keys.Length == 0 ? "" : " ORDER BY " + string.Join(", ", keys.Zip(window.Order, static (key, by) => ExpressionBinder.Ordered(key.Sql, by))));
-        if (window.Frame is not { } frame)
-            return sql;
-        SqlType offsets = frame.Unit != "range" ? SqlType.Int8 : keys is [{ Type.IsNumber: true }] ? SqlType.Numeric : SqlType.Interval;
-        string Bound(FrameBound bound) => bound.Offset is null ? bound.Words
-            : $"{System.Convert.ToString(translation.Evaluate(translation.Coerce(new ExpressionBinder(translation, new Scope(null) { Clause = "a frame" }).Bind(bound.Offset), offsets, "a frame")) ?? -1L, System.Globalization.CultureInfo.InvariantCulture)} {bound.Words}";
-        return $"{sql} {frame.Unit} BETWEEN {Bound(frame.Start)} AND {Bound(frame.End)}{(frame.Exclusion is null ? "" : " EXCLUDE " + frame.Exclusion)}";
     }
 }

@@ -8,26 +8,37 @@ namespace Torc.Sql.Binding;
 /// <summary>Calls of functions that make a value of values, and of those that return rows.</summary>
 internal sealed class CallBinder(Translation translation, Scope scope, ExpressionBinder expressions)
 {
-    private static readonly ILookup<string, Scalar> Scalars = NumberFunctions.All.Concat(TextFunctions.All).Concat(TimeFunctions.All).Concat(JsonFunctions.All).Concat(CatalogFunctions.All)
-        .SelectMany(static function => function.Names, static (function, name) => (Name: name, Function: function)).ToLookup(static named => named.Name, static named => named.Function);
+    private static readonly ILookup<string, Scalar> Scalars = NumberFunctions.All.Concat(TextFunctions.All)
+        .Concat(TimeFunctions.All).Concat(JsonFunctions.All).Concat(ArrayFunctions.All).Concat(CatalogFunctions.All)
+        .SelectMany(static function => function.Names, static (function, name) => (Name: name, Function: function))
+        .ToLookup(static named => named.Name, static named => named.Function);
+
+    public static IEnumerable<string> Names => Scalars.Select(static named => named.Key);
 
     /// <summary>Its value depends on its arguments alone, for as long as a statement runs.</summary>
     public static bool IsSteady(Call call) => call.Over is null && (call.Name is "coalesce" || (Scalars.Contains(call.Name) && Scalars[call.Name].All(static function => !function.IsVolatile && !function.ReturnsRows)));
 
     public static bool ReturnsRows(Call call) => Scalars[call.Name].Any(static function => function.ReturnsRows);
 
-    /// <summary>Null: no function of that name takes these. The first that does is taken, but a text in quotes looks for one that takes a text.</summary>
+    public static bool ReturnsPairs(Call call) => Scalars[call.Name].Any(static function => function.ReturnsPairs);
+
+    /// <summary>
+    /// Calls the first of the functions with this name that convert the fewest arguments to another family of types.
+    /// Returns null if none of them takes these arguments.
+    /// </summary>
     public static Typed? TryCall(Translation translation, string name, Typed[] arguments)
     {
         SqlType[] given = [.. arguments.Select(static argument => argument.Type)];
-        (Scalar Function, SqlType[]? Types)[] matches = [.. Scalars[name].Select(function => (Function: function, Types: function.Match(given))).Where(static match => match.Types is not null)];
-        if (matches.Length == 0)
+        int Conversions(SqlType[] types) => given.Zip(types).Count(static pair =>
+            pair.First.Family != Family.Unknown && pair.First.Family != pair.Second.Family);
+        (Scalar? function, SqlType[]? types) = Scalars[name]
+            .Select(function => (Function: function, Types: function.Match(given)))
+            .Where(static match => match.Types is not null)
+            .OrderBy(match => Conversions(match.Types!)).FirstOrDefault();
+        if (types is null)
             return null;
-        (Scalar function, SqlType[]? types) = matches[0];
-        Typed[] converted = [.. arguments.Zip(types!, translation.Convert)];
-        if (name == "generate_series" && converted is [_, _, { Months: not 0 } step])
-            converted = [.. converted, translation.Constant((long)step.Months, SqlType.Int4)];
-        return new Typed(translation.Call(function, converted), Refined(name, function.ResultFor(types!), arguments));
+        string sql = translation.Call(function, [.. arguments.Zip(types, translation.Convert)]);
+        return new Typed(sql, Refined(name, function.ResultFor(types), arguments));
     }
 
     public static SqlException Missing(Call call, IEnumerable<Typed> arguments) =>
@@ -45,6 +56,9 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
             return new AggregateBinder(translation, scope, expressions).Bind(call);
         if (call.IsDistinct || call.Filter is not null || call.Order.Length > 0)
             throw new SqlException("42809", $"{call.Name} is not an aggregate function", call.At);
+        if (ReturnsPairs(call))
+            throw SqlException.NotSupported($"{call.Name} outside FROM", call.At,
+                "Move the function to the FROM clause.");
         Typed value = Plain(call);
         if (!ReturnsRows(call))
             return value;
@@ -59,13 +73,14 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     /// <summary>Of one that returns rows it is the array of them.</summary>
     public Typed Plain(Call call)
     {
-        Typed[] arguments = [.. call.Arguments.Select(expressions.Bind)];
+        Typed[] arguments = expressions.ArgumentsOf(call);
         return (call.Name, arguments) switch
         {
-            ("coalesce", [_, ..]) => Chosen(call, arguments, static all => $"coalesce({string.Join(", ", all)}, NULL)"),
-            ("nullif", [var first, _]) => Chosen(call, arguments, static all => $"nullif({all[0]}, {all[1]})") is var value && value.Type.Family == Family.Text ? value with { Type = SqlType.Text }
-                : value.Type.Family == Family.Integer && first.Type.Family == Family.Integer ? value with { Type = first.Type } : value,
-            ("greatest" or "least", [_, ..]) => Chosen(call, arguments, all => translation.Call(call.Name, Extreme(call.Name == "greatest" ? 1 : -1), all)),
+            ("coalesce", [_, ..]) => Chosen(call, arguments, static all =>
+                $"coalesce({string.Join(", ", all.Select(static value => value.Sql))}, NULL)"),
+            ("nullif", [var first, var second]) => NullIf(first, second, call.At),
+            ("greatest" or "least", [_, ..]) =>
+                Chosen(call, arguments, all => Extreme(call.Name == "greatest" ? 1 : -1, all)),
             ("mod", [var dividend, var divisor]) => new Operators(translation).Apply("%", dividend, divisor, call.At),
             ("pg_typeof", [var any]) => translation.Constant(any.Type.Title, SqlType.Text),
             _ => TryCall(translation, call.Name, arguments) ?? throw Missing(call, arguments),
@@ -73,22 +88,40 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     }
 
     /// <summary>What a signature cannot say of a result.</summary>
-    private static SqlType Refined(string name, SqlType type, Typed[] arguments) => (name, type.Family) switch
+    private static SqlType Refined(string name, SqlType type, Typed[] arguments) => name switch
     {
-        ("round" or "trunc" or "ceil" or "ceiling" or "floor" or "sign" or "div", Family.Numeric) =>
-            type with { Scale = arguments.Length == 1 || name == "div" ? 0 : arguments[1].Value is long digits and <= SqlType.ScaleMax ? (int)Math.Max(digits, 0) : null },
-        ("round" or "trunc" or "ceil" or "ceiling" or "floor" or "sign", Family.Integer) => SqlType.Float8,
-        ("timezone", _) => type.Oid == SqlType.Timestamp.Oid ? SqlType.TimestampTz : SqlType.Timestamp,
-        ("generate_series", _) when type.Element!.IsNumber => (arguments.Any(static bound => bound.Type.Size == 8 && bound.Type.Family == Family.Integer) ? SqlType.Int8 : SqlType.Int4).Array,
+        "timezone" => type.Oid == SqlType.Timestamp.Oid ? SqlType.TimestampTz : SqlType.Timestamp,
+        "generate_series" when type.Element!.Family == Family.Integer =>
+            (arguments.Any(static bound => bound.Type.Size == 8 && bound.Type.Family == Family.Integer)
+                ? SqlType.Int8
+                : SqlType.Int4).Array,
         _ => type,
     };
 
-    private static Func<object?[], object?> Extreme(int sign) => all =>
-        all.OfType<object>().Aggregate((object?)null, (best, value) => best is null || sign * Search.Rows.Cell.Compare(Casts.CellOf(value), Casts.CellOf(best)) > 0 ? value : best);
+    private string Extreme(int sign, Typed[] all)
+    {
+        var order = ValueOrder.Of(all[0].Type);
+        object? Better(object? best, object value) =>
+            best is null || sign * order.Compare(value, best) > 0 ? value : best;
+        return translation.Call($"extreme {sign} {order}", given =>
+            given.OfType<object>().Aggregate((object?)null, Better),
+            all.Select(static value => value.Sql));
+    }
 
-    private Typed Chosen(Call call, Typed[] arguments, Func<string[], string> sql)
+    /// <summary>The result has the first argument's type, as the = operator between the two has converted it.</summary>
+    private Typed NullIf(Typed first, Typed second, int at)
+    {
+        Typed[] sides = new Operators(translation).Comparable("=", [first, second], at);
+        var value = new Typed($"nullif({sides[0].Collated}, {sides[1].Collated})", sides[0].Type);
+        return value.Type.Family == Family.Text && !value.Type.IsPadded ? value with { Type = SqlType.Text }
+            : value.Type.Family == Family.Integer && sides[1].Type.Family == Family.Real
+                ? translation.Convert(value, SqlType.Float8)
+            : value;
+    }
+
+    private Typed Chosen(Call call, Typed[] arguments, Func<Typed[], string> sql)
     {
         Typed[] all = translation.Unify(arguments, call.Name.ToUpperInvariant());
-        return new Typed(sql([.. all.Select(static argument => argument.Sql)]), all[0].Type);
+        return new Typed(sql(all), all[0].Type);
     }
 }

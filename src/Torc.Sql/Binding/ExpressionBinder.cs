@@ -44,6 +44,16 @@ internal sealed class ExpressionBinder
 
     public Typed Settled(Expression expression) => _translation.Settled(Bind(expression));
 
+    /// <summary>
+    /// The functions that convert a value to JSON also take the name of a table, which means its row.
+    /// </summary>
+    public Typed[] ArgumentsOf(Call call) =>
+        call is { Name: "row_to_json" or "to_json" or "to_jsonb" or "json_agg" or "jsonb_agg",
+            Arguments: [ColumnName { Table: null } name] }
+            && !_scope.Has(name) && _scope.Relations.Find(relation => relation.Name == name.Column) is { } table
+            ? [RowAsJson(table, name.At)]
+            : [.. call.Arguments.Select(Bind)];
+
     public string Condition(Expression expression, string place) => _translation.Coerce(Bind(expression), SqlType.Boolean, place).Sql;
 
     /// <summary>Within a clause that takes no aggregates.</summary>
@@ -107,9 +117,23 @@ internal sealed class ExpressionBinder
             return literal.Kind == LiteralKind.Truth ? _translation.Constant(literal.Text == "true" ? 1L : 0L, SqlType.Boolean) : _translation.Constant(literal.Kind == LiteralKind.Text ? literal.Text : null, SqlType.Unknown);
         if (long.TryParse(literal.Text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long whole))
             return _translation.Constant(whole, whole == (int)whole ? SqlType.Int4 : SqlType.Int8);
-        int point = literal.Text.IndexOf('.', StringComparison.Ordinal), digits = point < 0 ? 0 : literal.Text.Length - point - 1;
-        int? scale = literal.Text.AsSpan().ContainsAny("eE") || digits > SqlType.ScaleMax ? null : digits;
-        return _translation.Constant(TextForm.Parse(literal.Text, SqlType.Numeric), SqlType.Numeric with { Scale = scale });
+        return _translation.Constant(TextForm.Parse(literal.Text, SqlType.Numeric), SqlType.Numeric);
+    }
+
+    private Typed RowAsJson(Relation table, int at)
+    {
+        if (table.IsOptional)
+            throw SqlException.NotSupported("a whole row from the nullable side of an outer join",
+                at, "Use json_build_object.");
+        Attribute[] columns = [.. table.Attributes.Where(static attribute => !attribute.IsHidden)];
+        (string Name, SqlType Type)[] members =
+            [.. columns.Select(static column => (JsonValues.Quote(column.Name), column.Type))];
+        string Member(object? value, int place) => $"{members[place].Name}:{JsonValues.Of(value, members[place].Type)}";
+        string sql = _translation.Call(
+            $"row {string.Concat(members.Select(static member => member.Name + Translation.KeyOf(member.Type)))}",
+            given => $"{{{string.Join(',', given.Select(Member))}}}",
+            columns.Select(column => _scope.Use(column, at).Sql));
+        return new Typed(sql, SqlType.Named("json"), at);
     }
 
     private Typed Rows(Binary binary, RowOf left, RowOf right)
@@ -118,13 +142,17 @@ internal sealed class ExpressionBinder
             throw new SqlException(SqlState.Syntax,
                 "a row value can only be compared with a row that has the same number of values", binary.At);
         Typed[][] pairs = [.. left.Items.Zip(right.Items, (one, other) => _operators.Comparable(binary.Operator, [Bind(one), Bind(other)], binary.At))];
-        return new Typed($"(({string.Join(", ", pairs.Select(static pair => pair[0].Sql))}) {Operators.SignOf(binary.Operator)} ({string.Join(", ", pairs.Select(static pair => pair[1].Sql))}))", SqlType.Boolean);
+        return new Typed($"(({Side(pairs, 0)}) {Operators.SignOf(binary.Operator)} ({Side(pairs, 1)}))",
+            SqlType.Boolean);
     }
+
+    private static string Side(Typed[][] pairs, int side) => Typed.CollatedList(pairs.Select(pair => pair[side]));
 
     private Typed In(InList list)
     {
-        Typed[] all = _operators.Comparable("=", [Bind(list.Operand), .. list.Items.Select(Bind)], list.At);
-        return new Typed($"({all[0].Sql} IN ({string.Join(", ", all.Skip(1).Select(static item => item.Sql))}))", SqlType.Boolean);
+        Typed[] all = _operators.Comparable("=", [Bind(list.Operand), .. list.Items.Select(Bind)],
+            list.At, isList: true);
+        return new Typed($"({all[0].Collated} IN ({Typed.CollatedList(all.Skip(1))}))", SqlType.Boolean);
     }
 
     private Typed Quantify(Quantified quantified)
@@ -138,7 +166,8 @@ internal sealed class ExpressionBinder
         if ((quantified.Operator, quantified.IsAll) is ("=", false) or ("<>", true))
         {
             Typed[][] pairs = [.. left.Select((value, place) => _operators.Comparable("=", [value, query.Column(place)], quantified.At))];
-            sql = $"(({string.Join(", ", pairs.Select(static pair => pair[0].Sql))}) {(quantified.IsAll ? "NOT " : "")}IN (SELECT {string.Join(", ", pairs.Select(static pair => pair[1].Sql))} FROM ({query.Sql})))";
+            string test = quantified.IsAll ? "NOT IN" : "IN";
+            sql = $"(({Side(pairs, 0)}) {test} (SELECT {Side(pairs, 1)} FROM ({query.Sql})))";
         }
         else
         {
@@ -152,7 +181,8 @@ internal sealed class ExpressionBinder
     private (BoundQuery, string?) ItemsOf(Typed array, SqlType compared)
     {
         if (array.Type.Family == Family.Unknown)
-            array = _translation.Convert(array, (compared.Family == Family.Unknown ? SqlType.Text : compared with { Scale = null }).Array);
+            array = _translation.Convert(array,
+                (compared.Family == Family.Unknown ? SqlType.Text : compared.Bare).Array);
         if (array.Type.Element is not { } element)
             throw new SqlException("42809", "op ANY/ALL (array) requires array on right side", array.At);
         return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]), array is { IsKnown: true, Value: not null } ? null : array.Sql);
@@ -181,16 +211,21 @@ internal sealed class ExpressionBinder
     private Typed Choose(Case branches)
     {
         string[] conditions = branches.Operand is null ? ["", .. branches.Branches.Select(branch => Condition(branch.When, "CASE/WHEN"))]
-            : [.. _operators.Comparable("=", [Settled(branches.Operand), .. branches.Branches.Select(branch => Bind(branch.When))], branches.At).Select(static value => value.Sql)];
+            : [.. _operators.Comparable("=", [Settled(branches.Operand), .. branches.Branches.Select(branch =>
+                Bind(branch.When))], branches.At).Select(static value => value.Collated)];
         Typed[] results = _translation.Unify([Bind(branches.Else ?? new Literal(branches.At, LiteralKind.Null)), .. branches.Branches.Select(branch => Bind(branch.Then))], "CASE");
         return new Typed($"(CASE {conditions[0]} {string.Concat(conditions.Skip(1).Zip(results[1..], static (when, then) => $"WHEN {when} THEN {then.Sql} "))}ELSE {results[0].Sql} END)", results[0].Type);
     }
 
     private Typed Converted(Cast cast)
     {
-        var type = SqlType.Of(cast.Type);
+        SqlType type = cast.Type switch
+        {
+            { Name: "float", Modifiers: [<= 24], IsArray: false } => SqlType.Float4,
+            _ => SqlType.Of(cast.Type),
+        };
         Typed value = cast.Operand is ArrayOf array && type.Element is { } element ? Items([.. array.Items.Select(item => Converted(Bind(item), element, cast.At))], element) : Bind(cast.Operand);
-        return Converted(value, type is { Family: Family.Numeric, Scale: null } && value.Type.Family == Family.Numeric ? value.Type with { Length = 0 } : type, cast.At);
+        return Converted(value, type, cast.At);
     }
 
     private Typed Converted(Typed value, SqlType type, int at) =>

@@ -62,7 +62,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         JoinedRows rows = translation.Join(reader);
         translation.Readers.Add((name.Name, reader, rows));
         return (Lent(rows, relation.Alias, isKept), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
-            .Select(column => new Attribute(column.Name, column.Type, () => relation.SqlOf(column)) { IsHidden = column.IsHidden, Relation = relation, Column = column })));
+            .Select(column => new Attribute(column.Name, column.Type, () => translation.ValueOf(column,
+                relation.SqlOf(column))) { IsHidden = column.IsHidden, Relation = relation, Column = column })));
     }
 
     private (Func<string>, List<Attribute>) Derived(string sql, string alias, Alias name, IEnumerable<(string Name, SqlType Type, string Sql)> columns, int at) =>
@@ -72,6 +73,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
     {
         Typed value = expressions.Within("FROM", () => translation.Settled(expressions.Calls.Plain(function.Call)));
         Alias name = function.Alias ?? new Alias(function.Call.Name);
+        if (CallBinder.ReturnsPairs(function.Call))
+            return Pairs(function, value, name, alias);
         bool hasRows = CallBinder.ReturnsRows(function.Call);
         (string, SqlType, string) item = (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name, hasRows ? value.Type.Element! : value.Type, "value");
         (Func<string> sql, List<Attribute> attributes) = Derived(
@@ -79,6 +82,16 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         if (attributes[0].Name != name.Name && attributes.Count == 1) // the name of a function's table is its value, too
             attributes.Add(attributes[0] with { Name = name.Name, IsHidden = true });
         return (sql, attributes);
+    }
+
+    private (Func<string>, List<Attribute>) Pairs(FunctionSource function, Typed rows, Alias name, string alias)
+    {
+        (string, SqlType, string)[] columns =
+        [
+            ("key", SqlType.Text, "value ->> 0"), ("value", rows.Type.Element!, "value ->> 1"),
+            ("ordinality", SqlType.Int8, "key + 1"),
+        ];
+        return Derived($"json_each({rows.Sql})", alias, name, columns[..(function.IsNumbered ? 3 : 2)], function.At);
     }
 
     private List<Attribute> Register(Relation relation, Alias name, int at, IEnumerable<Attribute> attributes)
@@ -123,7 +136,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
                 ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} specified in USING clause does not exist in both tables", join.At);
             (Attribute left, Attribute right) = (Side(lefts), Side(rights));
             Typed[] both = translation.Unify([new Typed(left.Sql(), left.Type, join.At), new Typed(right.Sql(), right.Type, join.At)], "JOIN/USING");
-            conditions.Add($"({left.Sql()} = {right.Sql()})");
+            conditions.Add(new Operators(translation)
+                .Apply("=", new Typed(left.Sql(), left.Type), new Typed(right.Sql(), right.Type), join.At).Sql);
             Attribute kept = join.Kind == "right" ? right : left;
             merged.Add(join.Kind != "full" && kept.Type.Oid == both[0].Type.Oid ? kept with { IsHidden = false }
                 : new Attribute(name, both[0].Type, () => join.Kind == "full" ? $"coalesce({both[0].Sql}, {both[1].Sql})" : both[join.Kind == "right" ? 1 : 0].Sql));

@@ -9,7 +9,7 @@ namespace Torc.Sql.Binding;
 internal sealed class Pushdown(Translation translation, Scope scope, ExpressionBinder expressions)
 {
     private const long FirstRowsMax = 100_000;
-    private const int ConditionsMax = 100;
+    private const int ConditionsMax = 100, PaddedLengthMax = 64;
 
     /// <summary>The SQL of what is left of a condition.</summary>
     /// <param name="narrowed">The relations that lose a row for which it is not true.</param>
@@ -33,14 +33,13 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         }
         if (grouped is not null && scope.PartlyAggregates.Count == 0)
             Sum(Summing.Rows, null);
-        foreach ((string mark, Summing? summing, Attribute? argument) in scope.PartlyAggregates)
+        foreach ((string mark, Summing summing, Attribute? argument) in scope.PartlyAggregates)
         {
-            sql = sql.Replace(mark, grouped is null ? $"{(summing == Summing.Rows ? "count" : summing?.ToString() ?? "avg")}({argument?.Sql()})" : summing switch
-            {
-                Summing.Rows or Summing.Count => $"coalesce(sum({Sum(summing.Value, argument)}), 0)",
-                null => $"(total({Sum(Summing.Sum, argument)}) / sum({Sum(Summing.Count, argument)}))",
-                _ => $"{summing}({Sum(summing.Value, argument)})",
-            }, StringComparison.Ordinal);
+            string? input = grouped is null ? argument?.Sql() : Sum(summing, argument);
+            string operand = argument is null ? "" : new Typed(input!, argument.Type).Collated;
+            sql = sql.Replace(mark, grouped is not null && summing <= Summing.Count
+                ? $"coalesce(sum({input}), 0)"
+                : $"{AggregateBinder.FunctionOf(summing, argument?.Type)}({operand})", StringComparison.Ordinal);
         }
         return sql;
     }
@@ -104,26 +103,90 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         };
         if (operand is not ColumnName name || comparison is null || !constants.All(IsConstant)
             || scope.FindHere(name) is not { Relation: { IsOptional: false, Reader.Conditions.Count: < ConditionsMax } relation, Column: { Type.Family: not (Family.Json or Family.Array) } column }
-            || !narrowed.Contains(relation) || ValuesOf(column.Type, constants, isArray) is not { Length: <= RowFilter.ValuesMax } values)
+            || !narrowed.Contains(relation) || ValuesOf(column.Type, constants, isArray) is not { } values
+            || CellsOf(column, comparison.Value,
+                values.OfType<object>()) is not { Count: <= RowFilter.ValuesMax } cells)
         {
             return false;
         }
         // A comparison with a null is never true.
         bool isNever = comparison != Comparison.In && values.Contains(null);
-        relation.Reader!.Conditions.Add(new Condition(column, isNever ? Comparison.In : comparison.Value, isNever ? [] : [.. values.OfType<object>().Select(static value => Casts.CellOf(value).Encode())]));
+        relation.Reader!.Conditions.Add(
+            new Condition(column, isNever ? Comparison.In : comparison.Value, isNever ? [] : cells));
         return true;
     }
 
-    /// <summary>Null: they cannot be compared with the column, and to bind the condition says so.</summary>
+    /// <summary>Returns null if the shards cannot compare the column's cells with these values exactly.</summary>
+    private static List<byte[]>? CellsOf(TableColumn column, Comparison comparison, IEnumerable<object> values)
+    {
+        SqlType type = column.Type;
+        List<byte[]> cells = [];
+        foreach (object value in values)
+        {
+            if (type is { IsPadded: true, Length: > 0 and <= PaddedLengthMax }
+                && comparison is Comparison.In or Comparison.NotIn)
+            {
+                // Redis clients and earlier releases store the value with any number of trailing spaces.
+                cells.AddRange(Enumerable.Range(0, type.Length + 1).Select(spaces =>
+                    Casts.CellOf(value + new string(' ', spaces)).Encode()));
+            }
+            else if (StoredForm.Differs(type) || (type.Family == Family.Numeric && value is not string))
+            {
+                return null;
+            }
+            else if (type.Family == Family.Integer && value is string number)
+            {
+                if (InIntegerOrder(number) is not { } standIn)
+                    return null;
+                cells.Add(Casts.CellOf(standIn).Encode());
+            }
+            else
+            {
+                Cell cell = Casts.CellOf(value);
+                cells.Add((type.Family == Family.Numeric ? Cell.OfDecimal(cell.Bytes) : cell).Encode());
+            }
+        }
+        return cells;
+    }
+
+    /// <summary>
+    /// A long or a double that compares with every integer as the numeric does; null if there is none.
+    /// </summary>
+    private static object? InIntegerOrder(string numeric)
+    {
+        if (Decimals.IsInfinite(numeric))
+            return null;
+        BigDecimal number = Decimals.Of(numeric), floor = number.Round(0, MidpointRounding.ToNegativeInfinity);
+        long bits = floor.Units.GetBitLength();
+        return (number - floor).Sign == 0 ? (bits < 64 ? (long)floor.Units : null)
+            : bits < 52 ? (object)((long)floor.Units + 0.5) : null;
+    }
+
+    /// <summary>Returns null if the condition must be bound as usual, which also reports a type mismatch.</summary>
     private object?[]? ValuesOf(SqlType type, Expression[] constants, bool isArray)
     {
         Typed[] bound = [.. constants.Select(expressions.Bind)];
         if (isArray)
         {
-            Typed array = bound[0].Type.Family == Family.Unknown ? translation.Convert(bound[0], (type with { Scale = null }).Array) : bound[0];
-            return array.Type.Element is not { } element || Translation.Common([type, element]) is null ? null : translation.Evaluate(array) is string items ? Arrays.Read(items) : [];
+            Typed array = bound[0].Type.Family == Family.Unknown
+                ? translation.Convert(bound[0], type.Bare.Array)
+                : bound[0];
+            if (array.Type.Element is not { } element || Casts.Common([type, element]) is null)
+                return null;
+            object?[] items = translation.Evaluate(array) is string json ? Arrays.Read(json) : [];
+            if (element.Family == type.Family && !type.IsPadded)
+                return items;
+            items = element.Family != Family.Real ? items
+                : [.. items.Select(static item => item is null ? null : (object)Numbers.Real(item))];
+            bound = [.. items.Select(item => translation.Constant(item, element))];
         }
-        return Translation.Common([type, .. bound.Select(static value => value.Type)]) is null ? null
-            : [.. new Operators(translation).Comparable("=", [new Typed("", type), .. bound], -1).Skip(1).Select(translation.Evaluate)];
+        if (Casts.Common([type, .. bound.Select(static value => value.Type)]) is not { } common
+            || (type.Family == Family.Text && !type.IsPadded && bound.Any(static value => value.Type.IsPadded))
+            || (type.Family == Family.Numeric && common.Family == Family.Real))
+        {
+            return null;
+        }
+        return [.. new Operators(translation).Comparable("=", [new Typed("NULL", type), .. bound], -1, isList: !isArray)
+            .Skip(1).Select(translation.Evaluate)];
     }
 }

@@ -56,9 +56,11 @@ internal sealed class QueryBinder(Translation translation)
             throw new SqlException(SqlState.Syntax, "VALUES lists must all be the same length", other[0].At);
         var expressions = new ExpressionBinder(translation, new Scope(outer) { Clause = "VALUES" });
         Typed[][] columns = [.. rows[0].Select((_, place) => unify([.. rows.Select(row => expressions.Bind(row[place]))], place))];
-        string list = string.Join(", ", rows.Select((_, row) => $"({string.Join(", ", columns.Select(column => column[row].Sql))})"));
+        string list = string.Join(", ",
+            rows.Select((_, row) => $"({string.Join(", ", columns.Select(column => column[row].Collated))})"));
+        static string Collated(Typed[] column, int place) => new Typed($"column{place + 1}", column[0].Type).Collated;
         return new BoundQuery(
-            $"SELECT {BoundQuery.List(columns.Select(static (_, place) => $"column{place + 1}"))} FROM (VALUES {list})",
+            $"SELECT {BoundQuery.List(columns.Select(Collated))} FROM (VALUES {list})",
             [.. columns.Select(static (column, place) => ($"column{place + 1}", new Typed("", column[0].Type, column[0].At)))]);
     }
 
@@ -81,7 +83,8 @@ internal sealed class QueryBinder(Translation translation)
         if (table.Columns?.Length > first.Columns.Count)
             throw new SqlException(SqlState.BadReference,
                 $"WITH query {SqlException.Quote(table.Name)} has fewer columns than specified", table.At);
-        Typed Kept(Typed column) => union is null ? column : column with { Type = translation.Settled(column).Type with { Length = 0, Scale = null } };
+        Typed Kept(Typed column) =>
+            union is null ? column : column with { Type = translation.Settled(column).Type.Bare };
         scope.CommonTables[table.Name] = new BoundTable(alias, first with { Columns = [.. first.Columns.Select((column, place) => (table.Columns?.ElementAtOrDefault(place) ?? column.Name, Kept(column.Value)))] }, translation.Work - work);
         if (union is null)
             return $"{alias} AS ({first.Sql})";
@@ -108,7 +111,9 @@ internal sealed class QueryBinder(Translation translation)
         Typed[][] pairs = [.. left.Columns.Select((_, place) => translation.Unify([left.Column(place), right.Column(place)], operation.Operator.ToUpperInvariant()))];
         string names = string.Join(", ", pairs.Select(static (_, place) => $"c{place}"));
         bool isNumbered = operation.IsAll && operation.Operator != "union";
-        string Side(BoundQuery query, int side) => $"SELECT {BoundQuery.List(pairs.Select(pair => pair[side].Sql))} FROM ({query.Sql})" is var sql && isNumbered
+        string Side(BoundQuery query, int side) =>
+            $"SELECT {BoundQuery.List(pairs.Select(pair => pair[side].Collated))} FROM ({query.Sql})" is var sql
+                && isNumbered
             ? $"SELECT *, row_number() OVER (PARTITION BY {names}) FROM ({sql})"
             : sql;
         string combined = $"{Side(left, 0)} {operation.Operator}{(operation.IsAll && !isNumbered ? " ALL" : "")} {Side(right, 1)}";

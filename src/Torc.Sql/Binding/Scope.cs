@@ -36,9 +36,8 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
 }
 
 /// <summary>An aggregate of which the shards could do a part. Until that is decided its SQL is a mark.</summary>
-/// <param name="Summing">Null: an average.</param>
 /// <param name="Argument">Null: count(*).</param>
-internal sealed record PartlyAggregate(string Mark, Summing? Summing, Attribute? Argument);
+internal sealed record PartlyAggregate(string Mark, Summing Summing, Attribute? Argument);
 
 /// <summary>A table of WITH.</summary>
 /// <param name="Alias">Its name in SQLite's SQL.</param>

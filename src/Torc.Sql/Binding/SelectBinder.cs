@@ -49,40 +49,52 @@ internal sealed class SelectBinder
             throw new SqlException(_items.Count == 0 ? SqlState.Syntax : "54011", _items.Count == 0 ? "SELECT * with "
                 + "no tables specified is not valid"
                     : $"a select list can have at most {ColumnsMax} entries", select.At);
-        string[] groups = [.. (select.GroupBy ?? []).Select(key => Expressions.Within("GROUP BY", () => GroupKey(key)))];
-        Scope.Grouped.UnionWith(groups);
+        Typed[] groups = [.. (select.GroupBy ?? []).Select(key => Expressions.Within("GROUP BY", () => GroupKey(key)))];
+        Scope.Grouped.UnionWith(groups.Select(static group => group.Sql));
         Scope.Loose.Clear();
 
         Typed[] items = [.. _items.Select(static item => item.Bind())];
         string? having = select.Having is null ? null : Expressions.Condition(select.Having, "HAVING");
-        string[] keys = [.. query.Order.Select(by => OutputKey(by.Key, items))], distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items))];
+        Typed[] order = [.. query.Order.Select(by => OutputKey(by.Key, items))];
+        string[] keys = [.. order.Select(static key => key.Collated)];
+        string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).Collated)];
         bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null, isSteady = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
-        Check(select, query, isAggregate, keys.Select(key => Array.Exists(items, item => item.Sql == key)));
+        Check(select, query, isAggregate, order.Select(key => Array.Exists(items, item => item.Sql == key.Sql)));
         TableReader[] locked = query.Locks ? Locked(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
-        string[] columns = [.. items.Select(static item => item.Sql), .. Scope.Relations.Where(relation => locked.Contains(relation.Reader)).Select(static relation => relation.SqlOf(Table.WholeKey))];
+        string[] columns = [.. items.Select(static item => item.Collated), .. Scope.Relations.Where(relation =>
+            locked.Contains(relation.Reader)).Select(static relation => relation.SqlOf(Table.WholeKey))];
 
-        string head = $"SELECT {(select.IsDistinct ? "DISTINCT " : "")}{BoundQuery.List(distinct.Length == 0 ? columns : [.. columns, .. keys, .. distinct])}";
-        string tail = (groups.Length == 0 ? "" : $" GROUP BY {string.Join(", ", groups.Select(ExpressionBinder.Key))}") + (having is null ? "" : $" HAVING {having}")
+        string[] all = distinct.Length == 0 ? columns : [.. columns, .. keys.Concat(distinct).Except(columns)];
+        string head = $"SELECT {(select.IsDistinct ? "DISTINCT " : "")}{BoundQuery.List(all)}";
+        string grouping = string.Join(", ", groups.Select(static group => ExpressionBinder.Key(group.Collated)));
+        string tail = (groups.Length == 0 ? "" : $" GROUP BY {grouping}")
+            + (having is null ? "" : $" HAVING {having}")
             + (distinct.Length == 0 ? QueryBinder.OrderBy(keys, query.Order) : "");
         if (isAggregate && groups.Length == 0 && !Scope.HasAggregates) // SQLite knows an aggregate only by its functions
             head += ", count(*)";
         if (!isAggregate && isSteady && !Scope.HasWindows && !select.IsDistinct && distinct.Length == 0 && _conditions.Count == 0 && bounds.Limit is long limit)
-            _pushdown.Limit(keys, query.Order, Math.Min(limit, int.MaxValue) + Math.Min(bounds.Offset, int.MaxValue));
+            _pushdown.Limit([.. order.Select(static key => key.Sql)], query.Order,
+                Math.Min(limit, int.MaxValue) + Math.Min(bounds.Offset, int.MaxValue));
         string[] sides = _pushdown.Aggregate($"{head}\n{tail}", mayGroup: isSteady && (isAggregate || (select.IsDistinct && !Scope.HasWindows))).Split('\n');
         string sql = sides[0] + FromAndWhere() + sides[1];
+        string NameOf(string key) => $"c{Array.IndexOf(all, key)}";
+        if (_translation.VolatileCalls != volatileCalls && (distinct.Length > 0 || bounds == (null, 0)))
+            sql += Translation.NoFlattening;
         if (distinct.Length > 0)
-            sql = FirstOfEach(sql, columns.Length, distinct.Length, query.Order);
+            sql = FirstOfEach(sql, columns.Length, distinct.Select(NameOf), keys.Select(NameOf), query.Order);
         else if (head.EndsWith(", count(*)", StringComparison.Ordinal))
             sql = $"SELECT {BoundQuery.List(columns.Select(static (_, place) => $"c{place}"))} FROM ({sql})";
         return new BoundQuery(sql + QueryBinder.Limit(bounds), [.. _items.Zip(items, static (item, value) => (item.Name, value))]) { Locked = locked };
     }
 
-    /// <summary>DISTINCT ON. The query has its columns, then its keys of the order, then those that are to be distinct.</summary>
-    private static string FirstOfEach(string sql, int columns, int distinct, Ordering[] order)
+    /// <summary>DISTINCT ON. The keys are names of the query's columns, of which only the first are shown.</summary>
+    private static string FirstOfEach(
+        string sql, int shown, IEnumerable<string> distinct, IEnumerable<string> keys, Ordering[] order)
     {
-        static string[] Names(int first, int count) => [.. Enumerable.Range(first, count).Select(static place => $"c{place}")];
-        string ordered = QueryBinder.OrderBy(Names(columns, order.Length), order);
-        return $"SELECT {BoundQuery.List(Names(0, columns))} FROM (SELECT *, row_number() OVER (PARTITION BY {string.Join(", ", Names(columns + order.Length, distinct))}{ordered}) AS n FROM ({sql})) WHERE n = 1{ordered}";
+        string ordered = QueryBinder.OrderBy(keys, order);
+        string number = $"row_number() OVER (PARTITION BY {string.Join(", ", distinct)}{ordered})";
+        return $"SELECT {BoundQuery.List(Enumerable.Range(0, shown).Select(static place => $"c{place}"))} "
+            + $"FROM (SELECT *, {number} AS n FROM ({sql})) WHERE n = 1{ordered}";
     }
 
     private string FromAndWhere()
@@ -97,17 +109,21 @@ internal sealed class SelectBinder
             .Select(attribute => (attribute.Name, (Func<Typed>)(() => Scope.Use(attribute, star.At))));
 
     /// <summary>A name means a column of FROM first, and one of the select list then.</summary>
-    private string GroupKey(Expression key) =>
-        _translation.Settled((key is ColumnName name && Scope.FindHere(name) is not null ? null : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY")) is int place ? _items[place].Bind() : Expressions.Bind(key)).Sql;
+    private Typed GroupKey(Expression key)
+    {
+        bool isOfFrom = key is ColumnName name && Scope.FindHere(name) is not null;
+        int? shown = isOfFrom ? null : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY");
+        return _translation.Settled(shown is int place ? _items[place].Bind() : Expressions.Bind(key));
+    }
 
     /// <summary>Here it is the other way round.</summary>
-    private string OutputKey(Expression key, Typed[] items)
+    private Typed OutputKey(Expression key, Typed[] items)
     {
         if (QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "ORDER BY") is not int place)
-            return Expressions.Settled(key).Sql;
+            return Expressions.Settled(key);
         if (key is ColumnName name && items.Where((item, other) => _items[other].Name == name.Column && (item.Sql, item.Type) != (items[place].Sql, items[place].Type)).Any())
             throw new SqlException(SqlState.Ambiguous, $"ORDER BY {SqlException.Quote(name.Column)} is ambiguous", key.At);
-        return items[place].Sql;
+        return items[place];
     }
 
     private void Check(Select select, Query query, bool isAggregate, IEnumerable<bool> areKeysShown)

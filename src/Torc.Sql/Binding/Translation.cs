@@ -26,6 +26,9 @@ internal interface IBindingSession : ISessionFacts
 /// <param name="values">Null: it is only to be described, and nothing is read.</param>
 internal sealed class Translation(IBindingSession session, List<SqlType?> parameters, object?[]? values) : IDisposable
 {
+    /// <summary>Keeps SQLite from merging a query into the one around it, which would repeat its calls.</summary>
+    public const string NoFlattening = " LIMIT -1 OFFSET 0";
+
     /// <summary>BETWEEN and names in GROUP BY bind an operand more than once, and SQLite copies a table of WITH for each use. That multiplies where they are nested.</summary>
     private const long WorkMax = 100_000_000;
 
@@ -64,7 +67,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     public BoundQuery Once(Func<BoundQuery> bind)
     {
         (int before, BoundQuery query) = (VolatileCalls, bind());
-        return VolatileCalls == before ? query : query with { Sql = $"SELECT * FROM ({query.Sql}) LIMIT -1 OFFSET 0" };
+        return VolatileCalls == before ? query : query with { Sql = $"SELECT * FROM ({query.Sql}){NoFlattening}" };
     }
 
     public JoinedRows Join(IRowSource source)
@@ -78,7 +81,10 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     {
         if (IsDescribing)
             return "";
-        _lent.Add(session.Database.Lend(rows));
+        IEnumerable<TableColumn> shown = Readers.Find(table => table.Rows == rows).Reader?.Shown ?? [];
+        int[] decimals = [.. shown.Index().Where(static column =>
+            column.Item.Type.Family == Family.Numeric).Select(static column => column.Index)];
+        _lent.Add(session.Database.Lend(rows, decimals));
         return _lent[^1].Name;
     }
 
@@ -118,6 +124,25 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
         return session.Database.Call($"{function.Signature} {KeyOf(types)}", given => function.Run(new Arguments(given, types, facts)), function.IsVolatile, arguments.Select(static argument => argument.Sql));
     }
 
+    /// <summary>Calls a function whose result is null if its argument is.</summary>
+    public Typed Strict(string key, SqlType result, Func<object, object> body, Typed argument) =>
+        new(Call(key, given => given[0] is { } value ? body(value) : null, argument.Sql), result);
+
+    public Typed Strict(string key, SqlType result, Func<object, object, object> body, Typed left, Typed right) =>
+        new(Call(key, given => given is [{ } one, { } other] ? body(one, other) : null, left.Sql, right.Sql), result);
+
+    /// <summary>The SQL of a table column's value, given the SQL of its cell.</summary>
+    public string ValueOf(TableColumn column, string cell)
+    {
+        SqlType type = column.Type;
+        if (StoredForm.Differs(type) && !column.IsKey)
+            return Strict($"stored {KeyOf(type)}", type, stored =>
+                StoredForm.Read((string)stored, type), new Typed(cell, type)).Sql;
+
+        // The + keeps SQLite from joining through the table's own lookup, which compares bytes.
+        return type.Family is Family.Json or Family.Array ? $"(+{cell})" : cell;
+    }
+
     public static string KeyOf(params IEnumerable<SqlType> types) => string.Join(' ', types.Select(static type => $"{type.Oid}/{type.Length}/{type.Scale}/{type.Element?.Scale}"));
 
     /// <summary>The caller has seen that it can become the type.</summary>
@@ -125,7 +150,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     {
         SqlType from = value.Type;
         if (value.Parameter > 0)
-            parameters[value.Parameter - 1] ??= to with { Length = 0, Scale = null };
+            parameters[value.Parameter - 1] ??= to.Bare;
         if (from == to)
             return value;
         ISessionFacts facts = session;
@@ -135,14 +160,15 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
             : any => Casts.Convert(any, from, to);
         if (change is null)
             return value with { Type = to, Parameter = 0 };
+        if (!value.IsKnown && from.Family == Family.Integer && to == SqlType.Numeric)
+            return new Typed($"(+CAST({value.Sql} AS TEXT))", to, value.At);
+        if (to.IsTime && value.Value is string word && Times.ParseRelative(word, facts.NowMicros) is long time)
+            return Constant(Casts.Convert(time, SqlType.TimestampTz, to), to, value.At);
         if (!value.IsKnown)
             return new Typed(Call($"cast {KeyOf(from, to)}", given => change(given[0]), value.Sql), to, value.At);
         try
         {
-            int months = 0;
-            if (to.Family == Family.Interval && value.Value is string text)
-                Times.ParseInterval(text, out months);
-            return Constant(change(value.Value), to, value.At) with { Months = months };
+            return Constant(change(value.Value), to, value.At);
         }
         catch (SqlException refusal) when (refusal.At < 0)
         {
@@ -159,26 +185,11 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// <summary>What has no type yet becomes a text.</summary>
     public Typed Settled(Typed value) => value.Type.Family == Family.Unknown ? Convert(value, SqlType.Text) : value;
 
-    /// <summary>The type that all can become without loss; null when there is none.</summary>
-    public static SqlType? Common(IEnumerable<SqlType> types)
-    {
-        SqlType? common = null;
-        foreach (SqlType type in types.Where(static type => type.Family != Family.Unknown))
-        {
-            if (common is not null && !Casts.IsImplicit(type, common) && !Casts.IsImplicit(common, type))
-                return null;
-            common = common is null ? type : Wider(common, type);
-        }
-        return common is null ? SqlType.Text : common with { Length = 0 };
-    }
-
-    public static int? ScaleOf(SqlType type) => type.Family == Family.Integer ? 0 : type.Scale;
-
     public Typed[] Unify(IReadOnlyList<Typed> all, string place)
     {
-        SqlType common = Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, place);
-        if (common.Family == Family.Numeric && all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsKnown: true, Value: null }))
-            common = SqlType.Numeric;
+        SqlType common = Casts.Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, place);
+        if (all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsKnown: true, Value: null }))
+            common = common.Bare;
         return [.. all.Select(value => Convert(value, common))];
     }
 
@@ -186,13 +197,4 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
 
     private static SqlException Mismatch(IReadOnlyList<Typed> all, string place) =>
         new(SqlState.TypeMismatch, $"{place} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown).Select(static value => value.Type.Title).Distinct())} cannot be matched", all[^1].At);
-
-    private static SqlType Wider(SqlType one, SqlType other)
-    {
-        SqlType wider = one.Family != other.Family ? (one.Family > other.Family ? one : other)
-            : one.Element is { } element ? Wider(element, other.Element!).Array
-            : one.Family == Family.Text ? (one.Oid == other.Oid || one.Name == "varchar" ? one : SqlType.Text)
-            : (other.Size, other.Oid).CompareTo((one.Size, one.Oid)) > 0 ? other : one;
-        return wider.Family == Family.Numeric ? wider with { Scale = ScaleOf(one) is int own && ScaleOf(other) is int theirs ? Math.Max(own, theirs) : null } : wider;
-    }
 }

@@ -13,6 +13,14 @@ internal sealed record Typed(string Sql, SqlType Type, int At = -1)
     /// <summary>Of a parameter that has no type yet; otherwise 0.</summary>
     public int Parameter { get; init; }
 
-    /// <summary>Of a known interval, what was written as months and years.</summary>
-    public int Months { get; init; }
+    /// <summary>
+    /// The SQL to use wherever SQLite compares, sorts or groups the value, and for the columns of a subquery. SQLite
+    /// passes the collation of an operand up to the enclosing expression, so other types must reset it.
+    /// </summary>
+    public string Collated => ValueOrder.NeedsCollation(Type) ? $"({Sql} COLLATE {ValueOrder.Of(Type).Name})"
+        : Sql.Contains(" COLLATE ", StringComparison.Ordinal) ? $"({Sql} COLLATE BINARY)"
+        : Sql;
+
+    public static string CollatedList(IEnumerable<Typed> values) =>
+        string.Join(", ", values.Select(static value => value.Collated));
 }

@@ -3,7 +3,7 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>Of json and jsonb alike, and of arrays.</summary>
+/// <summary>Of json and jsonb alike.</summary>
 internal static class JsonFunctions
 {
     public static IEnumerable<Scalar> All =>
@@ -25,27 +25,30 @@ internal static class JsonFunctions
         new("json_array_elements jsonb_array_elements(jsonb) jsonb[]", static a => Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(JsonValues.Normal))) { ReturnsRows = true },
         new("json_array_elements_text jsonb_array_elements_text(jsonb) text[]", static a => Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(JsonValues.AsText))) { ReturnsRows = true },
         new("json_object_keys jsonb_object_keys(jsonb) text[]", static a => Arrays.Write(JsonValues.Members(Of(Root(a), JsonValueKind.Object)).Select(static member => member.Name))) { ReturnsRows = true },
-        new("to_json array_to_json(any) json", static a => JsonValues.Of(a[0], a.Types[0])),
+        new("to_json array_to_json row_to_json(any) json", static a => JsonValues.Of(a[0], a.Types[0])),
         new("to_jsonb(any) jsonb", static a => JsonValues.Of(a[0], a.Types[0])),
         new("json_build_array(any...) json", static a => BuildArray(a)) { TakesNulls = true },
         new("jsonb_build_array(any...) jsonb", static a => BuildArray(a)) { TakesNulls = true },
         new("json_build_object(any...) json", static a => BuildObject(a)) { TakesNulls = true },
         new("jsonb_build_object(any...) jsonb", static a => BuildObject(a)) { TakesNulls = true },
-
-        new("unnest(array) same", static a => a[0]) { ReturnsRows = true },
-        new("cardinality(array) int4", static a => a.Items(0).Length),
-        new("array_length array_upper(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length is > 0 and int length ? length : null),
-        new("array_lower(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length > 0 ? 1 : null),
-        new("array_position(array, any) int4", static a => a.Values[0] is not null && Array.IndexOf(a.Items(0), a.Values[1]) is >= 0 and int place ? place + 1 : null) { TakesNulls = true },
-        new("array_to_string(array, text, text?) text", static a => TextFunctions.Joined(a.Text(1), a.Items(0).Select(item => item is not null ? TextForm.Format(item, a.Types[0].Element!) : a.Count > 2 ? a.Text(2) : null))),
-        new("string_to_array(text, text) text[]", static a => Arrays.Write(a.Text(0).Length == 0 ? [] : a.Text(0).Split(a.Text(1)))) { Searches = true },
-        new("@>(array, array) bool", static a => a.Items(0).OfType<object>().ToHashSet<object?>().IsSupersetOf(a.Items(1))),
-        new("<@(array, array) bool", static a => a.Items(1).OfType<object>().ToHashSet<object?>().IsSupersetOf(a.Items(0))),
-        new("&&(array, array) bool", static a => a.Items(0).OfType<object>().Intersect(a.Items(1)).Any()),
-        new("|| array_cat(array, array) same", static a => Arrays.Write([.. a.Items(0), .. a.Items(1)])),
+        new("json_each jsonb_each(jsonb) jsonb[]", static a => Members(Root(a), JsonValues.Normal))
+        {
+            ReturnsRows = true,
+            ReturnsPairs = true,
+        },
+        new("json_each_text jsonb_each_text(jsonb) text[]", static a => Members(Root(a), JsonValues.AsText))
+        {
+            ReturnsRows = true,
+            ReturnsPairs = true,
+        },
+        .. JsonEdits.All,
     ];
 
     private static JsonElement Root(in Arguments a) => JsonValues.Parse(a.Text(0));
+
+    private static string Members(JsonElement value, Func<JsonElement, string?> textOf) =>
+        Arrays.Write(JsonValues.Members(Of(value, JsonValueKind.Object))
+            .Select(member => Arrays.Write([member.Name, textOf(member.Value)])));
 
     private static string? Normal(JsonElement? value) => value is { } found ? JsonValues.Normal(found) : null;
 
@@ -93,7 +96,9 @@ internal static class JsonFunctions
 
     /// <summary>The part is neither an object nor an array, or the whole is another kind.</summary>
     private static bool AreEqual(JsonElement whole, JsonElement part) => whole.ValueKind == part.ValueKind
-        && (part.ValueKind == JsonValueKind.Number ? Equals(TextForm.Parse(whole.GetRawText(), SqlType.Numeric), TextForm.Parse(part.GetRawText(), SqlType.Numeric)) : JsonElement.DeepEquals(whole, part));
+        && (part.ValueKind == JsonValueKind.Number
+            ? (Decimals.Of(whole.GetRawText()) - Decimals.Of(part.GetRawText())).Sign == 0
+            : JsonElement.DeepEquals(whole, part));
 
     private static string Merged(JsonElement one, JsonElement other)
     {

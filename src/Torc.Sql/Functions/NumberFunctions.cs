@@ -1,30 +1,45 @@
 using System.Buffers.Binary;
+using System.Numerics;
+using Torc.Search.Rows;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
+/// <summary>Where a function has both forms, the one for float8 comes first, because integers use that one.</summary>
 internal static class NumberFunctions
 {
     private const int SeriesMax = 5_000_000;
 
     public static IEnumerable<Scalar> All =>
     [
-        new("abs(number) same", static a => a[0] is long whole ? Math.Abs(whole) : (object)Math.Abs(a.Real(0))),
-        new("sign(number) same", static a => Math.Sign(a.Real(0))),
-        new("ceil ceiling(number) same", static a => Whole(a, MidpointRounding.ToPositiveInfinity)),
-        new("floor(number) same", static a => Whole(a, MidpointRounding.ToNegativeInfinity)),
-        new("round(number) same", static a => Whole(a, a.Types[0].Family == Family.Real ? MidpointRounding.ToEven : MidpointRounding.AwayFromZero)),
-        new("trunc(number) same", static a => Whole(a, MidpointRounding.ToZero)),
-        new("round(numeric, int4) numeric", static a => Numbers.Round(a[0], a.Integer(1))),
-        new("trunc(numeric, int4) numeric", static a => Numbers.Round(a[0], a.Integer(1), MidpointRounding.ToZero)),
-        new("div(numeric, numeric) numeric", static a => Numbers.Round(Divide(a[0], a[1], a[0] is long && a[1] is long ? Family.Integer : Family.Numeric), 0, MidpointRounding.ToZero)),
-        new("power pow ^(float8, float8) float8", static a => Finite(Math.Pow(a.Real(0), a.Real(1)))),
-        new("sqrt(float8) float8", static a => a.Real(0) >= 0 ? Math.Sqrt(a.Real(0)) : throw new SqlException("2201F", "cannot take square root of a negative number")),
+        new("abs(number) same", static a => Absolute(a[0], a.Types[0])),
+        new("sign(float8) float8", static a => (double)Math.Sign(a.Real(0))),
+        new("sign(numeric) numeric", static a => new BigDecimal(a.Decimal(0).Sign)),
+        new("ceil ceiling(float8) float8", static a => Math.Ceiling(a.Real(0))),
+        new("ceil ceiling(numeric) numeric", static a => a.Decimal(0).Round(0, MidpointRounding.ToPositiveInfinity)),
+        new("floor(float8) float8", static a => Math.Floor(a.Real(0))),
+        new("floor(numeric) numeric", static a => a.Decimal(0).Round(0, MidpointRounding.ToNegativeInfinity)),
+        new("round(float8) float8", static a => Math.Round(a.Real(0))),
+        new("round(numeric, int4?) numeric", static a => Rounded(a, MidpointRounding.AwayFromZero)),
+        new("trunc(float8) float8", static a => Math.Truncate(a.Real(0))),
+        new("trunc(numeric, int4?) numeric", static a => Rounded(a, MidpointRounding.ToZero)),
+        new("div(numeric, numeric) numeric", static a => Decimals.WholeQuotient(a.Decimal(0), a.Decimal(1))),
+        new("scale(numeric) int4", static a => a.Decimal(0).Scale),
+        new("trim_scale(numeric) numeric", static a =>
+            a.Text(0).Contains('.') ? a.Text(0).TrimEnd('0').TrimEnd('.') : a[0]),
+        new("power pow ^(float8, float8) float8", static a => Power(a.Real(0), a.Real(1))),
+        new("power pow ^(numeric, numeric) numeric", static a => DecimalMath.Power(a.Decimal(0), a.Decimal(1))),
+        new("sqrt(float8) float8", static a =>
+            a.Real(0) >= 0 ? Math.Sqrt(a.Real(0)) : throw DecimalMath.NegativeRoot()),
+        new("sqrt(numeric) numeric", static a => DecimalMath.Sqrt(a.Decimal(0))),
         new("cbrt(float8) float8", static a => Math.Cbrt(a.Real(0))),
-        new("exp(float8) float8", static a => Finite(Math.Exp(a.Real(0)))),
+        new("exp(float8) float8", static a => Checked(Math.Exp(a.Real(0)), a.Real(0))),
+        new("exp(numeric) numeric", static a => DecimalMath.Exp(a.Decimal(0))),
         new("ln(float8) float8", static a => Math.Log(Positive(a.Real(0)))),
+        new("ln(numeric) numeric", static a => DecimalMath.Ln(a.Decimal(0))),
         new("log log10(float8) float8", static a => Math.Log10(Positive(a.Real(0)))),
-        new("log(float8, float8) float8", static a => Finite(Math.Log(Positive(a.Real(1))) / Math.Log(Positive(a.Real(0))))),
+        new("log log10(numeric) numeric", static a => DecimalMath.Log(new BigDecimal(10), a.Decimal(0))),
+        new("log(numeric, numeric) numeric", static a => DecimalMath.Log(a.Decimal(0), a.Decimal(1))),
         new("pi() float8", static _ => Math.PI),
         new("sin(float8) float8", static a => Finite(Math.Sin(a.Real(0)))),
         new("cos(float8) float8", static a => Finite(Math.Cos(a.Real(0)))),
@@ -33,59 +48,65 @@ internal static class NumberFunctions
         new("acos(float8) float8", static a => Finite(Math.Acos(a.Real(0)))),
         new("atan(float8) float8", static a => Math.Atan(a.Real(0))),
         new("atan2(float8, float8) float8", static a => Math.Atan2(a.Real(0), a.Real(1))),
-        new("radians(float8) float8", static a => double.DegreesToRadians(a.Real(0))),
-        new("degrees(float8) float8", static a => double.RadiansToDegrees(a.Real(0))),
+        new("radians(float8) float8", static a => Arithmetic.Apply("*", a[0], Math.PI / 180, SqlType.Float8)),
+        new("degrees(float8) float8", static a => Arithmetic.Apply("/", a[0], Math.PI / 180, SqlType.Float8)),
         new("random() float8", static a => Fraction(a.Session.Host)) { IsVolatile = true },
-        new("generate_series(number, int8, int8?) same[]", static a => Series(a.Integer(0), a.Integer(1), a.Count > 2 ? a.Integer(2) : 1)) { ReturnsRows = true },
+        new("to_char(number, text) text", static a => NumberTemplate.Format(a[0], a.Text(1))),
+        new("generate_series(int8, int8, int8?) int8[]", static a => Series(a, static item => (long)item.Units))
+        {
+            ReturnsRows = true,
+        },
+        new("generate_series(numeric, numeric, numeric?) numeric[]", static a => Series(a, Decimals.Text))
+        {
+            ReturnsRows = true,
+        },
     ];
 
-    public static object Divide(object dividend, object divisor, Family family) => Numbers.Real(divisor) == 0 ? throw DivisionByZero()
-        : family == Family.Integer ? (long)Numbers.Fit(dividend, SqlType.Int8) / (long)Numbers.Fit(divisor, SqlType.Int8)
-        : family == Family.Numeric ? Numbers.Numeric(Numbers.Real(dividend) / Numbers.Real(divisor))
-        : Numbers.Real(dividend) / Numbers.Real(divisor);
-
-    public static object Remainder(object dividend, object divisor) => Numbers.Real(divisor) == 0 ? throw DivisionByZero()
-        : dividend is long whole && divisor is long other ? (other == -1 ? 0 : whole % other)
-        : Numbers.Numeric((double)((decimal)Numbers.Real(dividend) % (decimal)Numbers.Real(divisor)));
-
-    /// <summary>Of the numbers in an array; null when they are too few.</summary>
-    public static double? Variance(object?[] items, bool isOfSample)
+    /// <summary>Call this before a series of about that many rows is generated.</summary>
+    public static void RequireShortSeries(double rows)
     {
-        double[] numbers = [.. items.OfType<object>().Select(Numbers.Real)];
-        numbers = [.. numbers.Select(number => number - numbers[0])]; // so equal numbers give exactly 0
-        int freedom = numbers.Length - (isOfSample ? 1 : 0);
-        return freedom > 0 && numbers.Average() is var mean ? numbers.Sum(number => (number - mean) * (number - mean)) / freedom : null;
-    }
-
-    /// <param name="items">In order.</param>
-    public static object? Percentile(object?[] items, double fraction, bool isContinuous)
-    {
-        object[] values = [.. items.OfType<object>()];
-        if (fraction is < 0 or > 1)
-            throw new SqlException(SqlState.OutOfRange, $"percentile value {fraction} is not between 0 and 1");
-        if (values.Length == 0 || !isContinuous)
-            return values.ElementAtOrDefault(Math.Max((int)Math.Ceiling(fraction * values.Length) - 1, 0));
-        double place = fraction * (values.Length - 1), below = Numbers.Real(values[(int)place]);
-        return below + ((Numbers.Real(values[(int)Math.Ceiling(place)]) - below) * (place - Math.Floor(place)));
-    }
-
-    public static string Series(long first, long last, long step, Func<long, long>? next = null)
-    {
-        if (step == 0)
-            throw Scalar.Refusal("step size cannot equal zero");
-        if (((double)last - first) / step > SeriesMax)
+        if (rows > SeriesMax)
+        {
             throw new SqlException(SqlState.LimitExceeded, $"a series can have at most {SeriesMax} rows")
             {
                 Hint = "Join two shorter series.",
             };
-        return Arrays.Write(Items());
-
-        IEnumerable<object?> Items()
-        {
-            for (Int128 item = first; step > 0 ? item <= last : item >= last; item = next?.Invoke((long)item) ?? item + step)
-                yield return (long)item;
         }
     }
+
+    public static SqlException ZeroStep() => Scalar.Refusal("step size cannot equal zero");
+
+    private static string Series(Arguments a, Func<BigDecimal, object> valueOf)
+    {
+        BigDecimal first = a.Decimal(0), step = a.Count > 2 ? a.Decimal(2) : new BigDecimal(1);
+        if (step.Sign == 0)
+            throw ZeroStep();
+        BigInteger steps = (a.Decimal(1) - first).Divide(step, 0, MidpointRounding.ToNegativeInfinity).Units;
+        RequireShortSeries((double)steps);
+        int rows = (int)BigInteger.Max(steps + 1, 0);
+        Scalar.RequireRoom((double)rows * a.Values.Max(static bound => (bound as string)?.Length ?? 0));
+        return Arrays.Write(Enumerable.Range(0, rows)
+            .Select(place => valueOf(place == 0 ? first : first + (step * new BigDecimal(place)))));
+    }
+
+    private static object Absolute(object number, SqlType type) =>
+        type.Family == Family.Real ? Math.Abs(Numbers.Real(number))
+        : number is < 0L or string and ['-', ..] ? Arithmetic.Negate(number, type)
+        : number;
+
+    private static BigDecimal Rounded(in Arguments a, MidpointRounding mode) =>
+        a.Decimal(0).Round(
+            a.Count == 1 ? 0 : (int)Math.Clamp(a.Integer(1), -BigDecimal.DigitsMax - 1, BigDecimal.DigitsMax), mode);
+
+    private static double Power(double number, double exponent) =>
+        (number == 0 && exponent < 0) || (number < 0 && Math.Floor(exponent) != exponent)
+            ? throw DecimalMath.UndefinedPower()
+        : number == 0 ? Math.Pow(number, exponent)
+        : Checked(Math.Pow(number, exponent), double.IsInfinity(number) ? number : exponent);
+
+    /// <summary>For a result that is infinite or zero only if an argument is infinite.</summary>
+    private static double Checked(double result, double argument) =>
+        Numbers.Checked(result, SqlType.Float8, double.IsInfinity(argument), double.IsInfinity(argument));
 
     private static double Fraction(ISqlHost host)
     {
@@ -94,11 +115,8 @@ internal static class NumberFunctions
         return (BinaryPrimitives.ReadUInt64LittleEndian(bytes) >> 11) / (double)(1L << 53);
     }
 
-    private static object Whole(in Arguments a, MidpointRounding mode) => a.Types[0].Family == Family.Real ? Math.Round(a.Real(0), mode) : Numbers.Round(a[0], 0, mode);
+    private static double Positive(double number) => number > 0 ? number : throw DecimalMath.UndefinedLogarithm();
 
-    private static double Positive(double number) => number > 0 ? number : throw new SqlException("2201E", "cannot take logarithm of zero or a negative number");
-
-    private static double Finite(double result) => double.IsFinite(result) ? result : throw new SqlException(SqlState.OutOfRange, "value out of range");
-
-    private static SqlException DivisionByZero() => new(SqlState.DivisionByZero, "division by zero");
+    private static double Finite(double result) =>
+        double.IsFinite(result) ? result : throw new SqlException(SqlState.OutOfRange, "input is out of range");
 }

@@ -24,9 +24,15 @@ internal static partial class Patterns
         new("~ regexp_like(text, text, text?) bool", static a => Of(a.Text(1), a.Count > 2 ? a.Text(2) : "").IsMatch(a.Text(0))),
         new("~*(text, text) bool", static a => Of(a.Text(1), "i").IsMatch(a.Text(0))),
         new("regexp_replace(text, text, text, text?) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2), a.Count > 3 ? a.Text(3) : "")),
-        new("regexp_match(text, text, text?) text[]", static a => Of(a.Text(1), a.Count > 2 ? a.Text(2) : "").Match(a.Text(0)) is { Success: true } found
-            ? Arrays.Write(found.Groups.Values.Skip(found.Groups.Count > 1 ? 1 : 0).Select(static group => group.Success ? group.Value : null))
-            : null),
+        new("regexp_match(text, text, text?) text[]", static a =>
+            Of(a.Text(1), a.Count > 2 ? a.Text(2) : "").Match(a.Text(0)) is { Success: true } found
+                ? Groups(found)
+                : null),
+        new("regexp_matches(text, text, text?) text[][]", static a =>
+            Matches(a.Text(0), a.Text(1), a.Count > 2 ? a.Text(2) : ""))
+        {
+            ReturnsRows = true,
+        },
     ];
 
     public static Regex Of(string pattern, string flags)
@@ -40,27 +46,25 @@ internal static partial class Patterns
                     + "characters, and the flags g, i and c");
         try
         {
-            return (_last = new Compiled(pattern, new Regex(Classes().Replace(pattern, static named => ClassOf(named.Value)), options, Patience))).Regex;
+            return (_last = new Compiled(pattern, new Regex(PatternSyntax.Translate(pattern), options, Patience)))
+                .Regex;
         }
         catch (Exception refusal) when (refusal is ArgumentException or NotSupportedException)
         {
             throw new SqlException(SqlState.BadRegex, $"invalid regular expression: {SqlException.Quote(pattern)}")
             {
-                Hint = "Backreferences, lookahead and lookbehind are not supported.",
+                Hint = "Backreferences, lookahead, lookbehind, embedded options, \\m and \\M are not supported.",
             };
         }
     }
 
-    private static string ClassOf(string named) => named switch
-    {
-        "[:alpha:]" => @"\p{L}",
-        "[:digit:]" => "0-9",
-        "[:alnum:]" => @"\p{L}0-9",
-        "[:space:]" => @"\s",
-        "[:upper:]" => @"\p{Lu}",
-        "[:lower:]" => @"\p{Ll}",
-        _ => throw new NotSupportedException(),
-    };
+    private static string Groups(Match found) => Arrays.Write(
+        found.Groups.Values.Skip(found.Groups.Count > 1 ? 1 : 0).Select(static group =>
+            group.Success ? group.Value : null));
+
+    private static string Matches(string text, string pattern, string flags) =>
+        Arrays.Write(Of(pattern, flags).Matches(text)
+            .Take(flags.Contains('g', StringComparison.Ordinal) ? int.MaxValue : 1).Select(Groups));
 
     private static string Replace(string text, string pattern, string replacement, string flags)
     {
@@ -119,9 +123,6 @@ internal static partial class Patterns
             budget.Check();
         return at + (char.IsHighSurrogate(text[at]) ? 2 : 1);
     }
-
-    [GeneratedRegex(@"\[:[a-z]+:\]")]
-    private static partial Regex Classes();
 
     [GeneratedRegex(@"\\[1-9&\\]")]
     private static partial Regex Reference();

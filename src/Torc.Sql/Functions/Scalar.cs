@@ -1,3 +1,4 @@
+using Torc.Search.Rows;
 using Torc.Sql.Sqlite;
 using Torc.Sql.Tables;
 using Torc.Sql.Values;
@@ -38,7 +39,11 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 
     public double Real(int place) => Numbers.Real(this[place]);
 
-    public long Micros(int place) => TextForm.Micros(this[place]);
+    public long Micros(int place) => (long)this[place];
+
+    public BigDecimal Decimal(int place) => Decimals.Of(this[place]);
+
+    public Interval Interval(int place) => Sql.Values.Interval.Of(this[place]);
 
     public object?[] Items(int place) => Arrays.Read(Text(place));
 
@@ -49,6 +54,7 @@ internal readonly record struct Arguments(object?[] Values, SqlType[] Types, ISe
 /// <summary>
 /// A function or an operator that SQLite has not, or has with another meaning. Its signature reads <c>name(type, type?, type...) result</c>. Beside names of types there are
 /// <c>any</c>, <c>number</c>, <c>time</c> and <c>array</c>, which take an argument as it is, and the result <c>same</c>, which is the type of the first of these.
+/// An <c>element</c> and the items of all <c>array</c> arguments are converted to one type.
 /// </summary>
 internal sealed class Scalar
 {
@@ -57,7 +63,7 @@ internal sealed class Scalar
     private readonly string[] _parameters;
     private readonly Func<Arguments, object?> _body;
 
-    /// <param name="body">May return a bool or an int, beside what values are.</param>
+    /// <param name="body">Besides values, it may return a bool, an int, a BigDecimal or an Interval.</param>
     public Scalar(string signature, Func<Arguments, object?> body)
     {
         string[] parts = signature.Split('(', ')');
@@ -81,6 +87,9 @@ internal sealed class Scalar
     /// <summary>It returns an array, of which each item is a row.</summary>
     public bool ReturnsRows { get; init; }
 
+    /// <summary>Each of its rows is an array of two columns, <c>key</c> and <c>value</c>.</summary>
+    public bool ReturnsPairs { get; init; }
+
     public static SqlException Refusal(string message) => new(SqlState.BadParameter, message);
 
     /// <summary>Before a text of that length is made.</summary>
@@ -97,15 +106,15 @@ internal sealed class Scalar
         if ((arguments.Count > _parameters.Length && !isVariadic) || arguments.Count < _parameters.Count(static parameter => parameter[^1] is not ('?' or '.')))
             return null;
         SqlType?[] types = [.. arguments.Select((type, place) => Match(ParameterAt(place), type))];
-        return Array.Exists(types, static type => type is null) ? null : [.. types.OfType<SqlType>()];
+        return Array.Exists(types, static type => type is null) ? null : WithOneItemType([.. types.OfType<SqlType>()]);
     }
 
     public SqlType ResultFor(SqlType[] types) => Result.StartsWith("same", StringComparison.Ordinal) || Result == "item"
         ? types.Where((_, place) => ParameterAt(place) is "any" or "number" or "time" or "array").First() switch
         {
             var same when Result == "item" => same.Element!,
-            var same when Result == "same[]" => same.Array,
-            var same => same with { Length = 0 },
+            var same when Result == "same[]" => same.Bare.Array,
+            var same => same.Bare,
         }
         : SqlType.Named(Result);
 
@@ -113,6 +122,8 @@ internal sealed class Scalar
     {
         bool truth => truth ? 1L : 0L,
         int number => (long)number,
+        BigDecimal exact => Decimals.Text(exact),
+        Interval interval => interval.Value,
         var value => value,
     };
 
@@ -121,11 +132,24 @@ internal sealed class Scalar
         ("any", Family.Unknown) => SqlType.Text,
         ("number", Family.Unknown) => SqlType.Float8,
         ("time", Family.Unknown or Family.Date) => SqlType.TimestampTz,
-        ("any", _) or ("array", Family.Array) or ("time", Family.Timestamp) => type,
+        ("element", not Family.Array) or ("any", _) or ("array", Family.Array) or ("time", Family.Timestamp) => type,
         ("number", _) => type.IsNumber ? type : null,
-        ("time" or "array", _) => null,
+        ("time" or "array" or "element", _) => null,
         _ => SqlType.Named(parameter) is var wanted && Casts.IsImplicit(type, wanted) ? (type.Family == Family.Json ? type : wanted) : null,
     };
+
+    private SqlType[]? WithOneItemType(SqlType[] types)
+    {
+        int[] places =
+            [.. Enumerable.Range(0, types.Length).Where(place => ParameterAt(place) is "array" or "element")];
+        if (places.Length < 2)
+            return types;
+        if (Casts.Common(places.Select(place => types[place].Element ?? types[place])) is not { } item)
+            return null;
+        foreach (int place in places)
+            types[place] = types[place].Element is null ? item : item.Array;
+        return types;
+    }
 
     private object? Compute(in Arguments arguments) => Searches && arguments.Values is [string text, string sought, ..] && (double)text.Length * sought.Length > SearchStepsMax
         ? throw new SqlException(SqlState.LimitExceeded,

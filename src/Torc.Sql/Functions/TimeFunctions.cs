@@ -1,136 +1,107 @@
-using System.Globalization;
-using System.Text.RegularExpressions;
+using Torc.Search.Rows;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-internal static partial class TimeFunctions
+internal static class TimeFunctions
 {
-    private const long Week = 7 * Times.Day, FirstMonday = 4 * Times.Day;
-    private const int SleepStepMs = 20, TemplateLengthMax = 1_000;
+    private const int SleepStepMs = 20;
 
     public static IEnumerable<Scalar> All =>
     [
         new("now current_timestamp transaction_timestamp statement_timestamp() timestamptz", static a => a.Session.NowMicros),
         new("localtimestamp() timestamp", static a => a.Session.NowMicros),
-        new("current_date() date", static a => Times.Floor(a.Session.NowMicros, Times.Day)),
+        new("current_date() date", static a => Times.DateOf(a.Session.NowMicros)),
         new("clock_timestamp() timestamptz", static a => a.Session.Host.WallMicros) { IsVolatile = true },
-        new("to_timestamp(float8) timestamptz", static a => checked((long)Math.Round(a.Real(0) * Times.Second))),
-        new("date(time) date", static a => Times.Floor(a.Micros(0), Times.Day)),
-        new("make_date(int4, int4, int4) date", static a => Times.Parse($"{a.Integer(0):0000}-{a.Integer(1)}-{a.Integer(2)}", SqlType.Date)),
-        new("date_trunc(text, time, text?) same", static a => a.Count > 2 ? FromZone(a.Text(2), Truncate(a.Text(0), ToZone(a.Text(2), a.Micros(1)))) : Truncate(a.Text(0), a.Micros(1))),
-        new("date_bin(interval, time, time) same", static a => a.Micros(0) > 0 ? a.Micros(2) + Times.Floor(a.Micros(1) - a.Micros(2), a.Micros(0)) : throw Scalar.Refusal("stride must be greater than zero")),
-        new("extract(text, time) numeric", static a => Numbers.Numeric(PartOf(a.Text(0).ToLowerInvariant(), a.Micros(1)))),
-        new("extract(text, interval) numeric", static a => Numbers.Numeric(PartOfInterval(a.Text(0).ToLowerInvariant(), a.Micros(1)))),
-        new("date_part(text, time) float8", static a => PartOf(a.Text(0).ToLowerInvariant(), a.Micros(1))),
-        new("date_part(text, interval) float8", static a => PartOfInterval(a.Text(0).ToLowerInvariant(), a.Micros(1))),
-        new("timezone(text, time) same", static a => a.Types[1].Oid == SqlType.Timestamp.Oid ? FromZone(a.Text(0), a.Micros(1)) : ToZone(a.Text(0), a.Micros(1))),
-        new("to_char(time, text) text", static a => a.Text(1).Length <= TemplateLengthMax
-            ? Format(Times.ToDateTime(a.Micros(0)), a.Text(1))
-            : throw Scalar.Refusal($"a format template can have at most {TemplateLengthMax} characters")),
-        new("generate_series(time, timestamptz, interval, int4?) same[]", static a => Series(a)) { ReturnsRows = true },
+        new("to_timestamp(float8) timestamptz", static a => OfUnixSeconds(a.Real(0))),
+        new("to_timestamp(text, text) timestamptz", static a => TimeTemplate.Parse(a.Text(0), a.Text(1))),
+        new("to_date(text, text) date", static a => Times.DateOf(TimeTemplate.Parse(a.Text(0), a.Text(1)))),
+        new("to_char(time, text) text", static a => Times.IsInfinite(a.Micros(0)) || a.Text(1).Length == 0
+            ? null
+            : TimeTemplate.Format(a.Micros(0), a.Types[0], a.Text(1))),
+        new("date(time) date", static a => Times.DateOf(a.Micros(0))),
+        new("isfinite(time) bool", static a => !Times.IsInfinite(a.Micros(0))),
+        new("make_date(int4, int4, int4) date", static a => MakeTime(a)),
+        new("make_timestamp(int4, int4, int4, int4, int4, float8) timestamp", static a => MakeTime(a)),
+        new("make_interval(int4?, int4?, int4?, int4?, int4?, int4?, float8?) interval", static a => MakeInterval(a)),
+        new("age(time) interval", static a => TimeFields.Age(Times.DateOf(a.Session.NowMicros), a.Micros(0))),
+        new("age(time, time) interval", static a => TimeFields.Age(a.Micros(0), a.Micros(1))),
+        new("date_trunc(text, time) same", static a => TimeFields.Truncate(TimeUnits.Of(a.Text(0)), a.Micros(1))),
+        new("date_trunc(text, timestamptz, text) timestamptz", static a =>
+            TimeZones.Truncate(TimeUnits.Of(a.Text(0)), a.Micros(1), a.Text(2))),
+        new("date_trunc(text, interval) interval", static a => TimeFields.Truncate(a.Text(0), a.Interval(1))),
+        new("date_bin(interval, time, time) same", static a => Bin(a.Interval(0), a.Micros(1), a.Micros(2))),
+        new("extract(text, time) numeric", static a => TimeFields.Of(a.Text(0), a.Micros(1))),
+        new("extract(text, date) numeric", static a => TimeFields.OfDate(a.Text(0), a.Micros(1))),
+        new("extract(text, interval) numeric", static a => TimeFields.Of(a.Text(0), a.Interval(1))),
+        new("date_part(text, time) float8", static a => RealOf(TimeFields.Of(a.Text(0), a.Micros(1)))),
+        new("date_part(text, interval) float8", static a => RealOf(TimeFields.Of(a.Text(0), a.Interval(1)))),
+        new("timezone(text, time) same", static a => a.Types[1].Oid == SqlType.Timestamp.Oid
+            ? TimeZones.ToUtc(a.Text(0), a.Micros(1))
+            : TimeZones.ToLocal(a.Text(0), a.Micros(1))),
+        new("generate_series(time, timestamptz, interval) same[]", static a =>
+            Arrays.Write(Series(a))) { ReturnsRows = true },
         new("pg_sleep(float8) text", static a => Sleep(a.Session, a.Real(0))) { IsVolatile = true },
     ];
 
-    /// <summary>An interval of which some months are calendar months.</summary>
-    public static long Add(long time, long interval, long months) => checked(Times.AddMonths(time, months) + interval - (months * Times.Month));
+    private static double RealOf(BigDecimal number) => Numbers.Real(number.ToString());
 
-    /// <summary>The binder adds the months of the step as a last argument.</summary>
-    private static string Series(Arguments a) => NumberFunctions.Series(a.Micros(0), a.Micros(1), a.Micros(2), a.Count < 4 ? null : time =>
+    /// <summary>Counts from PostgreSQL's epoch, so that the double is rounded in the same way.</summary>
+    private static long OfUnixSeconds(double seconds) =>
+        double.IsInfinity(seconds) ? (seconds > 0 ? long.MaxValue : long.MinValue)
+        : Times.Checked((Int128)(long)Math.Round((seconds - (Times.PostgresEpoch / Times.Second)) * Times.Second)
+            + Times.PostgresEpoch);
+
+    private static long MakeTime(Arguments a)
     {
-        a.Session.Budget.Check();
-        return Add(time, a.Micros(2), a.Integer(3));
-    });
+        long? time = a.Count == 3 ? Times.Of(a.Integer(0), a.Integer(1), a.Integer(2))
+            : a.Real(5) is < 0 or > 60 ? null
+            : Times.Of(a.Integer(0), a.Integer(1), a.Integer(2), a.Integer(3),
+                a.Integer(4), (long)Math.Round(a.Real(5) * Times.Second));
+        return time ?? throw Times.FieldOutOfRange(string.Join(", ", Enumerable.Range(0, a.Count).Select(a.Shown)));
+    }
+
+    private static Interval MakeInterval(Arguments a)
+    {
+        Int128 Part(int place) => place < a.Count ? a.Integer(place) : 0;
+        long seconds = a.Count > 6 ? (long)Numbers.Fit(a.Real(6) * Times.Second, SqlType.Int8) : 0;
+        return Interval.Checked(
+            (Part(0) * Interval.MonthsPerYear) + Part(1),
+            (Part(2) * 7) + Part(3),
+            (Part(4) * Times.Hour) + (Part(5) * Times.Minute) + seconds);
+    }
+
+    private static long Bin(Interval stride, long time, long origin)
+    {
+        if (stride.Months != 0)
+            throw SqlException.NotSupported("binning timestamps into intervals that contain months or years");
+        if (stride.Length <= 0)
+            throw new SqlException(SqlState.TimeOutOfRange, "stride must be greater than zero");
+        return Times.IsInfinite(time) ? time
+            : Times.Checked(origin + Times.Floor(time - Times.Checked(origin), checked((long)stride.Length)));
+    }
+
+    private static IEnumerable<object?> Series(Arguments a)
+    {
+        Interval step = a.Interval(2);
+        long first = Times.Checked(a.Micros(0)), last = Times.Checked(a.Micros(1));
+        if (step.Length == 0)
+            throw NumberFunctions.ZeroStep();
+        NumberFunctions.RequireShortSeries((last - first) / (double)step.Length);
+        int rows = 0;
+        for (long time = first; step.Length > 0 ? time <= last : time >= last; time = step.AddTo(time))
+        {
+            NumberFunctions.RequireShortSeries(rows++); // a step such as 1 month -29 days may never arrive
+            a.Session.Budget.Check();
+            yield return time;
+        }
+    }
 
     private static string Sleep(ISessionFacts session, double seconds)
     {
-        for (double end = session.Host.MonotonicMicros + (seconds * Times.Second); session.Host.MonotonicMicros < end; session.Budget.Check())
+        double end = session.Host.MonotonicMicros + (seconds * Times.Second);
+        for (; session.Host.MonotonicMicros < end; session.Budget.Check())
             session.Host.Sleep(SleepStepMs);
         return "";
     }
-
-    private static long Truncate(string unit, long micros)
-    {
-        long length = Times.UnitOf(unit.ToLowerInvariant()) ?? throw UnknownUnit(unit);
-        if (length < Times.Month)
-            return length == Week ? Times.Floor(micros - FirstMonday, Week) + FirstMonday : Times.Floor(micros, length);
-        DateTime time = Times.ToDateTime(micros);
-        return Times.Of(new DateTime(time.Year, (int)Times.Floor(time.Month - 1, length / Times.Month) + 1, 1));
-    }
-
-    private static double PartOf(string unit, long micros)
-    {
-        DateTime time = Times.ToDateTime(micros);
-        return unit switch
-        {
-            "epoch" => micros / (double)Times.Second,
-            "dow" => (int)time.DayOfWeek,
-            "isodow" => (((int)time.DayOfWeek + 6) % 7) + 1,
-            "doy" => time.DayOfYear,
-            "isoyear" => ISOWeek.GetYear(time),
-            _ => Times.UnitOf(unit) switch
-            {
-                12 * Times.Month => time.Year,
-                3 * Times.Month => (time.Month + 2) / 3,
-                Times.Month => time.Month,
-                Week => ISOWeek.GetWeekOfYear(time),
-                Times.Day => time.Day,
-                _ => PartOfInterval(unit, micros - Times.Floor(micros, Times.Day)),
-            },
-        };
-    }
-
-    private static double PartOfInterval(string unit, long micros) => unit == "epoch" ? micros / (double)Times.Second : Times.UnitOf(unit) switch
-    {
-        Times.Day => micros / Times.Day,
-        Times.Hour => micros % Times.Day / Times.Hour,
-        Times.Minute => micros % Times.Hour / Times.Minute,
-        <= Times.Second and long length => micros % Times.Minute / (double)length,
-        _ => throw UnknownUnit(unit),
-    };
-
-    private static long ToZone(string zone, long micros) => micros + (long)ZoneOf(zone).GetUtcOffset(Times.ToDateTime(micros)).TotalMicroseconds;
-
-    private static long FromZone(string zone, long micros) => micros - (long)ZoneOf(zone).GetUtcOffset(DateTime.SpecifyKind(Times.ToDateTime(micros), DateTimeKind.Unspecified)).TotalMicroseconds;
-
-    private static TimeZoneInfo ZoneOf(string name) => name.ToUpperInvariant() is "UTC" or "GMT" or "Z" ? TimeZoneInfo.Utc
-        : ZoneName().IsMatch(name) && TimeZoneInfo.TryFindSystemTimeZoneById(name, out TimeZoneInfo? zone) ? zone
-        : throw Scalar.Refusal($"time zone {SqlException.Quote(name)} not recognized");
-
-    private static string Format(DateTime time, string template) => Field().Replace(template, field =>
-    {
-        string Of(string format) => time.ToString(format, CultureInfo.InvariantCulture);
-        string name = field.Groups[2].Value, text = name.ToUpperInvariant() switch
-        {
-            "" => field.Value.Trim('"'),
-            "YYYY" or "YY" => Of(name.ToLowerInvariant()),
-            "MONTH" => Of("MMMM").PadRight(9),
-            "MON" => Of("MMM"),
-            "MM" => Of("MM"),
-            "DDD" => $"{time.DayOfYear:000}",
-            "DD" => Of("dd"),
-            "DAY" => Of("dddd").PadRight(9),
-            "DY" => Of("ddd"),
-            "HH24" => Of("HH"),
-            "HH12" or "HH" => Of("hh"),
-            "MI" => Of("mm"),
-            "SS" => Of("ss"),
-            "MS" => Of("fff"),
-            "US" => Of("ffffff"),
-            "IW" => $"{ISOWeek.GetWeekOfYear(time):00}",
-            "IYYY" => $"{ISOWeek.GetYear(time):0000}",
-            "Q" => $"{(time.Month + 2) / 3}",
-            _ => Of("tt"),
-        };
-        text = name is [_, >= 'A' and <= 'Z', ..] ? text.ToUpperInvariant() : name is [>= 'a', ..] ? text.ToLowerInvariant() : text;
-        return !field.Groups[1].Success ? text : text.TrimEnd().TrimStart('0') is { Length: > 0 } shorter ? shorter : "0";
-    });
-
-    private static SqlException UnknownUnit(string unit) => Scalar.Refusal($"unit {SqlException.Quote(unit)} not recognized");
-
-    [GeneratedRegex("^[A-Za-z_]{1,20}(/[A-Za-z0-9_+-]{1,30}){1,2}\\z")]
-    private static partial Regex ZoneName();
-
-    [GeneratedRegex("\"[^\"]*\"?|(FM)?(IYYY|YYYY|YY|MONTH|MON|MM|DDD|DD|DAY|DY|HH24|HH12|HH|MI|SS|MS|US|IW|Q|AM|PM)", RegexOptions.IgnoreCase)]
-    private static partial Regex Field();
 }

@@ -98,7 +98,8 @@ internal sealed class Definitions(SqlSession session)
         using (var translation = new Translation(session, [], []))
             ChangeBinder.DefaultOf(translation, column);
         string[] type = declaration.IsKey || !declaration.IsIndexed || family is Family.Bytes or Family.Json or Family.Array ? ["TEXT", "NOINDEX"]
-            : family is Family.Text or Family.Uuid or Family.Boolean ? ["TAG", "CASESENSITIVE", .. kind == DocumentKind.Hash ? ["SEPARATOR", "\u001f"] : (string[])[]]
+            : family is Family.Text or Family.Uuid or Family.Boolean or Family.Interval
+                ? ["TAG", "CASESENSITIVE", .. kind == DocumentKind.Hash ? ["SEPARATOR", "\u001f"] : (string[])[]]
             : ["NUMERIC"];
         return [kind == DocumentKind.Hash ? definition.Name : Sample.PathOf(definition.Name), "AS", definition.Name, .. type, "SQLTYPE", definition.Text];
     }

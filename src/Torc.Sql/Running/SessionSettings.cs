@@ -83,7 +83,9 @@ internal sealed class SessionSettings(string user)
 
     private static Known? KnownOf(string name) => Array.Find(All, known => known.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    private static long MillisecondsOf(string value) => long.TryParse(value, out long milliseconds) ? milliseconds : Times.ParseInterval(value, out _) / 1_000;
+    private static long MillisecondsOf(string value) => long.TryParse(value, out long milliseconds)
+        ? milliseconds
+        : (long)(IntervalText.Parse(value).Length / 1_000);
 
     private static string Checked(string name, string value) => name.ToLowerInvariant() switch
     {

@@ -19,7 +19,7 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>Of one text or array.</summary>
     public const int ValueBytesMax = 64 << 20;
 
-    private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, Utf8 = 1, Deterministic = 0x800, LimitOfLength = 0;
+    private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, LimitOfLength = 0;
     private const int StepsBetweenChecks = 10_000, NamesMax = 2_000;
 
     private readonly Action _check;
@@ -27,6 +27,7 @@ internal sealed unsafe class Database : IDisposable
     private readonly Dictionary<string, int> _functionsByKey = [];
     private readonly List<VirtualTable> _tables = [];
     private readonly HashSet<nint> _statements = [];
+    private readonly Collations _collations = new();
     private GCHandle _self;
     private Exception? _failure;
 
@@ -40,8 +41,11 @@ internal sealed unsafe class Database : IDisposable
             Handle = handle;
             Require(opened);
             _ = Native.sqlite3_limit(Handle, LimitOfLength, ValueBytesMax);
-            Require(Native.sqlite3_create_function(Handle, "steady", -1, Utf8 | Deterministic, (nint)_self, &OnCall, 0, 0));
-            Require(Native.sqlite3_create_function(Handle, "changing", -1, Utf8, (nint)_self, &OnCall, 0, 0));
+            Require(Native.sqlite3_create_function(Handle, "steady", -1,
+                Native.Utf8 | Native.Deterministic, (nint)_self, &OnCall, 0, 0));
+            Require(Native.sqlite3_create_function(Handle, "changing", -1, Native.Utf8, (nint)_self, &OnCall, 0, 0));
+            ExactArithmetic.Register(this, (nint)_self);
+            _collations.Register(this);
             _ = Rows("PRAGMA temp_store = MEMORY").Count();
             Native.sqlite3_progress_handler(Handle, StepsBetweenChecks, &OnProgress, (nint)_self);
         }
@@ -57,6 +61,25 @@ internal sealed unsafe class Database : IDisposable
     /// <summary>It has gathered many names, and nothing uses it.</summary>
     public bool IsWorn => _functions.Count + _tables.Count > NamesMax && _statements.Count == 0 && _tables.TrueForAll(static table => table.Rows is null);
 
+    /// <summary>A callback of the running step has failed.</summary>
+    public bool HasFailed => _failure is not null;
+
+    public static SqlException OutOfMemory() => new(SqlState.OutOfMemory,
+        "the statements running on this node need too much memory for sorting or grouping (sql-memory-max)")
+    {
+        Hint = "Narrow the query with WHERE, or select fewer columns.",
+    };
+
+    /// <summary>Makes the call of a function fail.</summary>
+    public static void Fail(nint context, Exception failure)
+    {
+        var database = (Database)GCHandle.FromIntPtr(Native.sqlite3_user_data(context)).Target!;
+        Native.sqlite3_result_error_code(context, database.Fail(failure));
+    }
+
+    /// <summary>Throws if the statement was canceled or has run out of time.</summary>
+    public void CheckLimits() => _check();
+
     /// <summary>The SQL that calls a function of ours.</summary>
     /// <param name="key">The same for the same function: equal expressions have to have equal SQL.</param>
     public string Call(string key, Func<object?[], object?> body, bool isVolatile, IEnumerable<string> arguments)
@@ -67,12 +90,14 @@ internal sealed unsafe class Database : IDisposable
     }
 
     /// <summary>A table with the columns c0, c1, … that shows these rows until it is given back by <see cref="VirtualTable.Rows"/>.</summary>
-    public VirtualTable Lend(IRowTable rows)
+    /// <param name="decimalColumns">The columns whose cells are decimals, which SQLite sees as text.</param>
+    public VirtualTable Lend(IRowTable rows, int[] decimalColumns)
     {
         VirtualTable? table = _tables.Find(free => free.Rows is null && free.Width == rows.Width);
         if (table is null)
             _tables.Add(table = new VirtualTable(this, $"t{_tables.Count}", rows.Width));
         table.Rows = rows;
+        table.DecimalColumns = decimalColumns;
         return table;
     }
 
@@ -108,11 +133,7 @@ internal sealed unsafe class Database : IDisposable
         string message = Marshal.PtrToStringUTF8(Native.sqlite3_errmsg(Handle)) ?? "";
         throw code switch
         {
-            Native.NoMemory => new SqlException(SqlState.OutOfMemory,
-                "the statements running on this node need too much memory for sorting or grouping (sql-memory-max)")
-            {
-                Hint = "Narrow the query with WHERE, or select fewer columns.",
-            },
+            Native.NoMemory => OutOfMemory(),
             Native.TooBig => new SqlException(SqlState.LimitExceeded, $"a value has more than {ValueBytesMax} bytes"),
             _ when message == "integer overflow" => Numbers.OutOfRange(SqlType.Int8),
             _ when message.Contains("too many", StringComparison.Ordinal) || message.Contains("too large", StringComparison.Ordinal) || message.Contains("at most", StringComparison.Ordinal) => new SqlException(SqlState.TooComplex, message),
@@ -129,6 +150,7 @@ internal sealed unsafe class Database : IDisposable
         _ = Native.sqlite3_close_v2(Handle);
         _tables.ForEach(static table => table.Dispose());
         _tables.Clear();
+        _collations.Dispose();
         if (_self.IsAllocated)
             _self.Free();
         Handle = 0;
@@ -161,11 +183,11 @@ internal sealed unsafe class Database : IDisposable
             object? result = database._functions[(int)Native.sqlite3_value_int64(values[0])](arguments);
             if (result is string { Length: > StepsBetweenChecks } || arguments is [string { Length: > StepsBetweenChecks }, ..])
                 database._check();
-            NativeValues.Answer(context, Casts.CellOf(result));
+            NativeValues.Answer(context, Casts.CellOf(result is double real ? Numbers.RefuseNaN(real) : result));
         }
         catch (Exception failure)
         {
-            Native.sqlite3_result_error_code(context, database.Fail(failure));
+            Fail(context, failure);
         }
     }
 

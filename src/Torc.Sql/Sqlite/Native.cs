@@ -7,6 +7,7 @@ internal static unsafe partial class Native
 {
     public const int Ok = 0, Error = 1, NoMemory = 7, TooBig = 18, Row = 100, Done = 101;
     public const int Integer = 1, Float = 2, Text = 3, Blob = 4;
+    public const int Utf8 = 1, Deterministic = 0x800;
 
     /// <summary>SQLite is to copy what it is given.</summary>
     public const nint Transient = -1;
@@ -33,6 +34,20 @@ internal static unsafe partial class Native
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int sqlite3_create_function(nint database, string name, int arguments, int flags, nint state, delegate* unmanaged<nint, int, nint*, void> function, nint step, nint final);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_create_window_function(
+        nint database, string name, int arguments, int flags, nint state,
+        delegate* unmanaged<nint, int, nint*, void> step, delegate* unmanaged<nint, void> final,
+        delegate* unmanaged<nint, void> value, delegate* unmanaged<nint, int, nint*, void> inverse, nint destroy);
+
+    [LibraryImport(Library)]
+    public static partial nint* sqlite3_aggregate_context(nint context, int bytes);
+
+    [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int sqlite3_create_collation(
+        nint database, string name, int encoding, nint state,
+        delegate* unmanaged<nint, int, byte*, int, byte*, int> compare);
 
     [LibraryImport(Library, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int sqlite3_create_module(nint database, string name, nint* module, nint state);

@@ -35,7 +35,7 @@ internal static unsafe class NativeValues
                 Native.sqlite3_result_int64(context, cell.Integer);
             else if (cell.Kind == CellKind.Real)
                 Native.sqlite3_result_double(context, cell.Real);
-            else if (cell.Kind == CellKind.Text)
+            else if (cell.Kind is CellKind.Text or CellKind.Decimal)
                 Native.sqlite3_result_text(context, bytes is null ? &nothing : bytes, cell.Bytes.Length, Native.Transient);
             else if (cell.Kind == CellKind.Bytes)
                 Native.sqlite3_result_blob(context, bytes is null ? &nothing : bytes, cell.Bytes.Length, Native.Transient);

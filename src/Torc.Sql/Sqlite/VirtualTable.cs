@@ -43,6 +43,8 @@ internal sealed unsafe class VirtualTable : IDisposable
 
     public int Width { get; }
 
+    public int[] DecimalColumns { get; set; } = [];
+
     /// <summary>Null: it is free.</summary>
     public IRowTable? Rows
     {
@@ -147,7 +149,11 @@ internal sealed unsafe class VirtualTable : IDisposable
         {
             byte[][] values = new byte[count][];
             for (int place = 0; place < count; place++)
-                values[place] = NativeValues.CellOf(arguments[place]).Encode();
+            {
+                Cell value = NativeValues.CellOf(arguments[place]);
+                bool isDecimal = !value.IsNull && table.DecimalColumns.Contains(table._plans[plan][place]);
+                values[place] = (isDecimal ? Cell.OfDecimal(value.Bytes) : value).Encode();
+            }
             Of(cursor).Begin(Array.Exists(values, static value => Cell.At(value).IsNull) ? [] : table.Rows!.Read(table._plans[plan], values));
             return Native.Ok;
         }

@@ -47,6 +47,7 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
         "position" => Position(at, expressions.ReadTight()),
         "substring" => Substring(at),
         "trim" => Trim(at),
+        "make_interval" when tokens.Is("=>", 1) => NamedInterval(at),
         _ => null,
     };
 
@@ -54,6 +55,22 @@ internal sealed class CallParser(Tokens tokens, ExpressionParser expressions)
     {
         tokens.Expect(word);
         return expressions.Read();
+    }
+
+    /// <summary>As in <c>make_interval(days => 3)</c>. No other function takes named arguments.</summary>
+    private Call NamedInterval(int at)
+    {
+        string[] names = ["years", "months", "weeks", "days", "hours", "mins", "secs"];
+        Expression?[] given = new Expression?[names.Length];
+        do
+        {
+            string[] unused = [.. names.Where((_, place) => given[place] is null)];
+            string name = tokens.TakeAny(unused) ?? throw tokens.Expected("one of " + string.Join(", ", unused));
+            given[Array.IndexOf(names, name)] = Behind("=>");
+        }
+        while (tokens.Take(","));
+        return new Call(at, "make_interval",
+            [.. given.Select(value => value ?? new Literal(at, LiteralKind.Number, "0"))]);
     }
 
     private Call Position(int at, Expression sought) => new(at, "position", Behind("in"), sought);

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace Torc.Sql.Syntax;
 
 /// <summary>What stands between operators: literals, names, calls and the forms that have keywords of their own, with the casts and subscripts behind them.</summary>
@@ -16,7 +18,7 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         {
             if (tokens.Take("::"))
             {
-                operand = new Cast(at, operand, TypeNames.Read(tokens));
+                operand = new Cast(at, operand, TypeNames.ReadOfCast(tokens));
             }
             else if (tokens.Take("["))
             {
@@ -109,14 +111,21 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
         int textAt = tokens.At;
         string text = tokens.Text("a quoted string");
         if (type.Name == "interval" && tokens.TakeAny("year", "month", "day", "hour", "minute", "second") is { } unit)
-            text += " " + unit;
+        {
+            // After any other text, PostgreSQL uses the unit to drop the smaller fields.
+            text = decimal.TryParse(text, CultureInfo.InvariantCulture, out _)
+                && (unit == "second" || !text.Contains('.'))
+                ? $"{text} {unit}"
+                : throw SqlException.NotSupported("a unit after an interval that is not a whole number", textAt,
+                    "Put the unit inside the quotes.");
+        }
         return new Cast(at, new Literal(textAt, LiteralKind.Text, text), type);
     }
 
     private Cast CastOf(int at, Expression operand)
     {
         tokens.Expect("as");
-        return new Cast(at, operand, TypeNames.Read(tokens));
+        return new Cast(at, operand, TypeNames.ReadOfCast(tokens));
     }
 
     private ArrayOf Items(int at)

@@ -7,6 +7,14 @@ internal static class TypeNames
     public static bool BeginsLiteral(Tokens tokens) =>
         (tokens.IsName && tokens.Peek(1).Kind == TokenKind.Text) || (tokens.Is("timestamp") && (tokens.Is("with", 1) || tokens.Is("without", 1)) && tokens.Is("time", 2)) || (tokens.Is("double") && tokens.Is("precision", 1));
 
+    /// <summary>In a cast, <c>char</c> without a length means <c>char(1)</c>.</summary>
+    public static TypeName ReadOfCast(Tokens tokens)
+    {
+        bool isChar = tokens.Is("char") || tokens.Is("character");
+        TypeName type = Read(tokens);
+        return isChar && type is { Name: "bpchar", Modifiers: [] } ? type with { Modifiers = [1] } : type;
+    }
+
     public static TypeName Read(Tokens tokens)
     {
         int at = tokens.At;

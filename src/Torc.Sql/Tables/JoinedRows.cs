@@ -82,7 +82,12 @@ internal sealed class JoinedRows(IRowSource source, Budget budget, Func<bool> is
         return piece;
     }
 
-    private void AddToKey(in Cell cell) => (cell.Kind == CellKind.Real ? Cell.OfNumber(cell.Real) : cell).Write(_key);
+    private void AddToKey(in Cell cell) => (cell.Kind switch
+    {
+        CellKind.Real => Cell.OfNumber(cell.Real),
+        CellKind.Decimal => Cell.OfDecimal(DecimalText.Trim(cell.Bytes)),
+        _ => cell,
+    }).Write(_key);
 
     private Dictionary<byte[], List<ReadOnlyMemory<byte>>> Hashed(int[] columns)
     {

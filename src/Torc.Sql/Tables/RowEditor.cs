@@ -42,9 +42,13 @@ internal static partial class RowEditor
         if (value is string text && column.Type is { Family: Family.Text, Length: > 0 } && TextForm.OffsetOf(text, column.Type.Length) < text.Length)
             throw new SqlException(SqlState.TooLong, $"value too long for type {column.Type}");
         if (value is not null && column.Type.IsTime)
-            Times.ToDateTime(TextForm.Micros(value));
-        if (value is double real && !double.IsFinite(real) && table.Kind != DocumentKind.Hash)
+            Times.Checked((long)value);
+        bool isInfinite = value is double real ? double.IsInfinity(real)
+            : value is not null && column.Type.Family == Family.Numeric && Decimals.IsInfinite(value);
+        if (isInfinite && table.Kind != DocumentKind.Hash)
             throw new SqlException(SqlState.OutOfRange, "JSON cannot represent an infinite number");
+        if (value is not null)
+            StorageLimits.Check(table, column, value);
     }
 
     private static byte[] EditHash(Table table, byte[] key, byte[]? before, (TableColumn Column, object? Value)[] values)
@@ -98,7 +102,7 @@ internal static partial class RowEditor
             hint: $"Write {Table.DocumentColumn}, or use JSON.SET.");
 
     /// <summary>A time is a number of seconds where the index has it, which knows no other ranges.</summary>
-    private static string TextOf(TableColumn column, object value, out bool isString)
+    public static string TextOf(TableColumn column, object value, out bool isString)
     {
         SqlType type = column.Type;
         bool isIso = type.IsTime && column.Declaration is { IsIndexed: false };
@@ -107,7 +111,7 @@ internal static partial class RowEditor
         {
             _ when isIso => Times.FormatIso((long)value, type),
             Family.Date or Family.Timestamp => ((decimal)(long)value / Times.Second).ToString(CultureInfo.InvariantCulture),
-            Family.Interval => TextForm.Micros(value).ToString(CultureInfo.InvariantCulture),
+            _ when StoredForm.Differs(type) => StoredForm.Write((string)value, type, out isString),
             Family.Boolean => JsonValues.Of(value, type),
             Family.Real => Numbers.Real(value).ToString("R", CultureInfo.InvariantCulture).Replace("Infinity", "inf", StringComparison.Ordinal),
             Family.Integer or Family.Numeric => Numbers.Format(value, type).Replace("Infinity", "inf", StringComparison.Ordinal),

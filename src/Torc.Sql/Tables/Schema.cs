@@ -82,7 +82,8 @@ internal sealed class Schema(ISqlHost host, Store store)
     {
         IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Word("INDEXES")).Items;
         Partitions = (int)reply[0].Integer;
-        _decoded = reply.Skip(1).Chunk(2).ToDictionary(
+        store.HasDecimals = reply[1].Integer != 0;
+        _decoded = reply.Skip(2).Chunk(2).ToDictionary(
             static index => (index[0].Integer, index[1].Bytes.Length),
             index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length)) ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
         return _indexed = [.. _decoded.Values];

@@ -25,6 +25,9 @@ internal sealed class Store(ISqlHost host)
     private readonly ByteWriter _commands = new();
     private int _count;
 
+    /// <summary>All shards can read decimals. The schema sets this at the start of each statement.</summary>
+    public bool HasDecimals { get; set; }
+
     public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
 
     public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw new SqlException(
@@ -75,6 +78,12 @@ internal sealed class Store(ISqlHost host)
     /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
+        if (!HasDecimals && DecimalFallback.IsNeeded(scan))
+        {
+            var fallback = new DecimalFallback(scan);
+            return Scan(index, prefix, fallback.ShardScan, first, count, budget)?
+                .ConvertAll(partial => (partial.Read, fallback.Finish(partial.Rows.Span)));
+        }
         budget.Check();
         Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name), scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
         RespValue reply = Send()[0];

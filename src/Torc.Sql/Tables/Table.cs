@@ -22,14 +22,15 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     public static TableColumn Of(string name, SqlType type, Origin origin, string path = "") => new(name, type, new RowColumn(origin, type.Family switch
     {
         Family.Boolean => Reading.Truth,
-        Family.Integer or Family.Interval => Reading.Integer,
-        Family.Numeric => Reading.Number,
+        Family.Integer => Reading.Integer,
+        Family.Numeric => Reading.Decimal,
         Family.Real => Reading.Real,
         Family.Date or Family.Timestamp => Reading.Time,
         Family.Bytes => Reading.Bytes,
         Family.Json or Family.Array => Reading.Json,
         _ => Reading.Text,
-    }, path));
+    }, path)
+    { Scale = type.Family == Family.Numeric ? type.Scale : null });
 }
 
 /// <summary>Which series a table has the samples of.</summary>

@@ -24,24 +24,42 @@ internal static class Casts
     /// <summary>Every value stays what it is.</summary>
     public static bool IsFree(SqlType from, SqlType to) => (from.Family, to.Family) switch
     {
+        _ when to.IsPadded && !from.IsPadded => false,
         (Family.Unknown or Family.Text or Family.Uuid, Family.Text) => to.Length == 0 || (from.Length > 0 && from.Length <= to.Length),
         (Family.Integer, Family.Integer) => to.Size > from.Size || (to.Size == from.Size && to.Oid != SqlType.Int4.Oid),
-        (Family.Integer or Family.Numeric, Family.Numeric) => to.Length == 0 && (to.Scale is null || to.Scale >= (from.Family == Family.Integer ? 0 : from.Scale)),
+        (Family.Numeric, Family.Numeric) or (Family.Interval, Family.Interval) => to.Scale is null,
         (Family.Real, Family.Real) => to.Size >= from.Size,
-        (Family.Date or Family.Timestamp, Family.Timestamp) => true,
-        (Family.Array, Family.Array) => from.Element!.Oid == to.Element!.Oid || IsFree(from.Element, to.Element),
-        _ => from.Oid == to.Oid && from.Family != Family.Numeric,
+        (Family.Date or Family.Timestamp, Family.Timestamp) => to.Scale is null,
+        (Family.Array, Family.Array) => from.Element == to.Element || IsFree(from.Element!, to.Element!),
+        _ => from.Oid == to.Oid,
     };
+
+    /// <summary>The type that all can become without loss; null when there is none.</summary>
+    public static SqlType? Common(IEnumerable<SqlType> types)
+    {
+        SqlType? common = null;
+        foreach (SqlType type in types.Where(static type => type.Family != Family.Unknown))
+        {
+            if (common is not null && !IsImplicit(type, common) && !IsImplicit(common, type))
+                return null;
+            common = common is null || common == type ? type : Wider(common, type).Bare;
+        }
+        return common is null ? SqlType.Text : common.IsPadded ? common : common.Bare;
+    }
 
     public static object? Convert(object? value, SqlType from, SqlType to) => value is null ? null : (from.Family, to.Family) switch
     {
+        (Family.Text, Family.Text) => Cut((string)value, to),
         (_, Family.Text) => Cut(from.Family == Family.Boolean ? JsonValues.Of(value, from) : TextForm.Format(value, from), to),
-        (Family.Json, Family.Integer) when Numbers.Parse((string)value) is { } number => Numbers.Fit(number, to),
+        (Family.Json, Family.Integer) when Decimals.Parse((string)value) is { } number => Numbers.Fit(number, to),
         (Family.Unknown or Family.Text or Family.Json, _) => TextForm.Parse((string)value, to),
         (Family.Array, _) => Arrays.Write(Arrays.Read((string)value).Select(item => Convert(item, from.Element!, to.Element!))),
         (_, Family.Boolean) => Numbers.Real(value) != 0 ? 1L : 0L,
-        (_, Family.Date) => Times.Floor(TextForm.Micros(value), Times.Day),
-        _ => to.IsNumber ? Numbers.Fit(value, to, isReal: from.Family == Family.Real) : value,
+        (_, Family.Date) => Times.DateOf((long)value),
+        (_, Family.Timestamp) => Times.Fit((long)value, to),
+        (_, Family.Interval) => Times.Fit(Interval.Of(value), to).Value,
+        (Family.Real, Family.Numeric) => Decimals.Fit(Decimals.OfReal(Numbers.Real(value), from), to),
+        _ => to.IsNumber ? Numbers.Fit(value, to) : value,
     };
 
     public static Cell CellOf(object? value) => value switch
@@ -53,5 +71,15 @@ internal static class Casts
         _ => default,
     };
 
-    private static string Cut(string text, SqlType type) => type.Length == 0 ? text : text[..TextForm.OffsetOf(text, type.Length)];
+    private static SqlType Wider(SqlType one, SqlType other) =>
+        one.Family != other.Family ? (one.Family > other.Family ? one : other)
+        : one.Element is { } element ? Wider(element, other.Element!).Array
+        : one.Family == Family.Text ? (one.Oid == other.Oid || one.Name == "varchar" ? one : SqlType.Text)
+        : (other.Size, other.Oid).CompareTo((one.Size, one.Oid)) > 0 ? other : one;
+
+    private static string Cut(string text, SqlType type)
+    {
+        string cut = type.Length == 0 ? text : text[..TextForm.OffsetOf(text, type.Length)];
+        return type.IsPadded ? cut.TrimEnd(' ') : cut;
+    }
 }

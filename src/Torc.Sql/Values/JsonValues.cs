@@ -47,6 +47,7 @@ internal static class JsonValues
         JsonValueKind.Object => $"{{{string.Join(", ", Members(value).Select(static member => $"{Quote(member.Name)}: {Normal(member.Value)}"))}}}",
         JsonValueKind.Array => $"[{string.Join(", ", value.EnumerateArray().Select(Normal))}]",
         JsonValueKind.String => Quote(value.GetString()!),
+        JsonValueKind.Number => Decimals.Parse(value.GetRawText())!,
         _ => value.GetRawText(),
     };
 
@@ -61,7 +62,7 @@ internal static class JsonValues
         Family.Json => (string)value,
         Family.Boolean => (long)value != 0 ? "true" : "false",
         Family.Array => $"[{string.Join(',', Arrays.Read((string)value).Select(item => Of(item, type.Element!)))}]",
-        _ when type.IsNumber && double.IsFinite(Numbers.Real(value)) => Numbers.Format(value, type),
+        _ when type.IsNumber && Numbers.Format(value, type) is var number && !Decimals.IsInfinite(number) => number,
         _ => Quote(type.IsTime ? Times.FormatIso((long)value, type) : TextForm.Format(value, type)),
     };
 }

@@ -1,81 +1,118 @@
 using System.Globalization;
-using Torc.Search.Rows;
+using System.Numerics;
 
 namespace Torc.Sql.Values;
 
-/// <summary>Numbers as PostgreSQL rounds and shows them. A numeric that is not whole is a double, of which 15 digits count.</summary>
+/// <summary>
+/// Converts, parses and formats numbers as PostgreSQL does. An integer is a long, a floating-point number a double,
+/// and a numeric a string (see <see cref="Decimals"/>).
+/// </summary>
 internal static class Numbers
 {
-    /// <summary>From here on a double has no digits behind its point that count.</summary>
-    private const double FractionsEnd = 1e15;
+    private const double TwoToThe63 = 9_223_372_036_854_775_808;
 
-    private const double TinyMax = 1e-12;
-
-    public static double Real(object number) => number is long whole ? whole : (double)number;
-
-    public static object Numeric(double number) => double.IsInteger(number) && Math.Abs(number) <= Cell.ExactMax ? (long)number : (object)number;
-
-    /// <summary>To so many digits behind the point, or before it.</summary>
-    public static object Round(object number, long digits, MidpointRounding mode = MidpointRounding.AwayFromZero)
+    public static double Real(object number) => number switch
     {
-        if (number is long ? digits >= 0 : digits > SqlType.ScaleMax || !(Math.Abs((double)number) < (digits >= 0 ? FractionsEnd : long.MaxValue)))
-            return number;
-        decimal exact = number is long whole ? whole : (decimal)(double)number;
-        if (digits >= 0)
-            return Numeric(double.Parse(Math.Round(exact, (int)digits, mode).ToString(CultureInfo.InvariantCulture), CultureInfo.InvariantCulture));
-        decimal unit = (decimal)Math.Pow(10, Math.Min(-digits, SqlType.ScaleMax));
-        return Numeric((double)(Math.Round(exact / unit, mode) * unit));
+        long whole => whole,
+        string exact => ParseReal(exact, SqlType.Float8)!.Value,
+        _ => (double)number,
+    };
+
+    /// <summary>
+    /// Converts a number to a type. Halves of a double round to even, and those of a numeric away from zero.
+    /// </summary>
+    public static object Fit(object number, SqlType type) => (type.Family, number) switch
+    {
+        (Family.Integer, long whole) => Fits(whole, type) ? number : throw OutOfRange(type),
+        (Family.Integer, double real) =>
+            real is >= -TwoToThe63 and < TwoToThe63 ? Fit((long)Math.Round(real), type) : throw OutOfRange(type),
+        (Family.Integer, _) => Decimals.Of(number).Round(0).Units is var units && units.GetBitLength() < 64
+            ? Fit((long)units, type)
+            : throw OutOfRange(type),
+        (Family.Numeric, _) => Decimals.Fit(number, type),
+        (_, string exact) => ParseReal(exact, type)!.Value,
+        (_, long whole) => type.Size == sizeof(float) ? (float)whole : (double)whole,
+        _ => Checked((double)number, type, mayBeInfinite: double.IsInfinity((double)number), mayBeZero: number is 0.0),
+    };
+
+    /// <summary>
+    /// Rounds a result to its floating-point type, and refuses it if it has overflowed or underflowed.
+    /// </summary>
+    public static double Checked(double result, SqlType type, bool mayBeInfinite, bool mayBeZero)
+    {
+        double kept = type.Size == sizeof(float) ? (float)result : result;
+        return (double.IsInfinity(kept) && !mayBeInfinite) || (kept == 0 && !mayBeZero)
+            ? throw new SqlException(SqlState.OutOfRange,
+                $"value out of range: {(kept == 0 ? "underflow" : "overflow")}")
+            : RefuseNaN(kept);
     }
 
-    /// <summary>A number as a value of a type of numbers.</summary>
-    /// <param name="isReal">It is of a floating type, whose halves go to the even neighbour.</param>
-    public static object Fit(object number, SqlType type, bool isReal = false)
+    /// <summary>SQLite would turn a NaN into a null.</summary>
+    public static double RefuseNaN(double real) => double.IsNaN(real) ? throw SqlException.NotSupported("NaN") : real;
+
+    /// <summary>Returns null if the text is not a number of the type.</summary>
+    public static object? Parse(string text, SqlType type) => type.Family switch
     {
-        switch (type.Family)
-        {
-            case Family.Integer:
-                long bound = type.Size == 8 ? long.MaxValue : type.Size == 2 ? short.MaxValue : type.Oid == SqlType.Int4.Oid ? int.MaxValue : uint.MaxValue;
-                object whole = number is double real && isReal ? Numeric(Math.Round(real, MidpointRounding.ToEven)) : Round(number, 0);
-                whole = whole is double large && Math.Abs(large) < long.MaxValue ? (long)Math.Round(large) : whole;
-                return whole is long fitting && fitting <= bound && fitting >= -bound - 1 ? whole : throw OutOfRange(type);
-            case Family.Numeric:
-                object rounded = type.Scale is int scale ? Round(number, scale) : number is double other ? Numeric(other) : number;
-                return type.Length == 0 || Math.Abs(Real(rounded)) < Math.Pow(10, type.Length - type.Scale!.Value) ? rounded : throw new SqlException(SqlState.OutOfRange, $"numeric field overflow: it does not fit {type}");
-            default:
-                double kept = type.Size == 4 ? (float)Real(number) : Real(number);
-                return double.IsFinite(kept) || !double.IsFinite(Real(number)) ? kept : throw OutOfRange(type);
-        }
+        Family.Integer when long.TryParse(text, CultureInfo.InvariantCulture, out long whole) => Fit(whole, type),
+        Family.Integer =>
+            BigInteger.TryParse(text.AsSpan(0, Math.Min(text.Length, 100)), CultureInfo.InvariantCulture, out _)
+            ? throw OutOfRange(type)
+            : null,
+        Family.Numeric => Decimals.Parse(text) is { } exact ? Decimals.Fit(exact, type) : null,
+        _ => ParseReal(text, type),
+    };
+
+    public static double? ParseReal(string text, SqlType type)
+    {
+        string spelled = text.Trim().ToLowerInvariant() is "inf" or "-inf" or "+inf" ? text.Trim() + "inity" : text;
+        if (!double.TryParse(spelled, NumberStyles.Float, CultureInfo.InvariantCulture, out double real))
+            return null;
+        real = type.Size == sizeof(float)
+            ? float.Parse(spelled, NumberStyles.Float, CultureInfo.InvariantCulture)
+            : real;
+        return (real == 0 || double.IsInfinity(real)) && text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9')
+            ? throw new SqlException(SqlState.OutOfRange,
+                $"{SqlException.Quote(text)} is out of range for type {type.Title}")
+            : RefuseNaN(real);
     }
 
-    /// <summary>Null when the text is no number.</summary>
-    public static object? Parse(string text) =>
-        long.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out long whole) ? whole
-        : !double.TryParse(text.Trim().ToLowerInvariant() is "inf" or "-inf" or "+inf" ? text.Trim() + "inity" : text, NumberStyles.Float, CultureInfo.InvariantCulture, out double real) ? null
-        : double.IsNaN(real) ? throw SqlException.NotSupported("NaN")
-        : double.IsInfinity(real) && text.AsSpan().ContainsAnyInRange('0', '9') ? throw new SqlException(SqlState.OutOfRange, $"{SqlException.Quote(text)} is out of range")
-        : (object)real;
-
-    public static string Format(object number, SqlType type)
+    public static string Format(object number, SqlType type) => type.Family switch
     {
-        if (type.Family == Family.Integer)
-            return ((long)Fit(number, type)).ToString(CultureInfo.InvariantCulture);
-        if (!double.IsFinite(Real(number)))
-            return Real(number) > 0 ? "Infinity" : "-Infinity";
-        if (type.Family == Family.Real)
-            return type.Size == 4 ? Floating(((float)Real(number)).ToString("R", CultureInfo.InvariantCulture), 6) : Floating(Real(number).ToString("R", CultureInfo.InvariantCulture), 15);
-        if (number is double real && Math.Abs(real) is >= FractionsEnd or < TinyMax && (type.Scale is null || Math.Abs(real) >= FractionsEnd))
-            return Padded(Plain(real.ToString("R", CultureInfo.InvariantCulture)), type.Scale ?? 0);
-        decimal exact = number is long whole ? whole : (decimal)(double)number;
-        return exact.ToString(type.Scale is int scale ? $"F{scale}" : "0.############################", CultureInfo.InvariantCulture);
-    }
+        Family.Integer => ((long)Fit(number, type)).ToString(CultureInfo.InvariantCulture),
+        Family.Numeric => (string)number,
+        _ when double.IsInfinity(Real(number)) => Real(number) > 0 ? "Infinity" : "-Infinity",
+        _ when type.Size == sizeof(float) => Floating(Shortest((float)Real(number)), 6),
+        _ => Floating(Shortest(Real(number)), 15),
+    };
 
     public static SqlException OutOfRange(SqlType type) => new(SqlState.OutOfRange, $"{type.Title} out of range");
 
-    private static string Padded(string plain, int scale) => scale == 0 ? plain : plain.Split('.') switch
+    public static SqlException DivisionByZero() => new(SqlState.DivisionByZero, "division by zero");
+
+    private static bool Fits(long whole, SqlType type)
     {
-        [var whole, var fraction] => $"{whole}.{fraction.PadRight(scale, '0')}",
-        _ => $"{plain}.{new string('0', scale)}",
-    };
+        long bound = type.Size == 8 ? long.MaxValue
+            : type.Size == 2 ? short.MaxValue
+            : type.Oid == SqlType.Int4.Oid ? int.MaxValue : uint.MaxValue;
+        return whole <= bound && whole >= -bound - 1;
+    }
+
+    /// <summary>
+    /// .NET accepts digits that lie exactly halfway to the next large number, and PostgreSQL does not.
+    /// </summary>
+    private static string Shortest<T>(T real)
+        where T : IFloatingPointIeee754<T>
+    {
+        string text = real.ToString("R", CultureInfo.InvariantCulture);
+        T gap = T.Abs(real) - T.BitDecrement(T.Abs(real));
+        if (gap <= T.One)
+            return text;
+        BigInteger exact = BigInteger.CreateChecked(real), halfGap = BigInteger.CreateChecked(gap) / 2;
+        bool IsHalfway() => BigInteger.Abs(Decimals.Of(text).Round(0).Units - exact) == halfGap;
+        for (int digits = Split(text).Digits.Length; IsHalfway(); digits++)
+            text = real.ToString($"E{digits}", CultureInfo.InvariantCulture);
+        return text;
+    }
 
     /// <summary>The shortest digits, with an exponent from a size on.</summary>
     private static string Floating(string shortest, int exponentFrom)
@@ -96,6 +133,7 @@ internal static class Numbers
         string[] parts = shortest.TrimStart('-').Split('E'), sides = parts[0].Split('.');
         string all = string.Concat(sides), digits = all.TrimStart('0');
         int exponent = (parts.Length > 1 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0) + sides[0].Length - 1 - (all.Length - digits.Length);
-        return digits.Length == 0 ? ("", "0", 0) : (shortest[0] == '-' ? "-" : "", digits.TrimEnd('0'), exponent);
+        string sign = shortest[0] == '-' ? "-" : "";
+        return digits.Length == 0 ? (sign, "0", 0) : (sign, digits.TrimEnd('0'), exponent);
     }
 }

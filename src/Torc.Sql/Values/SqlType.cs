@@ -4,8 +4,9 @@ using Torc.Sql.Syntax;
 namespace Torc.Sql.Values;
 
 /// <summary>
-/// Types of one family are kept alike. A value is null, a long, a double, a string or bytes, as in SQLite: a truth is 1 or 0, a time is microseconds since 1970 in UTC,
-/// a numeric is a long where it is whole, and an array is JSON text.
+/// The types of one family have the same representation. A value is null, a long, a double, a string or bytes, as in
+/// SQLite: a boolean is 1 or 0, a time is microseconds since 1970 in UTC, a numeric is its digits, an interval is
+/// <see cref="Values.Interval.Value"/>, and an array is JSON text.
 /// </summary>
 internal enum Family
 {
@@ -29,7 +30,7 @@ internal enum Family
 /// <param name="Size">Of its binary form; negative: it varies.</param>
 internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid, Family Family, short Size)
 {
-    public const int ScaleMax = 20;
+    public const int ScaleMax = 100;
 
     public static readonly SqlType Unknown = new("unknown", "unknown", 705, 0, Family.Unknown, -2);
     public static readonly SqlType Boolean = new("bool", "boolean", 16, 1000, Family.Boolean, 1);
@@ -40,6 +41,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     public static readonly SqlType Float4 = new("float4", "real", 700, 1021, Family.Real, 4);
     public static readonly SqlType Float8 = new("float8", "double precision", 701, 1022, Family.Real, 8);
     public static readonly SqlType Text = new("text", "text", 25, 1009, Family.Text, -1);
+    public static readonly SqlType Character = new("bpchar", "character", 1042, 1014, Family.Text, -1);
     public static readonly SqlType Bytes = new("bytea", "bytea", 17, 1001, Family.Bytes, -1);
     public static readonly SqlType Jsonb = new("jsonb", "jsonb", 3802, 3807, Family.Json, -1);
     public static readonly SqlType Date = new("date", "date", 1082, 1182, Family.Date, 4);
@@ -50,7 +52,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     public static readonly IReadOnlyList<SqlType> Plain =
     [
         Boolean, Int2, Int4, Int8, Numeric, Float4, Float8, Text, Bytes, Jsonb, Date, Timestamp, TimestampTz, Interval,
-        new("varchar", "character varying", 1043, 1015, Family.Text, -1), new("bpchar", "character", 1042, 1014, Family.Text, -1),
+        new("varchar", "character varying", 1043, 1015, Family.Text, -1), Character,
         new("name", "name", 19, 1003, Family.Text, 64), new("char", "\"char\"", 18, 1002, Family.Text, 1),
         new("uuid", "uuid", 2950, 2951, Family.Uuid, 16), new("json", "json", 114, 199, Family.Json, -1),
         new("oid", "oid", 26, 1028, Family.Integer, 4), new("regclass", "regclass", 2205, 2210, Family.Integer, 4),
@@ -72,10 +74,16 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     /// <summary>Letters of a text, or digits of a numeric; 0: any number.</summary>
     public int Length { get; init; }
 
-    /// <summary>The digits that a numeric has behind its point, where that is known.</summary>
+    /// <summary>The declared decimal places of a numeric, or of the seconds of a timestamp or an interval.</summary>
     public int? Scale { get; init; }
 
     public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1) { Element = this with { Length = 0 } };
+
+    /// <summary>The type without its declared length, precision and scale.</summary>
+    public SqlType Bare => Element is { } element ? element.Bare.Array : this with { Length = 0, Scale = null };
+
+    /// <summary><c>char(n)</c>, whose values are kept without trailing spaces and padded when they are shown.</summary>
+    public bool IsPadded => Oid == Character.Oid;
 
     public bool IsNumber => Family is Family.Integer or Family.Numeric or Family.Real;
 
@@ -90,7 +98,8 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     public static SqlType? Find(int oid) => ByOid.GetValueOrDefault(oid);
 
     /// <summary>By a name in this code; [] makes it an array.</summary>
-    public static SqlType Named(string name) => name.EndsWith("[]", StringComparison.Ordinal) ? ByName[name[..^2]].Array : ByName[name];
+    public static SqlType Named(string name) =>
+        name.EndsWith("[]", StringComparison.Ordinal) ? Named(name[..^2]).Array : ByName[name];
 
     public static SqlType Of(TypeName name)
     {
@@ -102,7 +111,9 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
         };
         type = (type.Family, name.Modifiers) switch
         {
-            (_, []) or (Family.Timestamp or Family.Interval or Family.Real, [_]) => type,
+            (_, []) or (Family.Real, [_]) => type,
+            (Family.Timestamp or Family.Interval, [var digits]) =>
+                type with { Scale = Math.Min(digits, Times.FractionDigits) },
             (Family.Text, [> 0 and <= LengthMax and var length]) => type with { Length = length },
             (Family.Numeric, [> 0 and <= 1_000 and var digits]) => type with { Length = digits, Scale = 0 },
             (Family.Numeric, [> 0 and <= 1_000 and var digits, <= ScaleMax and var scale]) => type with { Length = digits, Scale = scale },

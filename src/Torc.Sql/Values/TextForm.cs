@@ -14,8 +14,9 @@ internal static class TextForm
     {
         Family.Boolean => (long)value != 0 ? "t" : "f",
         Family.Bytes => "\\x" + Convert.ToHexStringLower((byte[])value),
-        Family.Date or Family.Timestamp => Times.Format(Micros(value), type),
-        Family.Interval => Times.FormatInterval(Micros(value)),
+        Family.Date or Family.Timestamp => Times.Format((long)value, type),
+        Family.Interval => IntervalText.Format(Interval.Of(value)),
+        Family.Text when type.IsPadded => Padded((string)value, type.Length),
         Family.Array => Arrays.Format((string)value, type.Element!),
         Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normal(JsonValues.Parse((string)value)),
         _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,
@@ -25,13 +26,13 @@ internal static class TextForm
     public static object Parse(string text, SqlType type) => type.Family switch
     {
         Family.Boolean => Truth(text) is bool truth ? (truth ? 1L : 0L) : throw Invalid(text, type),
-        Family.Integer => Numbers.Parse(text) is { } number && (number is long || !text.AsSpan().ContainsAny(".eEiI")) ? Numbers.Fit(number, type) : throw Invalid(text, type),
-        Family.Numeric or Family.Real => Numbers.Fit(Numbers.Parse(text) ?? throw Invalid(text, type), type),
+        Family.Integer or Family.Numeric or Family.Real => Numbers.Parse(text, type) ?? throw Invalid(text, type),
         Family.Uuid => Guid.TryParse(text, out Guid id) ? id.ToString() : throw Invalid(text, type),
         Family.Bytes => Bytes(text) ?? throw Invalid(text, type),
         Family.Json => JsonValues.Parse(text) is var json && type.Oid == SqlType.Jsonb.Oid ? JsonValues.Normal(json) : text,
         Family.Date or Family.Timestamp => Times.Parse(text, type),
-        Family.Interval => Times.ParseInterval(text, out _),
+        Family.Interval => Times.Fit(IntervalText.Parse(text), type).Value,
+        Family.Text when type.IsPadded => text.TrimEnd(' '),
         Family.Array => Arrays.Parse(text, type.Element!),
         _ => text,
     };
@@ -43,9 +44,6 @@ internal static class TextForm
         _ => null,
     };
 
-    /// <summary>SQLite goes on with a double where integers overflow.</summary>
-    public static long Micros(object value) => value is long micros ? micros : throw new SqlException(SqlState.TimeOutOfRange, "timestamp or interval out of range");
-
     /// <summary>Where the text has so many code points before it; its length if it has fewer.</summary>
     public static int OffsetOf(string text, long letters)
     {
@@ -54,6 +52,9 @@ internal static class TextForm
             offset += char.IsHighSurrogate(text[offset]) ? 2 : 1;
         return Math.Min(offset, text.Length);
     }
+
+    private static string Padded(string text, int length) =>
+        text + new string(' ', Math.Max(length - text.EnumerateRunes().Count(), 0));
 
     private static byte[]? Bytes(string text)
     {

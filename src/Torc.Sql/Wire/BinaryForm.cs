@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Torc.Base;
+using Torc.Search.Rows;
 using Torc.Sql.Values;
 
 namespace Torc.Sql.Wire;
@@ -8,10 +9,8 @@ namespace Torc.Sql.Wire;
 /// <summary>Values as PostgreSQL sends and receives them in binary.</summary>
 internal static class BinaryForm
 {
-    /// <summary>PostgreSQL counts time from 2000.</summary>
-    private const long EpochMicros = 946_684_800 * Times.Second;
-
-    private const int GroupDigits = 4, Negative = 0x4000, NaN = 0xC000, Infinite = 0xD000, NegativeInfinite = 0xF000, GroupsMax = 1_000;
+    private const int GroupDigits = 4, Negative = 0x4000, NaN = 0xC000, Infinite = 0xD000,
+        NegativeInfinite = 0xF000, GroupsMax = 1_002;
 
     /// <summary>A client's text, in which PostgreSQL allows no zero.</summary>
     public static string Text(ReadOnlySpan<byte> bytes) =>
@@ -39,9 +38,10 @@ internal static class BinaryForm
                 to.Write((byte[])value);
                 break;
             case Family.Interval:
-                to.Int64(TextForm.Micros(value) % Times.Day);
-                to.Int32((int)(TextForm.Micros(value) / Times.Day));
-                to.Int32(0);
+                var interval = Interval.Of(value);
+                to.Int64(interval.Micros);
+                to.Int32(interval.Days);
+                to.Int32(interval.Months);
                 break;
             case Family.Array:
                 WriteArray(to, Arrays.Read((string)value), type.Element!);
@@ -61,13 +61,15 @@ internal static class BinaryForm
         {
             Family.Boolean => reader.Byte() != 0 ? 1L : 0L,
             Family.Integer => type.Size == 8 ? reader.Int64() : type.Size == 2 ? reader.Int16() : type.Oid == SqlType.Int4.Oid ? reader.Int32() : (long)(uint)reader.Int32(),
-            Family.Real => Real(type.Size == 4 ? BitConverter.Int32BitsToSingle(reader.Int32()) : BitConverter.Int64BitsToDouble(reader.Int64())),
+            Family.Real => Numbers.RefuseNaN(type.Size == 4
+                ? BitConverter.Int32BitsToSingle(reader.Int32())
+                : BitConverter.Int64BitsToDouble(reader.Int64())),
             Family.Numeric => TextForm.Parse(ReadNumeric(ref reader), type),
             Family.Uuid => new Guid(reader.Take(16), bigEndian: true).ToString(),
             Family.Bytes => reader.Rest().ToArray(),
             Family.Date => Time(reader.Int32(), int.MaxValue, Times.Day),
             Family.Timestamp => Time(reader.Int64(), long.MaxValue, 1),
-            Family.Interval => Micros(reader.Int64() + ((Int128)reader.Int32() * Times.Day) + ((Int128)reader.Int32() * Times.Month)),
+            Family.Interval => new Interval(Micros: reader.Int64(), Days: reader.Int32(), Months: reader.Int32()).Value,
             Family.Array => ReadArray(ref reader, type.Element!),
             _ => type.Oid == SqlType.Jsonb.Oid && reader.Byte() != 1 ? throw reader.Malformed() : TextForm.Parse(Text(reader.Rest()), type),
         };
@@ -80,16 +82,14 @@ internal static class BinaryForm
         Family.Integer => (long)Numbers.Fit(value, type),
         Family.Real => type.Size == 4 ? BitConverter.SingleToInt32Bits((float)Numbers.Real(value)) : BitConverter.DoubleToInt64Bits(Numbers.Real(value)),
         _ when value is long.MaxValue or long.MinValue => (long)value >> (64 - (8 * type.Size)),
-        Family.Date => (Times.Floor(TextForm.Micros(value), Times.Day) - EpochMicros) / Times.Day,
-        _ => TextForm.Micros(value) - EpochMicros,
+        Family.Date => (Times.Floor((long)value, Times.Day) - Times.PostgresEpoch) / Times.Day,
+        _ => (long)value - Times.PostgresEpoch,
     };
 
-    private static double Real(double real) => double.IsNaN(real) ? throw SqlException.NotSupported("NaN") : real;
-
     private static long Time(long units, long infinity, long unit) =>
-        units == infinity ? long.MaxValue : units == -infinity - 1 ? long.MinValue : Times.Of(Times.ToDateTime(Micros(((Int128)units * unit) + EpochMicros)));
-
-    private static long Micros(Int128 micros) => Int128.Abs(micros) < long.MaxValue ? (long)micros : throw new SqlException(SqlState.TimeOutOfRange, "timestamp or interval out of range");
+        units == infinity ? long.MaxValue : units == -infinity - 1
+            ? long.MinValue
+            : Times.Checked(((Int128)units * unit) + Times.PostgresEpoch);
 
     /// <summary>The number of groups, the power of 10,000 of the first, the sign, the scale, and groups of four digits.</summary>
     private static void WriteNumeric(ByteWriter to, string text)
@@ -111,16 +111,16 @@ internal static class BinaryForm
 
     private static string ReadNumeric(ref MessageReader reader)
     {
-        (int count, int weight, int sign, _) = (reader.Count(), reader.Int16(), reader.Count(), reader.Count());
+        (int count, int weight, int sign, int scale) = (reader.Count(), reader.Int16(), reader.Count(), reader.Count());
         if (sign is NaN or Infinite or NegativeInfinite)
             return sign == NaN ? "NaN" : sign == Infinite ? "Infinity" : "-Infinity";
-        if (sign is not (0 or Negative) || count > GroupsMax)
+        if (sign is not (0 or Negative) || count > GroupsMax || scale > BigDecimal.DigitsMax)
             throw reader.Malformed();
         var digits = new StringBuilder(sign == Negative ? "-0" : "0");
         for (int group = 0; group < count; group++)
             digits.Append(CultureInfo.InvariantCulture, $"{(reader.Count() is < 10_000 and var four ? four : throw reader.Malformed()):D4}");
-        int exponent = (weight + 1 - count) * GroupDigits;
-        return exponent is >= 0 and <= 20 ? digits.Append('0', exponent).ToString() : $"{digits}e{exponent}";
+        BigDecimal number = Decimals.Of($"{digits}e{(weight + 1 - count) * GroupDigits}");
+        return number.Round(scale, MidpointRounding.ToZero).ToString();
     }
 
     /// <summary>Dimensions, whether it has nulls, the type of its items; the length and the first index of each dimension; items.</summary>

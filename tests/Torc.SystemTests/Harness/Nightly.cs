@@ -18,4 +18,7 @@ internal static class Nightly
 
     /// <summary>Tests of moving data and clients from Redis or Valkey, and back.</summary>
     internal const string Migration = "migration";
+
+    /// <summary>The long comparison of SQL expressions with PostgreSQL.</summary>
+    internal const string SqlValues = "sql-values";
 }

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 
 namespace Torc.SystemTests.SqlTwins;
 
-/// <summary>Draws statements from <see cref="SqlGrammar"/>, over three tables with the same columns.</summary>
-internal sealed partial class RandomSql(int seed)
+/// <summary>Draws statements from a grammar. Those of <see cref="SqlGrammar"/> use three similar tables.</summary>
+internal sealed partial class RandomSql(int seed, Dictionary<string, string[]> rules)
 {
     private const int DepthMax = 2;
     private static readonly (string Name, int Rows, string Options)[] Tables = [("sales", 120, ""), ("docs", 40, " WITH (prefix = 'doc:', type = 'json')"), ("shops", 12, " WITH (prefix = 'shop:')")];
@@ -23,7 +23,7 @@ internal sealed partial class RandomSql(int seed)
         .. Tables.Select(static table => $"SELECT * FROM {table.Name}"),
     ];
 
-    private string Draw(string form) => Expand(form, "a", 0);
+    internal string Draw(string form) => Expand(form, "a", 0);
 
     private string Expand(string form, string aliases, int depth)
     {
@@ -36,10 +36,10 @@ internal sealed partial class RandomSql(int seed)
 
     private string Rule(string name, string aliases, int depth)
     {
-        bool isExpression = SqlGrammar.Rules.ContainsKey($"{name}.");
+        bool isExpression = rules.ContainsKey($"{name}.");
         if (isExpression && (depth >= DepthMax || _random.Next(10) < 1 + (4 * depth)))
             name += depth > 0 && _random.Next(5) == 0 ? "=" : ".";
-        return Expand(One(SqlGrammar.Rules[name]), aliases, isExpression ? depth + 1 : depth);
+        return Expand(One(rules[name]), aliases, isExpression ? depth + 1 : depth);
     }
 
     private string One(string[] forms) => forms[_random.Next(forms.Length)];

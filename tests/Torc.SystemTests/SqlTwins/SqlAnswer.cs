@@ -10,8 +10,13 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
     private const double Tolerance = 5e-13;
     private const uint Numeric = 1700, Float4 = 700, Float8 = 701;
 
+    /// <summary>Keeps each value as the text that the server sent, so numbers must agree in every digit.</summary>
+    internal static SqlAnswer Exact(NpgsqlConnection connection, string statement) =>
+        Of(connection, statement, isText: true, static (reader, column) => reader.GetString(column));
+
     /// <param name="isText">Values come as text, else in binary.</param>
-    internal static SqlAnswer Of(NpgsqlConnection connection, string statement, bool isText)
+    internal static SqlAnswer Of(
+        NpgsqlConnection connection, string statement, bool isText, Func<NpgsqlDataReader, int, object>? read = null)
     {
         using var command = new NpgsqlCommand(statement, connection) { AllResultTypesAreUnknown = isText };
         try
@@ -21,7 +26,8 @@ internal sealed record SqlAnswer(string Head, List<object?[]> Rows, string? Erro
             string head = string.Join(", ", columns.Select(column => $"{reader.GetName(column)} {reader.GetDataTypeOID(column)}"));
             List<object?[]> rows = [];
             while (reader.Read())
-                rows.Add([.. columns.Select(column => reader.IsDBNull(column) ? null : Value(reader, column))]);
+                rows.Add([.. columns.Select(column =>
+                    reader.IsDBNull(column) ? null : (read ?? Value)(reader, column))]);
             reader.Close();
             return new SqlAnswer($"{head}; {reader.RecordsAffected} changed", rows);
         }

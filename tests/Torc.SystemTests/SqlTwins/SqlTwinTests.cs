@@ -27,7 +27,7 @@ public sealed class SqlTwinTests
         List<string> differences = [];
         int withRows = 0;
 
-        foreach ((int number, string statement) in new RandomSql(seed).Statements(Rounds).Index())
+        foreach ((int number, string statement) in new RandomSql(seed, SqlGrammar.Rules).Statements(Rounds).Index())
         {
             bool isText = number % 2 == 0;
             SqlAnswer expected = SqlAnswer.Of(twin, statement, isText);
@@ -40,7 +40,7 @@ public sealed class SqlTwinTests
         withRows.ShouldBeGreaterThanOrEqualTo(QueriesWithRowsMin);
     }
 
-    private static NpgsqlConnection Connect(int port, string user = "default")
+    internal static NpgsqlConnection Connect(int port, string user = "default")
     {
         var connection = new NpgsqlConnection($"Host=127.0.0.1;Port={port};Username={user};Database=postgres;Pooling=false");
         connection.Open();

@@ -8,7 +8,7 @@ public sealed class ExpressionTests : IDisposable
     private readonly LoopSql _sql = new(new IndexedCluster(1, partitions: 4));
 
     [Theory]
-    [InlineData("7 / 2, -7 / 2, 7 / 2.0, 7 % 3, 2 ^ 10, 1 + 2 * 3", "3|-3|3.5|1|1024|7")]
+    [InlineData("7 / 2, -7 / 2, 7 / 2.0, 7 % 3, 2 ^ 10, 1 + 2 * 3", "3|-3|3.5000000000000000|1|1024|7")]
     [InlineData("0.1 + 0.2 = 0.3, 0.1::float8 + 0.2::float8, 1.50 * 2, round(2.5), round(2.5::float8), round(1.005, 2), 1e15::float8", "t|0.30000000000000004|3.00|3|2|1.01|1e+15")]
     [InlineData("'a' LIKE 'A', 'a' ILIKE 'A', 'a%' LIKE 'a\\%', 'a_b' LIKE 'a#_b' ESCAPE '#', 'abc' ~ '^a.c$', 'abc' !~* 'B'", "f|t|t|t|t|f")]
     [InlineData("length('a😀'), substr('a😀b', 2, 1), 'n' || 1, concat('a', NULL, true), position('b' IN 'abc'), trim(both 'x' FROM 'xax'), lpad('7', 3, '0')", "2|😀|n1|at|2|a|007")]
@@ -22,7 +22,9 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("DISTINCT ON (x % 2) x FROM generate_series(1, 5) x ORDER BY x % 2, x DESC", "4;5")]
     [InlineData("x FROM unnest(ARRAY[1, 1, 2]) x EXCEPT ALL SELECT 1 ORDER BY 1", "1;2")]
     [InlineData("sum(x) OVER (ORDER BY x ROWS 1 PRECEDING), lag(x, 1, 0) OVER w FROM generate_series(1, 3) x WINDOW w AS (ORDER BY x)", "1|0;3|1;5|2")]
-    [InlineData("string_agg(x::text, ',' ORDER BY x DESC), count(*) FILTER (WHERE x > 1), stddev(x), percentile_cont(0.75) WITHIN GROUP (ORDER BY x), array_agg(x) FROM generate_series(1, 3) x", "3,2,1|2|1|2.5|{1,2,3}")]
+    [InlineData("string_agg(x::text, ',' ORDER BY x DESC), count(*) FILTER (WHERE x > 1), stddev(x), "
+        + "percentile_cont(0.75) WITHIN GROUP (ORDER BY x), array_agg(x) FROM generate_series(1, 3) x",
+        "3,2,1|2|1.00000000000000000000|2.5|{1,2,3}")]
     [InlineData("* FROM (WITH RECURSIVE t(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM t WHERE n < 3) SELECT * FROM t) q", "1;2;3")]
     [InlineData("1 FROM generate_series(1, 3) x HAVING true", "1")]
     [InlineData("1234567890123456.5::numeric(18, 2), 1e20::numeric(30, 1)", "1234567890123456.50|100000000000000000000.0")]
@@ -50,9 +52,8 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("SELECT strpos(repeat('ab', 400000), repeat('ab', 100000))", "54000", 0)]
     [InlineData("SELECT 'a' ~ (SELECT string_agg(chr(i + 256), '') FROM generate_series(1, 300) i)", "2201B", 0)]
     [InlineData("SELECT '\"\\ud800\"'::json", "22P02", 8)]
-    [InlineData("SELECT '1e9999999999999'::jsonb @> '1'", "22003", 0)]
-    [InlineData("SELECT '10'::jsonb > '9'", "0A000", 20)]
-    [InlineData("SELECT interval '1 day' * 1e300", "22003", 0)]
+    [InlineData("SELECT '1e9999999999999'::jsonb @> '1'", "22003", 8)]
+    [InlineData("SELECT interval '1 day' * 1e300", "22008", 0)]
     [InlineData("BEGIN ISOLATION LEVEL SERIALIZABLE", "0A000", 7)]
     [InlineData("CREATE TABLE t (a int UNIQUE)", "0A000", 23)]
     [InlineData("CREATE TABLE t (a int DEFAULT (SELECT 1))", "0A000", 31)]

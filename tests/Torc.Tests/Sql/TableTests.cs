@@ -129,7 +129,8 @@ public sealed class TableTests : IDisposable
         using var sql = new LoopSql(one);
         one.Ask(0, "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC t TAG none NUMERIC").ShouldBe("+OK");
         one.Fill(Rows);
-        sql.Run("SELECT count(*), count(none), sum(n), avg(n), min(t), max(none) FROM i WHERE n % 2 = 1").ShouldBe($"{Rows / 2}|0|{Rows * Rows / 4}|{Rows / 2}|odd|∅", sql.Error?.Message);
+        sql.Run("SELECT count(*), count(none), sum(n), avg(n), min(t), max(none) FROM i WHERE n % 2 = 1")
+            .ShouldBe($"{Rows / 2}|0|{Rows * Rows / 4}|{Rows / 2}.0000000000000000|odd|∅", sql.Error?.Message);
     }
 
     [Fact]

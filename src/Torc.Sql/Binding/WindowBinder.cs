@@ -1,0 +1,91 @@
+using System.Globalization;
+using Torc.Search.Rows;
+using Torc.Sql.Syntax;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>Translates the window that follows OVER.</summary>
+internal sealed class WindowBinder(Translation translation, Scope scope, ExpressionBinder expressions)
+{
+    /// <summary>The decimal places of a RANGE frame's key if its type declares none.</summary>
+    private const int RangeScale = 6;
+
+    public string Bind(Window window)
+    {
+        for (int visible = scope.Windows.Length; window.Base is { } name;)
+        {
+            visible = Array.FindIndex(scope.Windows, 0, visible, named => named.Name == name);
+            Window under = visible >= 0 ? scope.Windows[visible].Window
+                : throw new SqlException(SqlState.NoObject,
+                    $"window {SqlException.Quote(name)} does not exist", window.At);
+            Ordering[] order = window.Order.Length > 0 ? window.Order : under.Order;
+            window = under with { Order = order, Frame = window.Frame ?? under.Frame };
+        }
+        Typed[] keys = [.. window.Order.Select(by => expressions.Settled(by.Key))];
+        string frame = window.Frame is null ? "" : FrameOf(window.Frame, keys);
+        string[] partition =
+            [.. window.Partition.Select(key => ExpressionBinder.Key(expressions.Settled(key).Collated))];
+        return (partition.Length == 0 ? "" : "PARTITION BY " + string.Join(", ", partition))
+            + QueryBinder.OrderBy(keys.Select(static key => key.Collated), window.Order) + frame;
+    }
+
+    /// <summary>SQLite measures a RANGE only in its own numbers, so numerics and intervals become integers.</summary>
+    private static object Measured(object value, SqlType type, int scale)
+    {
+        if (type.Family == Family.Interval)
+            return checked((long)Interval.Of(value).Length);
+        if (type.Family != Family.Numeric)
+            return value;
+        BigDecimal number = Decimals.Of(value), scaled = number.Round(scale);
+        return (scaled - number).Sign == 0 && scaled.Units.GetBitLength() < 62 ? (long)scaled.Units
+            : throw SqlException.NotSupported($"a RANGE frame with the number {value}",
+                hint: "Cast the ORDER BY key and the offset to the same numeric(p, s), with at most 18 digits.");
+    }
+
+    /// <param name="keys">The key of a RANGE frame with offsets is replaced by its measure.</param>
+    private string FrameOf(Frame frame, Typed[] keys)
+    {
+        SqlType offsets = SqlType.Int8;
+        int scale = 0;
+        bool isOfTimes = false;
+        if (frame.Unit == "range" && (frame.Start.Offset ?? frame.End.Offset) is { } offset)
+        {
+            SqlType type = keys is [var only]
+                && (only.Type.IsNumber || only.Type.IsTime || only.Type.Family == Family.Interval)
+                ? only.Type
+                : throw new SqlException(SqlState.Windowing,
+                    "RANGE with an offset requires exactly one ORDER BY key, of a number, time or interval type",
+                        offset.At);
+            offsets = type.Family switch
+            {
+                Family.Integer => SqlType.Int8,
+                Family.Numeric => SqlType.Numeric,
+                Family.Real => SqlType.Float8,
+                _ => SqlType.Interval,
+            };
+            scale = type.Scale ?? RangeScale;
+            isOfTimes = type.IsTime;
+            if (ValueOrder.NeedsCollation(type))
+                keys[0] = translation.Strict($"measure {type.Oid} {scale}", SqlType.Int8, value =>
+                    Measured(value, type, scale), keys[0]);
+        }
+        string Bound(FrameBound bound)
+        {
+            if (bound.Offset is null)
+                return bound.Words;
+            Typed given = new ExpressionBinder(translation, new Scope(null) { Clause = "a frame" }).Bind(bound.Offset);
+            if (offsets.Family == Family.Integer && frame.Unit == "range"
+                && given.Type.Family is Family.Numeric or Family.Real)
+                throw SqlException.NotSupported("a RANGE frame with a fractional offset for an integer key", given.At);
+            object? value = translation.Evaluate(translation.Coerce(given, offsets, "a frame"));
+            if (isOfTimes && value is not null && Interval.Of(value).Months != 0)
+                throw SqlException.NotSupported("a RANGE frame with an offset in months",
+                    given.At, "Give the offset in days.");
+            return string.Create(CultureInfo.InvariantCulture,
+                $"{(value is null ? -1L : Measured(value, offsets, scale))} {bound.Words}");
+        }
+        return $" {frame.Unit} BETWEEN {Bound(frame.Start)} AND {Bound(frame.End)}"
+            + (frame.Exclusion is null ? "" : " EXCLUDE " + frame.Exclusion);
+    }
+}

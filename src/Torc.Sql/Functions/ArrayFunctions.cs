@@ -1,0 +1,52 @@
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Functions;
+
+internal static class ArrayFunctions
+{
+    public static IEnumerable<Scalar> All =>
+    [
+        new("unnest(array) same", static a => a[0]) { ReturnsRows = true },
+        new("cardinality(array) int4", static a => a.Items(0).Length),
+        new("array_length array_upper(array, int4) int4", static a =>
+            a.Integer(1) == 1 && a.Items(0).Length is > 0 and int length ? length : null),
+        new("array_lower(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length > 0 ? 1 : null),
+        new("array_position(array, element) int4", static a =>
+            a.Values[0] is null ? null : Position(a)) { TakesNulls = true },
+        new("array_to_string(array, text, text?) text", static a => Joined(a)),
+        new("string_to_array(text, text) text[]", static a =>
+            Arrays.Write(a.Text(0).Length == 0 ? [] : a.Text(0).Split(a.Text(1)))) { Searches = true },
+        new("@>(array, array) bool", static a => a.Items(1).All(SetOf(a, 0).Contains)),
+        new("<@(array, array) bool", static a => a.Items(0).All(SetOf(a, 1).Contains)),
+        new("&&(array, array) bool", static a => a.Items(1).Any(SetOf(a, 0).Contains)),
+        new("|| array_cat(array, array) same", static a =>
+            a.Values is [null, null]
+                ? null
+                : Arrays.Write([.. ItemsOrNone(a, 0), .. ItemsOrNone(a, 1)])) { TakesNulls = true },
+        new("|| array_append(array, element) same", static a => Arrays.Write([.. ItemsOrNone(a, 0), a.Values[1]]))
+        {
+            TakesNulls = true,
+        },
+        new("|| array_prepend(element, array) same", static a => Arrays.Write([a.Values[0], .. ItemsOrNone(a, 1)]))
+        {
+            TakesNulls = true,
+        },
+    ];
+
+    private static object?[] ItemsOrNone(in Arguments a, int place) => a.Values[place] is null ? [] : a.Items(place);
+
+    /// <summary>Leaves out nulls, which equal nothing here.</summary>
+    private static SortedSet<object?> SetOf(in Arguments a, int place) =>
+        new(a.Items(place).OfType<object>(), ValueOrder.Of(a.Types[place].Element!));
+
+    private static int? Position(Arguments a)
+    {
+        var order = ValueOrder.Of(a.Types[1]);
+        return Array.FindIndex(a.Items(0), item => order.Compare(item, a.Values[1]) == 0) is >= 0 and int place
+            ? place + 1
+            : null;
+    }
+
+    private static string Joined(Arguments a) => TextFunctions.Joined(a.Text(1), a.Items(0).Select(item =>
+        item is not null ? TextForm.Format(item, a.Types[0].Element!) : a.Count > 2 ? a.Text(2) : null));
+}

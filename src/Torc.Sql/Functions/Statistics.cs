@@ -1,0 +1,55 @@
+using Torc.Search.Rows;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Functions;
+
+/// <summary>The aggregates that are computed from an array of all their inputs.</summary>
+internal static class Statistics
+{
+    /// <summary>Computes the variance or the standard deviation. Returns null if there are too few numbers.</summary>
+    public static object? Spread(string function, object?[] items, SqlType type)
+    {
+        object[] numbers = [.. items.OfType<object>()];
+        int freedom = numbers.Length - (function.EndsWith("_pop", StringComparison.Ordinal) ? 0 : 1);
+        bool isRoot = function.StartsWith("stddev", StringComparison.Ordinal);
+        return freedom <= 0 ? null
+            : type.Family == Family.Real ? OfReals(numbers, freedom, isRoot)
+            : Decimals.Text(OfDecimals(numbers, freedom, isRoot));
+    }
+
+    /// <param name="items">In sorted order.</param>
+    public static object? Percentile(object?[] items, double fraction, bool isContinuous)
+    {
+        object[] values = [.. items.OfType<object>()];
+        if (fraction is < 0 or > 1)
+            throw new SqlException(SqlState.OutOfRange, $"percentile value {fraction} is not between 0 and 1");
+        if (values.Length == 0 || !isContinuous)
+            return values.ElementAtOrDefault(Math.Max((int)Math.Ceiling(fraction * values.Length) - 1, 0));
+        double place = fraction * (values.Length - 1), below = Numbers.Real(values[(int)place]);
+        return below + ((Numbers.Real(values[(int)Math.Ceiling(place)]) - below) * (place - Math.Floor(place)));
+    }
+
+    private static double OfReals(object[] values, int freedom, bool isRoot)
+    {
+        double first = Numbers.Real(values[0]);
+        double[] numbers = [.. values.Select(value => Numbers.Real(value) - first)]; // so equal numbers give exactly 0
+        double mean = numbers.Average(), variance = numbers.Sum(number => (number - mean) * (number - mean)) / freedom;
+        variance = Numbers.Checked(variance, SqlType.Float8, mayBeInfinite: false, mayBeZero: true);
+        return isRoot ? Math.Sqrt(variance) : variance;
+    }
+
+    private static BigDecimal OfDecimals(object[] values, int freedom, bool isRoot)
+    {
+        BigDecimal sum = default, squares = default;
+        foreach (BigDecimal number in values.Select(Decimals.Of))
+        {
+            sum += number;
+            squares += number * number;
+        }
+        BigDecimal spread = (new BigDecimal(values.Length) * squares) - (sum * sum);
+        if (spread.Sign == 0)
+            return default;
+        BigDecimal variance = Decimals.Divide(spread, new BigDecimal((long)values.Length * freedom));
+        return isRoot ? DecimalMath.Sqrt(variance, variance.Scale) : variance;
+    }
+}

@@ -1,0 +1,163 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Torc.Search.Rows;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Sqlite;
+
+/// <summary>
+/// The SQLite functions that keep arithmetic exact: an overflow check for integers, and sums of numerics and
+/// intervals. They run for every row, so they read SQLite's values directly instead of going through
+/// <see cref="Database.Call"/>.
+/// </summary>
+internal static unsafe class ExactArithmetic
+{
+    /// <summary>Takes an integer and a size in bytes, and returns the integer if it fits.</summary>
+    public const string Fits = "fits";
+
+    /// <summary>Aggregate and window functions. The first also takes integers.</summary>
+    public const string SumOfNumerics = "sum_numerics", SumOfIntervals = "sum_intervals";
+
+    /// <param name="self">The handle of the database, which the callbacks get as their user data.</param>
+    public static void Register(Database database, nint self)
+    {
+        const int Flags = Native.Utf8 | Native.Deterministic;
+        database.Require(Native.sqlite3_create_function(database.Handle, Fits, 2, Flags, self, &OnFits, 0, 0));
+        database.Require(Native.sqlite3_create_window_function(
+            database.Handle, SumOfNumerics, 1, Flags, self, &OnAddNumeric, &OnFinal, &OnValue, &OnRemove, 0));
+        database.Require(Native.sqlite3_create_window_function(
+            database.Handle, SumOfIntervals, 1, Flags, self, &OnAddInterval, &OnFinal, &OnValue, &OnRemove, 0));
+    }
+
+    /// <summary>SQLite continues with a double when 64 bits overflow.</summary>
+    [UnmanagedCallersOnly]
+    private static void OnFits(nint context, int count, nint* values)
+    {
+        Cell value = NativeValues.CellOf(values[0]);
+        long size = Native.sqlite3_value_int64(values[1]);
+        if (value.Kind == CellKind.Integer && value.Integer >> (int)((8 * size) - 1) is 0 or -1)
+            Native.sqlite3_result_int64(context, value.Integer);
+        else if (!value.IsNull)
+            Database.Fail(context,
+                Numbers.OutOfRange(size == 2 ? SqlType.Int2 : size == 4 ? SqlType.Int4 : SqlType.Int8));
+    }
+
+    [UnmanagedCallersOnly]
+    private static void OnAddNumeric(nint context, int count, nint* values) =>
+        Change<NumericSum>(context, values[0], 1);
+
+    [UnmanagedCallersOnly]
+    private static void OnAddInterval(nint context, int count, nint* values) =>
+        Change<IntervalSum>(context, values[0], 1);
+
+    /// <summary>Only a row that was added is removed, so the sum already exists and has the right type.</summary>
+    [UnmanagedCallersOnly]
+    private static void OnRemove(nint context, int count, nint* values) => Change<NumericSum>(context, values[0], -1);
+
+    [UnmanagedCallersOnly]
+    private static void OnValue(nint context) => Answer(context, isFinal: false);
+
+    /// <summary>SQLite calls this for each sum that it began, even if the statement fails.</summary>
+    [UnmanagedCallersOnly]
+    private static void OnFinal(nint context) => Answer(context, isFinal: true);
+
+    private static void Change<T>(nint context, nint value, int sign)
+        where T : Sum, new()
+    {
+        try
+        {
+            Cell term = NativeValues.CellOf(value);
+            if (term.IsNull)
+                return;
+            nint* state = Native.sqlite3_aggregate_context(context, sizeof(nint));
+            if (state is null)
+                throw Database.OutOfMemory();
+            *state = *state != 0 ? *state : (nint)GCHandle.Alloc(new T());
+            var sum = (Sum)GCHandle.FromIntPtr(*state).Target!;
+            sum.Add(term, sign);
+            sum.Count += sign;
+        }
+        catch (Exception failure)
+        {
+            Database.Fail(context, failure);
+        }
+    }
+
+    private static void Answer(nint context, bool isFinal)
+    {
+        nint* state = Native.sqlite3_aggregate_context(context, 0);
+        if (state is null || *state == 0)
+            return;
+        var handle = GCHandle.FromIntPtr(*state);
+        try
+        {
+            if (handle.Target is Sum { Count: > 0 } sum)
+                NativeValues.Answer(context, Casts.CellOf(sum.Total()));
+        }
+        catch (Exception failure)
+        {
+            Database.Fail(context, failure);
+        }
+        if (isFinal)
+            handle.Free();
+    }
+
+    private abstract class Sum
+    {
+        public long Count { get; set; }
+
+        /// <param name="sign">-1 removes a term that has left the window frame.</param>
+        public abstract void Add(in Cell term, int sign);
+
+        public abstract string Total();
+    }
+
+    private sealed class NumericSum : Sum
+    {
+        private readonly DecimalSum _sum = new();
+
+        /// <summary>
+        /// The number of terms of each scale above 0. The largest one in the frame is the scale of the sum.
+        /// </summary>
+        private Dictionary<int, long>? _scales;
+
+        public override void Add(in Cell term, int sign)
+        {
+            if (term.Kind == CellKind.Real) // from a shard of an earlier release, whose sum of integers overflowed
+                throw Numbers.OutOfRange(SqlType.Int8);
+            int scale = 0;
+            if (term.Kind == CellKind.Integer && sign > 0)
+            {
+                _sum.Add(term.Integer, scale);
+            }
+            else if (DecimalText.TrySplit(term.Bytes, out long units, out scale))
+            {
+                _sum.Add(sign * units, scale);
+            }
+            else
+            {
+                BigDecimal large = Decimals.Of(term.IsNumber ? term.Integer : Encoding.ASCII.GetString(term.Bytes));
+                _sum.Add(sign > 0 ? large : -large);
+                scale = large.Scale;
+            }
+            if (scale > 0)
+                CollectionsMarshal.GetValueRefOrAddDefault(_scales ??= [], scale, out _) += sign;
+        }
+
+        public override string Total() =>
+            Decimals.Text(_sum.Total.Round(_scales?.Max(static terms => terms.Value > 0 ? terms.Key : 0) ?? 0));
+    }
+
+    private sealed class IntervalSum : Sum
+    {
+        private Interval _sum;
+
+        public override void Add(in Cell term, int sign)
+        {
+            var interval = Interval.Of(Encoding.ASCII.GetString(term.Bytes));
+            _sum += sign > 0 ? interval : -interval;
+        }
+
+        public override string Total() => _sum.Value;
+    }
+}

@@ -1,0 +1,59 @@
+using System.Globalization;
+using System.Text.Json;
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>Refuses a value that its table cannot store without changing it.</summary>
+internal static class StorageLimits
+{
+    public static void Check(Table table, TableColumn column, object value)
+    {
+        Family family = (column.Type.Element ?? column.Type).Family;
+        bool isIndexedNumber = table.Index is { } index && family is Family.Interval or Family.Numeric
+            && index.Fields.Any(field => field.Name == column.Name && field.Type == FieldType.Numeric);
+        bool mayBeRounded = table.Kind == DocumentKind.Json
+            && family is Family.Numeric or Family.Timestamp or Family.Json;
+        if (!isIndexedNumber && !mayBeRounded)
+            return;
+        string text = RowEditor.TextOf(column, value, out bool isString);
+        if (isIndexedNumber && isString)
+        {
+            throw SqlException.NotSupported(
+                $"storing the interval {SqlException.Quote(text)} in column {SqlException.Quote(column.Name)}",
+                hint: "An earlier release declared this column, which holds only days and a time of less than 24 "
+                    + "hours. Remove the declaration with FT.DROPINDEX, and run CREATE TABLE again.");
+        }
+        if (isIndexedNumber && family == Family.Numeric)
+            Numbers.ParseReal(text, SqlType.Float8); // the index needs a double, and this throws if there is none
+        if (mayBeRounded && !isString && NumbersIn(JsonValues.Parse(text)).FirstOrDefault(IsRounded) is { } rounded)
+        {
+            throw new SqlException(SqlState.OutOfRange,
+                $"a JSON document cannot store the number {SqlException.Quote(rounded)} of column "
+                    + $"{SqlException.Quote(column.Name)} exactly")
+            {
+                Hint = "Round it to 15 digits, or use a table of type hash or string.",
+            };
+        }
+    }
+
+    private static IEnumerable<string> NumbersIn(JsonElement value) => value.ValueKind switch
+    {
+        JsonValueKind.Number => [value.GetRawText()],
+        JsonValueKind.Array => value.EnumerateArray().SelectMany(NumbersIn),
+        JsonValueKind.Object => value.EnumerateObject().SelectMany(static member => NumbersIn(member.Value)),
+        _ => [],
+    };
+
+    /// <summary>The JSON type keeps a number as a 64-bit integer or as a double.</summary>
+    private static bool IsRounded(string number)
+    {
+        if (long.TryParse(number, CultureInfo.InvariantCulture, out _)
+            || ulong.TryParse(number, CultureInfo.InvariantCulture, out _))
+            return false;
+        BigDecimal kept = Decimals.Of(Numbers.Real(number).ToString("R", CultureInfo.InvariantCulture));
+        return (kept - Decimals.Of(number)).Sign != 0;
+    }
+}
