@@ -18,7 +18,8 @@ internal static class PipedCommands
         using var command = new CommandBuffer();
         using var lines = new BufferedStream(input, InputBytes);
         using var line = new ByteWriter();
-        while (ReadLine(lines, line))
+        bool isAfterReturn = false;
+        while (ReadLine(lines, line, ref isAfterReturn))
         {
             number++;
             command.Clear();
@@ -57,13 +58,23 @@ internal static class PipedCommands
         return ExitCode.Failed;
     }
 
-    /// <summary>False at the end of the input.</summary>
-    private static bool ReadLine(BufferedStream input, ByteWriter line)
+    /// <summary>A line ends with LF, CR LF, or a CR outside quotes. Returns false at the end of the input.</summary>
+    /// <param name="isAfterReturn">The last line ended with CR, so an LF may still belong to it.</param>
+    private static bool ReadLine(BufferedStream input, ByteWriter line, ref bool isAfterReturn)
     {
         line.Clear();
-        int value;
-        while ((value = input.ReadByte()) >= 0 && value != '\n')
+        int value = input.ReadByte();
+        if (isAfterReturn && value == '\n')
+            value = input.ReadByte();
+        for (; value >= 0 && value != '\n' && !(value == '\r' && IsComplete(line)); value = input.ReadByte())
             line.WriteByte((byte)value);
+        isAfterReturn = value == '\r';
         return value >= 0 || line.Length > 0;
+    }
+
+    private static bool IsComplete(ByteWriter line)
+    {
+        using var command = new CommandBuffer();
+        return command.TryAddLine(line.Written);
     }
 }

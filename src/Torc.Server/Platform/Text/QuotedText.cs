@@ -14,16 +14,25 @@ internal static class QuotedText
     internal static void Write(ByteWriter to, ReadOnlySpan<byte> bytes)
     {
         to.WriteByte((byte)'"');
+        Write(to, bytes, IsVisible);
+        to.WriteByte((byte)'"');
+    }
+
+    /// <summary>For a message, which needs no quotes but may repeat stored bytes that a terminal would obey.</summary>
+    internal static void WriteUnquoted(ByteWriter to, ReadOnlySpan<byte> bytes) =>
+        Write(to, bytes, static rune => rune.Value is '"' or '\\' || IsVisible(rune));
+
+    private static void Write(ByteWriter to, ReadOnlySpan<byte> bytes, Func<Rune, bool> isShown)
+    {
         while (!bytes.IsEmpty)
         {
             OperationStatus status = Rune.DecodeFromUtf8(bytes, out Rune rune, out int length);
-            if (status == OperationStatus.Done && IsVisible(rune))
+            if (status == OperationStatus.Done && isShown(rune))
                 to.Write(bytes[..length]);
             else
                 Escape(to, bytes[..length]);
             bytes = bytes[length..];
         }
-        to.WriteByte((byte)'"');
     }
 
     private static bool IsVisible(Rune rune)

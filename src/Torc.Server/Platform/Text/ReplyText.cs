@@ -101,7 +101,7 @@ internal static class ReplyText
     private static void WriteLabelled(ByteWriter to, ReadOnlySpan<byte> label, RespValue reply)
     {
         to.Write(label);
-        to.Write(reply.Bytes.Span);
+        QuotedText.WriteUnquoted(to, reply.Bytes.Span);
     }
 
     /// <summary>Strings as they are, items a line each, a map's key and value with a space between.</summary>

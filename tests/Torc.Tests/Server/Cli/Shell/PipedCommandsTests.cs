@@ -20,6 +20,18 @@ public sealed class PipedCommandsTests
     }
 
     [Fact]
+    public async Task A_carriage_return_outside_quotes_ends_a_line()
+    {
+        var server = new ScriptedServer(["+PONG\r\n", "+OK\r\n", "+OK\r\n", ""]);
+        using var output = new MemoryStream();
+        Should.Throw<LostReplyException>(() => Run(server, "get a\rget 'b\rc'\r\nget d\r", output))
+            .Message.ShouldStartWith("line 3: ");
+        await server.Served;
+        server.Heard[1].ShouldBe("*2\r\n$3\r\nget\r\n$1\r\na\r\n");
+        server.Heard[2].ShouldBe("*2\r\n$3\r\nget\r\n$3\r\nb\rc\r\n");
+    }
+
+    [Fact]
     public void A_reply_that_does_not_come_ends_them_at_its_line()
     {
         var server = new ScriptedServer(["+PONG\r\n", "+OK\r\n", ""]);

@@ -24,6 +24,10 @@ public sealed class ReplyTextTests
     public void Readable(string sent, string shown) => Text(sent, ReplyStyle.Readable).ShouldBe(shown);
 
     [Fact]
+    public void Control_characters_in_an_error_are_escaped() =>
+        Text("-ERR bad \"\u001b]0;x\a\" \\\r\n", ReplyStyle.Readable).ShouldBe("(error) ERR bad \"\\x1b]0;x\\a\" \\\n");
+
+    [Fact]
     public void Numbers_are_as_wide_as_the_last_one()
     {
         string sent = "*10\r\n" + string.Concat(Enumerable.Repeat(":1\r\n", 10));
