@@ -94,13 +94,14 @@ internal static class SqlCommands
         Request call = context.Request;
         IndexEntry[] indexes = [.. NamedIndex.CatalogOf(context.Session).Indexes.Values
             .Where(index => index.Definition.Prefixes.All(prefix => login.User.MayUsePrefixWith(call.Spec, call.Arguments, prefix, KeyRights.Read)))];
-        context.Reply.ArrayHeader(1 + (2 * indexes.Length));
+        context.Reply.ArrayHeader(2 + (2 * indexes.Length));
         context.Reply.Integer(context.Session.Node.AllPartitions.Count);
         foreach (IndexEntry index in indexes)
         {
             context.Reply.Integer((long)index.Birth);
             context.Reply.Bulk(index.Definition.Encode());
         }
+        context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.CheckedScans ? 1 : 0);
     }
 
     private static void OnQueries(in SessionContext context)

@@ -110,5 +110,8 @@ public static class ClusterLevel
     /// <summary>From this level on the record of a hash with field TTLs has a flag, by which INFO counts it.</summary>
     public const byte FieldDeadlineFlags = 7;
 
+    /// <summary>From this level on an SQL scan can refuse values that do not fit the type of their column.</summary>
+    public const byte CheckedScans = 7;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

@@ -146,7 +146,10 @@ public sealed class IndexPart(IndexDefinition definition, ulong seed)
             Remove(key);
             return false;
         }
+        long births = Contents.Documents.Births;
         int id = Contents.Documents.FindOrAdd(key, partition);
+        if (Contents.Documents.Births != births)
+            Contents.KeyOrders?.Add(id);
         Contents.Approach(id);
         Contents.Documents.SetVersion(id, key, version, expiresAtMs);
         return Contents.Set(id, document, _intake) is not { } refusing

@@ -10,11 +10,16 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
 {
     private const int ExactDigitsMax = 15;
 
+    private OrderedIndex? _order;
+
     public DoubleColumn Numbers { get; } = new();
 
     public override long Bytes => Present.Count * 8L + Numbers.Bytes;
 
     public override string Expected => "a number";
+
+    public override OrderedIndex Order => _order ??= new OrderedIndex(
+        id => Numbers.At(id, 0) is var number && !double.IsNaN(number) ? Extremes.Of(number) : WithoutValue(id));
 
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {

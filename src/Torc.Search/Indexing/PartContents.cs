@@ -19,6 +19,8 @@ internal sealed class PartContents
     {
         (Definition, Documents, _seed) = (definition, new DocumentTable(seed), seed);
         Extend(definition);
+        if (definition is { Prefixes: [var prefix], Fields: [{ Declaration: not null }, ..] })
+            KeyOrders = new KeyOrders(Documents.Keys, prefix.Length);
     }
 
     public IndexDefinition Definition { get; private set; }
@@ -26,6 +28,9 @@ internal sealed class PartContents
     public DocumentTable Documents { get; }
 
     public IReadOnlyList<FieldIndex> Fields => _fields;
+
+    /// <summary>Null unless CREATE TABLE made the index.</summary>
+    public KeyOrders? KeyOrders { get; }
 
     /// <summary>Grows with every change of a document's values.</summary>
     public long Changes { get; private set; }
@@ -75,6 +80,7 @@ internal sealed class PartContents
         {
             index.Present.Approach(id);
             index.Approach(id);
+            index.Order?.Tree.Approach(id);
         }
     }
 
@@ -86,14 +92,14 @@ internal sealed class PartContents
         double length = 0;
         foreach (FieldIndex index in _fields)
         {
-            if (!intake.TryRead(document, index.Field, out ReadOnlySpan<byte> values))
-                return index;
-            if (!values.IsEmpty)
-                index.Present.Add(id);
-            else if (!index.Present.Remove(id))
-                continue;
-            if (!index.TrySet(id, values, intake))
-                return index;
+            if (!TrySet(id, index, document, intake))
+            {
+                if (index.Field.Declaration is null)
+                    return index;
+                index.Unindexed.Add(id);
+                Unset(id, index, intake);
+            }
+            index.Order?.Update(id);
             if (index is TextField text)
                 length += text.Lists[id].Length * index.Field.Weight;
         }
@@ -106,11 +112,31 @@ internal sealed class PartContents
         Changes++;
         foreach (FieldIndex index in _fields)
         {
-            if (index.Present.Remove(id))
-                index.TrySet(id, default, intake);
+            index.Unindexed.Remove(id);
+            Unset(id, index, intake);
         }
         SetLength(id, 0);
         Documents.Remove(id);
+    }
+
+    private static bool TrySet(int id, FieldIndex index, Document document, Intake intake)
+    {
+        if (!intake.TryRead(document, index.Field, out ReadOnlySpan<byte> values))
+            return false;
+        index.Unindexed.Remove(id);
+        if (values.IsEmpty)
+        {
+            Unset(id, index, intake);
+            return true;
+        }
+        index.Present.Add(id);
+        return index.TrySet(id, values, intake);
+    }
+
+    private static void Unset(int id, FieldIndex index, Intake intake)
+    {
+        if (index.Present.Remove(id))
+            index.TrySet(id, default, intake);
     }
 
     private void SetLength(int id, int length)

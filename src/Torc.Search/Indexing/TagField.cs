@@ -1,5 +1,6 @@
 using Torc.Base;
 using Torc.Search.Definitions;
+using Torc.Search.Tables;
 using Torc.Search.Words;
 
 namespace Torc.Search.Indexing;
@@ -8,7 +9,13 @@ namespace Torc.Search.Indexing;
 internal sealed class TagField : TermField
 {
     public TagField(Field field, ulong seed)
-        : base(field, seed) => Texts = new KeptTexts(seed);
+        : base(field, seed)
+    {
+        Texts = new KeptTexts(seed);
+        Order = field.Declaration is null ? null : new OrderedIndex(ExtremesOf);
+    }
+
+    public override OrderedIndex? Order { get; }
 
     public override string Expected => $"a string with at most {TermsMax} tags";
 
@@ -37,6 +44,15 @@ internal sealed class TagField : TermField
         Texts!.Set(id, isPlain || !fits ? default : values, intake.Terms);
         return fits;
     }
+
+    /// <summary>SQL reads several values as the text of their array, which only the row has.</summary>
+    private Extremes ExtremesOf(int id) => Texts!.Lists[id] switch
+    {
+        [int text] => Extremes.Of(OrderedIndex.CodeOf(Texts.Names[text])),
+        [] when Lists[id] is [int term] => Extremes.Of(OrderedIndex.CodeOf(Terms[term])),
+        [] when Lists[id].IsEmpty => WithoutValue(id),
+        _ => Extremes.Of(Oddities.Unindexed),
+    };
 
     /// <summary>True if the tag is its text.</summary>
     private bool Add(ReadOnlySpan<byte> text, Intake intake)

@@ -44,7 +44,8 @@ internal sealed class Plan
             RangeClause range => RangeMatcher.Of(range, ((NumericField)_contents.Fields[range.Field.Number]).Numbers, _allowance),
             CircleClause circle => new CircleMatcher((GeoField)_contents.Fields[circle.Field.Number], circle, _allowance),
             VectorRangeClause range => new VectorRangeMatcher(((VectorField)_contents.Fields[range.Target.Field.Number]).Vectors, range, _allowance),
-            MissingClause missing => new NotMatcher(new PresenceMatcher(_contents.Fields[missing.Field.Number].Present)),
+            MissingClause missing => new NotMatcher(new MemberMatcher(_contents.Fields[missing.Field.Number].Present)),
+            UnindexedClause unindexed => new MemberMatcher(_contents.Fields[unindexed.Field.Number].Unindexed),
             KeysClause keys => new KeysMatcher(_contents.Documents.Keys, keys.Keys, _allowance),
             _ => new NothingMatcher(),
         };

@@ -65,9 +65,13 @@ internal sealed class VectorRangeMatcher(VectorStore vectors, VectorRangeClause 
     }
 }
 
-internal sealed class PresenceMatcher(Bits present) : Matcher
+internal sealed class MemberMatcher(Bits members) : Matcher
 {
-    public override void Keep(Window window) => present.Keep(window);
+    public override long Estimate => members.Count;
+
+    public override int Next(int from) => members.Next(from);
+
+    public override void Keep(Window window) => members.Keep(window);
 }
 
 /// <summary>INKEYS. A number that goes to another key meanwhile does no harm: a run passes over what was born after it.</summary>

@@ -50,6 +50,9 @@ internal sealed record CircleClause(Field Field, double Longitude, double Latitu
 
 internal sealed record MissingClause(Field Field) : Clause;
 
+/// <summary>The documents whose value in a declared column is not in the index.</summary>
+internal sealed record UnindexedClause(Field Field) : Clause;
+
 internal sealed record KeysClause(byte[][] Keys) : Clause;
 
 internal sealed record VectorRangeClause(VectorTarget Target, double Radius) : Clause;

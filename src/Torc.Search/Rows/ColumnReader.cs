@@ -23,11 +23,15 @@ internal sealed class ColumnReader
         _paths = [.. scan.Columns.Select(column => column.Origin == Origin.Field ? FieldPath.Parse(column.Path, scan.Kind != DocumentKind.Hash) : null)];
     }
 
+    /// <summary>Whether the last cell came from a value that the checks of the scan refuse.</summary>
+    public bool IsMisfit { get; private set; }
+
     /// <summary>The columns of a document are read from the first on.</summary>
     /// <exception cref="SearchException">Its paths take too long on it.</exception>
     public Cell Read(int place, ReadOnlySpan<byte> key, DocumentKind kind, Document document)
     {
         RowColumn column = _scan.Columns[place];
+        IsMisfit = false;
         if (place == 0)
             _work.Begin(document);
         return column.Origin switch
@@ -37,8 +41,18 @@ internal sealed class ColumnReader
             Origin.Kind => Cell.Of((long)kind),
             Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column.Reading),
             _ when document.IsJson => FromJson(_paths[place]!, column.Reading, document.Bytes),
-            _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value) ? StoredValues.Read(value, column.Reading) : default,
+            _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value)
+                ? FromHash(value, column.Reading)
+                : default,
         };
+    }
+
+    private Cell FromHash(ReadOnlySpan<byte> value, Reading reading)
+    {
+        Cell cell = StoredValues.Read(value, reading);
+        IsMisfit = _scan.Checks != TypeChecks.None
+            && (cell.IsNull || (Misfits.IsGuess(_scan, reading) && !Misfits.IsPlainNumber(value)));
+        return cell;
     }
 
     private ReadOnlySpan<byte> AsObject(Document hash)
@@ -54,16 +68,28 @@ internal sealed class ColumnReader
         return _text.Written;
     }
 
-    /// <summary>As an index sees it: an array is several values. Of several a text is all of them as an array, and any other type is the first.</summary>
     private Cell FromJson(FieldPath path, Reading reading, ReadOnlySpan<byte> json)
     {
         _selected.Clear();
-        if (!path.TrySelect(json, _work, _selected) || _selected.Length == 0)
+        bool isJson = path.TrySelect(json, _work, _selected);
+        IsMisfit = !isJson && (_scan.Checks & TypeChecks.ForChange) != 0;
+        if (!isJson || _selected.Length == 0)
             return default;
         var values = new ByteReader(_selected.Written);
         ReadOnlySpan<byte> value = values.ReadBlob();
-        if (values.Remaining > 0)
+        bool areSeveral = values.Remaining > 0;
+        if (areSeveral)
             value = AsArray(_selected.Written);
+        byte first = value[0];
+        Cell cell = FromValue(value, reading, unescaped: areSeveral ? _selected : _text);
+        if (_scan.Checks != TypeChecks.None && first != 'n' && reading is not (Reading.Text or Reading.Json))
+            IsMisfit = cell.IsNull || first == '[' || (first == '"' && Misfits.IsGuess(_scan, reading));
+        return cell;
+    }
+
+    /// <summary>As in an index, an array is several values. A text has them all, another type the first.</summary>
+    private static Cell FromValue(ReadOnlySpan<byte> value, Reading reading, ByteWriter unescaped)
+    {
         if (reading == Reading.Json)
             return value[0] == 'n' ? default : Cell.OfText(value);
         var reader = new Utf8JsonReader(value, LooseJson.Options with { MaxDepth = LooseJson.DepthMax + 1 });
@@ -74,7 +100,6 @@ internal sealed class ColumnReader
             return reading == Reading.Text ? Cell.OfText(value) : default;
         if (reader.TokenType != JsonTokenType.String || !reader.ValueIsEscaped)
             return StoredValues.Read(reader.ValueSpan, reading);
-        ByteWriter unescaped = values.Remaining > 0 ? _selected : _text;
         unescaped.Clear();
         return LooseJson.TryWriteString(ref reader, unescaped) ? StoredValues.Read(unescaped.Written, reading) : default;
     }

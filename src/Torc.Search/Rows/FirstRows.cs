@@ -31,6 +31,14 @@ internal sealed class FirstRows : IComparer<byte[]>
     /// <summary>No row that has this in the first column of the order is among the first.</summary>
     public bool Excludes(in Cell first) => _rows.Count >= _limit && (_rows.Count == 0 || Compare(first, Cell.At(_rows.Peek(), _order[0].Column), _order[0]) > 0);
 
+    /// <summary>The first order column of the last row, once there are as many rows as the limit allows.</summary>
+    public bool TryGetLast(out Cell last)
+    {
+        bool isFull = _rows.Count >= _limit && _rows.Count > 0;
+        last = isFull ? Cell.At(_rows.Peek(), _order[0].Column) : default;
+        return isFull;
+    }
+
     public void Write(ByteWriter to)
     {
         foreach ((byte[] row, _) in _rows.UnorderedItems)

@@ -18,8 +18,18 @@ public static class IndexedFilters
 
     internal static Query QueryOf(IndexDefinition index, RowScan scan)
     {
-        Clause[] clauses = [.. scan.Filters.Select(filter => ClauseOf(index, scan.Columns[filter.Column], filter)).OfType<Clause>()];
+        Clause[] clauses = [.. scan.Filters
+            .Select(filter => CandidatesOf(index, scan.Columns[filter.Column], filter)).OfType<Clause>()];
         return clauses.Length == 0 ? Query.All(index) : new Query(index, new QueryOptions(), clauses.Length == 1 ? clauses[0] : new AndClause(clauses));
+    }
+
+    /// <summary>A value that the index does not hold may still meet the filter, for example an ISO 8601 time.</summary>
+    private static Clause? CandidatesOf(IndexDefinition index, RowColumn column, RowFilter filter)
+    {
+        Clause? clause = ClauseOf(index, column, filter);
+        return clause is not null && KeptField(index, column) is { Declaration: not null } field
+            ? new OrClause([clause, new UnindexedClause(field)])
+            : clause;
     }
 
     private static Clause? ClauseOf(IndexDefinition index, RowColumn column, RowFilter filter) => KeptField(index, column) switch

@@ -86,6 +86,9 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
     /// <summary>Of one shard's answer.</summary>
     public int BytesMax { get; init; } = int.MaxValue;
 
+    /// <summary>Sent as a last byte unless there are none. Nodes below cluster level 7 refuse that byte.</summary>
+    public TypeChecks Checks { get; init; }
+
     public int Width => Shown + Sums.Count;
 
     /// <summary>Null when the bytes are no scan.</summary>
@@ -110,6 +113,7 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
             PrefixLength = (int)from.ReadUInt32(),
             Limit = from.ReadInt64(),
             BytesMax = (int)from.ReadUInt32(),
+            Checks = from.Remaining > 0 ? (TypeChecks)from.ReadByte() : TypeChecks.None,
             Filters = filters,
             Sums = sums,
             Order = order,
@@ -146,6 +150,8 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         to.WriteUInt32((uint)PrefixLength);
         to.WriteInt64(Limit);
         to.WriteUInt32((uint)BytesMax);
+        if (Checks != TypeChecks.None)
+            to.WriteByte((byte)Checks);
         return to.Written.ToArray();
     }
 
@@ -153,5 +159,6 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         && Columns.All(static column => Enum.IsDefined(column.Origin) && Enum.IsDefined(column.Reading))
         && Filters.All(filter => filter.Column < Columns.Count && filter.IsSound)
         && Sums.All(sum => sum.Summing == Summing.Rows || (Enum.IsDefined(sum.Summing) && sum.Column < Columns.Count))
+        && Checks <= (TypeChecks.ForChange | TypeChecks.Guessed)
         && Order.All(by => by.Column < Shown);
 }

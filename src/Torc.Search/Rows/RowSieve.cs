@@ -13,6 +13,7 @@ public sealed class RowSieve
     private readonly FirstRows? _first;
     private readonly ByteWriter _row = new(), _rows = new();
     private readonly int[] _starts;
+    private readonly List<int> _misfits = [];
     private int _cells;
     private long _taken;
 
@@ -35,12 +36,23 @@ public sealed class RowSieve
 
     internal ColumnReader Columns { get; }
 
+    /// <exception cref="SearchException">The row has a value that the scan's checks refuse.</exception>
     public void Add(ReadOnlySpan<byte> key, DocumentKind kind, Document document)
     {
         BeginRow();
+        _misfits.Clear();
         for (int place = 0; place < _starts.Length - 1; place++)
+        {
             Add(Columns.Read(place, key, kind, document));
-        EndRow();
+            if (Columns.IsMisfit)
+                _misfits.Add(place);
+        }
+        if (_misfits.Count == 0)
+            EndRow();
+        else if (Array.TrueForAll(_filters, MayAccept))
+            throw Misfits.Error(_scan, key, _scan.Columns[_misfits[0]]);
+        else
+            RowsRead++;
     }
 
     public void WriteRows(ByteWriter to)
@@ -57,6 +69,9 @@ public sealed class RowSieve
         RowsRead += isBeyond ? 1 : 0;
         return isBeyond;
     }
+
+    /// <summary>Only for a scan with an order and without sums.</summary>
+    internal ColumnRanking NewRanking() => new(_scan, _first!);
 
     /// <summary>For a row that is given cell by cell. It forgets one that was begun and not ended.</summary>
     public void BeginRow()
@@ -95,4 +110,9 @@ public sealed class RowSieve
             _taken++;
         }
     }
+
+    /// <summary>A filter cannot rule out a value that shows the guess of its column's type to be wrong.</summary>
+    private bool MayAccept(RowFilter filter) =>
+        (_misfits.Contains(filter.Column) && Misfits.IsGuess(_scan, _scan.Columns[filter.Column].Reading))
+        || filter.Accepts(Cell.At(_row.Written[_starts[filter.Column]..]));
 }

@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
+using Torc.Search.Indexing;
 using Torc.Search.Running;
 
 namespace Torc.Search.Rows;
@@ -37,6 +38,19 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
     public override Partial? Decode(ReadOnlySpan<byte> bytes) =>
         throw new InvariantException("partial results of a row scan cannot be decoded");
 
+    internal override OrderedIndex? OrderIn(PartContents contents)
+    {
+        if (scan is not { Order: [var first, ..], Sums: [], Limit: < long.MaxValue })
+            return null;
+        RowColumn column = scan.Columns[first.Column];
+        if (column.Origin == Origin.Key && contents.KeyOrders is { } keys && keys.PrefixLength == scan.PrefixLength)
+            return column.Reading switch { Reading.Integer => keys.AsInteger, Reading.Text => keys.AsText, _ => null };
+        return IndexedFilters.KeptField(Definition, column) is { } field
+            && (field.Type == FieldType.Numeric || column.Reading == Reading.Text)
+                ? contents.Fields[field.Number].Order
+                : null;
+    }
+
     protected internal override Collector NewCollector() => new Sifting(Definition, scan);
 
     private sealed class Sifted(RowSieve sieve) : Partial
@@ -65,6 +79,8 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
 
         public override bool IsFull => _sieve.IsFull;
 
+        internal override IRanking NewRanking() => _sieve.NewRanking();
+
         public override int Take(ReadOnlySpan<int> ids, Matches matches)
         {
             int taken = 0;
@@ -88,6 +104,14 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         private bool IsBeyondLimit(int id, Matches matches) => _firstOfOrder >= 0 && _kept[_firstOfOrder] is { Type: FieldType.Numeric } field
             && matches.Number(id, field) is var number && Math.Abs(number) < Cell.ExactMax && _sieve.TryPassOver(StoredValues.Read(number, _columns[_firstOfOrder].Reading));
 
+        /// <summary>Only the row has an unindexed value, and shows whether a value passes the scan's checks.</summary>
+        private bool NeedsRow(int id, Field field, Reading reading, Matches matches) =>
+            matches.Contents.Fields[field.Number].Unindexed.Contains(id)
+            || (scan.Checks != TypeChecks.None && reading != Reading.Text && !IsSound(id, field, reading, matches));
+
+        private bool IsSound(int id, Field field, Reading reading, Matches matches) => !definition.IsJson
+            && field.Type == FieldType.Numeric && !StoredValues.Read(matches.Number(id, field), reading).IsNull;
+
         private bool TryAddKept(int id, Matches matches)
         {
             _sieve.BeginRow();
@@ -99,6 +123,10 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                     if (_columns[place].Origin is Origin.Field or Origin.Document)
                         return false;
                     _sieve.Add(_sieve.Columns.Read(place, matches.Key(id), definition.On, default));
+                }
+                else if (NeedsRow(id, field, reading, matches))
+                {
+                    return false;
                 }
                 else if (field.Type == FieldType.Numeric)
                 {

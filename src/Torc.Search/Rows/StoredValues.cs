@@ -37,10 +37,10 @@ internal static class StoredValues
 
     public static bool IsOfNumbers(Reading reading) => reading is Reading.Integer or Reading.Real or Reading.Number or Reading.Time;
 
-    /// <summary>Of the end of a key. A number has one spelling there, so that each value has one key.</summary>
+    /// <summary>Reads the part of a key after the prefix.</summary>
     public static Cell ReadKey(ReadOnlySpan<byte> text, Reading reading) =>
         reading != Reading.Integer ? Read(text, reading)
-        : text is [(byte)'0'] or [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'-', >= (byte)'1' and <= (byte)'9', ..] && Utf8Parser.TryParse(text, out long whole, out int used) && used == text.Length ? Cell.Of(whole)
+        : KeyOrders.TryParse(text, out long whole) ? Cell.Of(whole)
         : default;
 
     private static Cell TruthOf(ReadOnlySpan<byte> text) =>

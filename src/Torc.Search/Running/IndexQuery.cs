@@ -58,6 +58,9 @@ public abstract class IndexQuery(Query query)
     /// <summary>Null when the bytes are no partial of this question.</summary>
     public abstract Partial? Decode(ReadOnlySpan<byte> bytes);
 
+    /// <summary>The ordered index by which only the first matches are wanted, if there is one.</summary>
+    internal virtual OrderedIndex? OrderIn(PartContents contents) => null;
+
     protected internal abstract Collector NewCollector();
 }
 
@@ -79,6 +82,9 @@ public abstract class Collector
 
     /// <summary>It wants no more documents.</summary>
     public virtual bool IsFull => false;
+
+    /// <summary>Required if <see cref="IndexQuery.OrderIn"/> returns an index.</summary>
+    internal virtual IRanking? NewRanking() => null;
 
     /// <summary>
     /// Takes the first of these documents, and returns how many. It takes fewer when a read says "not now", and may when the step is spent;

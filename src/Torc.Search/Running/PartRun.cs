@@ -27,11 +27,15 @@ public sealed class PartRun
 
     private const int WorkOfWindow = 6;
 
+    /// <summary>Up to this many matches, a run reads them all even if an ordered index could skip most.</summary>
+    private const int UnorderedMatchesMax = 4_096;
+
     private readonly IndexQuery _question;
     private readonly Matches? _matches;
     private readonly Collector? _collector;
-    private readonly ulong[] _digests = [];
-    private readonly int _end;
+    private ulong[] _digests = [];
+    private OrderedWalk? _walk;
+    private int _end;
     private int _next;
     private bool _isPrepared;
     private bool _isDone;
@@ -61,6 +65,11 @@ public sealed class PartRun
     /// <summary>By partition, if the scope wants them; it may end before partitions that have no match.</summary>
     public ReadOnlySpan<ulong> Digests => _digests;
 
+    /// <summary>
+    /// The run uses an ordered index. It has no digests then, because replicas would skip different documents.
+    /// </summary>
+    public bool IsOrdered { get; private set; }
+
     /// <summary>Documents that matched so far. With KNN, those that its filter let through.</summary>
     public long Matched { get; private set; }
 
@@ -75,8 +84,8 @@ public sealed class PartRun
         _matches.BeginStep(source, Math.Max(work, 1));
         try
         {
-            _isPrepared = _isPrepared || _matches.Plan.Root.Prepare();
-            _isDone = _isDone || (_isPrepared && Scan(_matches) && (_collector?.Finish(_matches) ?? true));
+            _isPrepared = _isPrepared || Prepare(_matches);
+            _isDone = _isDone || (_isPrepared && ScanAll(_matches) && (_collector?.Finish(_matches) ?? true));
             return _isDone ? StepOutcome.Done : _matches.IsWaiting ? StepOutcome.Waiting : StepOutcome.More;
         }
         catch (SearchException refusal)
@@ -87,6 +96,38 @@ public sealed class PartRun
     }
 
     private static bool Serves(IndexDefinition held, IndexDefinition asked) => held == asked || held.Extends(asked);
+
+    private bool Prepare(Matches matches)
+    {
+        if (!matches.Plan.Root.Prepare())
+            return false;
+        if (_question.OrderIn(matches.Contents) is not { } order
+            || Math.Min(matches.Plan.Root.Estimate, matches.Contents.Documents.Count) <= UnorderedMatchesMax)
+        {
+            return true;
+        }
+        IsOrdered = true;
+        _digests = [];
+        _end = 0;
+        if (_collector is not null)
+            _walk = new OrderedWalk(order, _collector.NewRanking()!, matches);
+        return true;
+    }
+
+    /// <summary>Scans all documents, or the blocks that the walk chooses. False if the step ended first.</summary>
+    private bool ScanAll(Matches matches)
+    {
+        while (Scan(matches))
+        {
+            if (_walk?.NextBlock() is not int start)
+                return true;
+            _next = start;
+            _end = start + ExtremesTree.BlockSize;
+            if (matches.IsSpent)
+                break;
+        }
+        return false;
+    }
 
     /// <summary>False when the step ended before the documents did.</summary>
     [SkipLocalsInit]
@@ -105,7 +146,8 @@ public sealed class PartRun
             if (_next >= _end)
                 break;
             int start = _next & ~63, count = 0;
-            var window = new Window(start, words[..Math.Min(matches.Plan.WindowWords, (Paging.Size - (start & Paging.Mask)) / 64)]);
+            int wordsMax = IsOrdered ? 1 : matches.Plan.WindowWords;
+            var window = new Window(start, words[..Math.Min(wordsMax, (Paging.Size - (start & Paging.Mask)) / 64)]);
             window.Words.Fill(ulong.MaxValue);
             window.Words[0] <<= _next - start;
             int end = matches.Keep(window, _next);

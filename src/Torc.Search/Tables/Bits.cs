@@ -16,7 +16,7 @@ internal sealed class Bits
     /// <summary>The memory that it may have taken.</summary>
     public long Bytes => _end / 8;
 
-    public bool Contains(int number) => (_words[number >> 6] & (1UL << number)) != 0;
+    public bool Contains(int number) => number < _end && (_words[number >> 6] & (1UL << number)) != 0;
 
     public void Approach(int number) => _words.Approach(number >> 6);
 

@@ -5,7 +5,7 @@ namespace Torc.Search.Tables;
 
 /// <summary>
 /// The numbers of a field by document. A range is found by a scan, several numbers at a time, of the pages whose bounds admit it.
-/// An ordered index would spare that scan, about a millisecond for a million, and make every write pay for it.
+/// A sorted index would spare that scan, about a millisecond for a million, and make every write pay for it.
 /// </summary>
 internal sealed class DoubleColumn
 {

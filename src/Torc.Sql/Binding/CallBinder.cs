@@ -48,12 +48,11 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
         Typed value = Plain(call);
         if (!ReturnsRows(call))
             return value;
-        if (scope.Clause is not null || (scope.Rows is { } other && other.Sql != value.Sql))
-            throw SqlException.NotSupported(
-                $"a set-returning function {(scope.Clause is null ? "together with another" : "in " + scope.Clause)}",
-                call.At, "Move the function to the FROM clause.");
-        scope.Rows ??= (value.Sql, translation.NewName());
-        return new Typed($"{scope.Rows.Value.Alias}.value", value.Type.Element!);
+        if (scope.Clause is not null)
+            throw SqlException.NotSupported($"a set-returning function in {scope.Clause}", call.At,
+                "Move the function to the FROM clause.");
+        scope.Rows ??= new ReturnedRows(translation);
+        return new Typed(scope.Rows.ItemOf(value.Sql), value.Type.Element!);
     }
 
     /// <summary>Of one that returns rows it is the array of them.</summary>

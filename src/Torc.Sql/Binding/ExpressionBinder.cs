@@ -91,7 +91,7 @@ internal sealed class ExpressionBinder
         Case branches => Choose(branches),
         Cast cast => Converted(cast),
         ArrayOf array => Items([.. array.Items.Select(Bind)]),
-        Subscript subscript => Item(Bind(subscript.Operand), Bind(subscript.Index)),
+        Subscript subscript => Item(Bind(subscript.Operand), subscript.Index),
         Call call => Calls.Bind(call),
         DefaultValue => throw new SqlException(SqlState.Syntax, "DEFAULT is not allowed in this context", expression.At),
         _ => throw SqlException.NotSupported("a whole row as a value", expression.At,
@@ -204,6 +204,9 @@ internal sealed class ExpressionBinder
             ? _translation.Constant(Arrays.Write(items.Select(static item => item.Value)), type)
             : new Typed(_translation.Call("array", Arrays.Write, items.Select(static item => item.Sql)), type);
     }
+
+    private Typed Item(Typed array, Expression index) => Item(array,
+        Bind(array.Type.IsVector ? new Binary(index.At, "+", index, new Literal(-1, LiteralKind.Number, "1")) : index));
 
     private Typed Item(Typed array, Typed index) => array.Type.Element is not { } element
         ? throw new SqlException(SqlState.TypeMismatch, $"cannot subscript type {array.Type.Title}", array.At)

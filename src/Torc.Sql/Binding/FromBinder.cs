@@ -38,14 +38,15 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
             case QuerySource inner:
                 BoundQuery query = translation.Once(() => new QueryBinder(translation).Bind(inner.Query, scope.Outer));
                 return Derived($"({query.Sql})", alias, inner.Alias ?? new Alias(alias), ColumnsOf(query), source.At);
+            case FunctionSource { Call: { Name: "pg_get_keywords", Arguments: [] }, IsNumbered: false } keywords:
+                return Of(CatalogTables.Keywords, keywords.Alias, alias, source.At, isKept);
             case FunctionSource function:
                 return Called(function, alias);
             case NamedSource { Table: { Schema: null } name } named when scope.FindCommonTable(name.Name) is { } common:
                 translation.Count(common.Work, source.At);
                 return Derived(common.Alias, alias, named.Alias ?? new Alias(name.Name), ColumnsOf(common.Query), source.At);
             case NamedSource named when CatalogTables.Find(named.Table.Schema, named.Table.Name) is { } catalog:
-                JoinedRows rows = translation.Join(catalog.Open(translation.Session));
-                return (Lent(rows, alias, isKept), Derived("", alias, named.Alias ?? new Alias(named.Table.Name), catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}")), source.At).Item2);
+                return Of(catalog, named.Alias, alias, source.At, isKept);
             default:
                 var table = (NamedSource)source;
                 return Of(translation.Session.NewReader(translation.Session.FindSource(table.Table)), table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
@@ -63,6 +64,13 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         translation.Readers.Add((name.Name, reader, rows));
         return (Lent(rows, relation.Alias, isKept), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
             .Select(column => new Attribute(column.Name, column.Type, () => relation.SqlOf(column)) { IsHidden = column.IsHidden, Relation = relation, Column = column })));
+    }
+
+    private (Func<string>, List<Attribute>) Of(CatalogTable catalog, Alias? name, string alias, int at, bool isKept)
+    {
+        JoinedRows rows = translation.Join(catalog.Open(translation.Session));
+        var columns = catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}"));
+        return (Lent(rows, alias, isKept), Derived("", alias, name ?? new Alias(catalog.Name), columns, at).Item2);
     }
 
     private (Func<string>, List<Attribute>) Derived(string sql, string alias, Alias name, IEnumerable<(string Name, SqlType Type, string Sql)> columns, int at) =>

@@ -13,9 +13,17 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
 
     /// <summary>The SQL of what is left of a condition.</summary>
     /// <param name="narrowed">The relations that lose a row for which it is not true.</param>
-    public List<string> Conditions(Expression condition, string place, IReadOnlyList<Relation> narrowed) => condition is Logic { IsAnd: true } all
-        ? [.. all.Operands.SelectMany(operand => Conditions(operand, "AND", narrowed))]
-        : !translation.IsDescribing && TryHandOver(condition, narrowed) ? [] : [expressions.Condition(condition, place)];
+    public List<string> Conditions(Expression condition, string place, IReadOnlyList<Relation> narrowed)
+    {
+        List<string> OfAll(IEnumerable<Expression> all) => [.. all.SelectMany(one => Conditions(one, "AND", narrowed))];
+        return condition switch
+        {
+            Logic { IsAnd: true } all => OfAll(all.Operands),
+            Logic any => [expressions.Condition(any, place), .. OfAll(CommonConditions.Of(any))],
+            _ when !translation.IsDescribing && TryHandOver(condition, narrowed) => [],
+            _ => [expressions.Condition(condition, place)],
+        };
+    }
 
     /// <summary>
     /// Puts the SQL of aggregates in the place of their marks. Where all are over one table, that is grouped by its other columns that are used, before any join,

@@ -76,8 +76,8 @@ internal sealed class Scope(Scope? outer)
 
     public bool HasWindows { get; set; }
 
-    /// <summary>The function of the select list that returns rows: its SQL, and its name in FROM.</summary>
-    public (string Sql, string Alias)? Rows { get; set; }
+    /// <summary>Null unless the select list has a set-returning function.</summary>
+    public ReturnedRows? Rows { get; set; }
 
     public BoundTable? FindCommonTable(string name) => CommonTables.GetValueOrDefault(name) ?? outer?.FindCommonTable(name);
 

@@ -74,7 +74,11 @@ internal sealed class SelectBinder
             sql = FirstOfEach(sql, columns.Length, distinct.Length, query.Order);
         else if (head.EndsWith(", count(*)", StringComparison.Ordinal))
             sql = $"SELECT {BoundQuery.List(columns.Select(static (_, place) => $"c{place}"))} FROM ({sql})";
-        return new BoundQuery(sql + QueryBinder.Limit(bounds), [.. _items.Zip(items, static (item, value) => (item.Name, value))]) { Locked = locked };
+        return new BoundQuery(sql + QueryBinder.Limit(bounds), [.. _items.Zip(items, static (item, value) => (item.Name, value))])
+        {
+            Locked = locked,
+            Origins = [.. select.Items.SelectMany(OriginsOf)],
+        };
     }
 
     /// <summary>DISTINCT ON. The query has its columns, then its keys of the order, then those that are to be distinct.</summary>
@@ -87,14 +91,26 @@ internal sealed class SelectBinder
 
     private string FromAndWhere()
     {
-        string[] from = [.. _from.Select((sql, place) => sql() is var joined && place > 0 && Scope.Relations.Count > _from.Count ? $"({joined})" : joined), .. Scope.Rows is { } rows ? [$"json_each({rows.Sql}) AS {rows.Alias}"] : (string[])[]];
+        bool hasJoins = Scope.Relations.Count > _from.Count;
+        string[] from =
+        [
+            .. _from.Select((sql, place) => place > 0 && hasJoins ? $"({sql()})" : sql()),
+            .. Scope.Rows is { } rows ? [rows.Source()] : (string[])[],
+        ];
         return (from.Length == 0 ? "" : " FROM " + string.Join(" JOIN ", from)) + (_conditions.Count == 0 ? "" : " WHERE " + ExpressionBinder.Balanced([.. _conditions], "AND"));
     }
 
+    private IEnumerable<Attribute> AttributesOf(Star star) =>
+        (star.Table is null ? Scope.Attributes : Scope.FindRelation(star.Table, star.At).Attributes)
+            .Where(static attribute => !attribute.IsHidden);
+
+    private Attribute?[] OriginsOf(SelectItem item) => item.Value is Star star
+        ? [.. AttributesOf(star)]
+        : [item.Value is ColumnName name ? Scope.FindHere(name) : null];
+
     private IEnumerable<(string, Func<Typed>)> Expanded(SelectItem item) => item.Value is not Star star
         ? [(item.Alias ?? ExpressionBinder.NameOf(item.Value), () => Expressions.Bind(item.Value))]
-        : (star.Table is null ? Scope.Attributes : Scope.FindRelation(star.Table, star.At).Attributes).Where(static attribute => !attribute.IsHidden)
-            .Select(attribute => (attribute.Name, (Func<Typed>)(() => Scope.Use(attribute, star.At))));
+        : AttributesOf(star).Select(attribute => (attribute.Name, (Func<Typed>)(() => Scope.Use(attribute, star.At))));
 
     /// <summary>A name means a column of FROM first, and one of the select list then.</summary>
     private string GroupKey(Expression key) =>

@@ -125,7 +125,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     {
         SqlType from = value.Type;
         if (value.Parameter > 0)
-            parameters[value.Parameter - 1] ??= to with { Length = 0, Scale = null };
+            parameters[value.Parameter - 1] ??= to.IsReference ? SqlType.Text : to with { Length = 0, Scale = null };
         if (from == to)
             return value;
         ISessionFacts facts = session;

@@ -10,6 +10,10 @@ internal static class CatalogFunctions
 {
     private const int Utf8 = 6;
 
+    /// <summary>Types that no value has here, but that clients name in order to filter the catalog.</summary>
+    private static readonly (long Oid, string Name)[] PseudoTypes =
+        [(2249, "record"), (2278, "void"), (2279, "trigger"), (3838, "event_trigger")];
+
     public static IEnumerable<Scalar> All =>
     [
         new("version() text", static _ => "PostgreSQL 15.0 (Torc)"),
@@ -36,12 +40,23 @@ internal static class CatalogFunctions
             Relation.Find(a.Integer(0) - Relation.KeyConstraint + Relation.KeyIndex, a.Session) is { IsKeyIndex: true } key ? $"PRIMARY KEY ({key.ColumnList})" : null),
         new("obj_description shobj_description(oid, text?) text", static a => Relation.Find(a.Integer(0), a.Session) is { IsIndex: false, Owner.Index: { } index }
             ? $"keys that begin with {string.Join(" or ", index.Prefixes.Select(static prefix => TextFunctions.QuoteText(System.Text.Encoding.UTF8.GetString(prefix))).DefaultIfEmpty("''"))}" : null),
+
+        // Subscripts start at 0 in the vectors of pg_index.
+        new("generate_subscripts(array, int4) int4[]", static a => Arrays.Write(Subscripts(a))) { ReturnsRows = true },
+        new("array_lower(array, int4) int4", static a => Subscripts(a).FirstOrDefault()),
+        new("array_upper(array, int4) int4", static a => Subscripts(a).LastOrDefault()),
+
+        // JDBC reads the columns of an index as records (x, n): an item and its position. They are texts here.
+        new("_pg_expandarray(int8[]) text[]", static a => Records(a.Items(0))) { ReturnsRows = true },
+        new(".x(text) int4", static a => FieldOf(a.Text(0), 0)),
+        new(".n(text) int4", static a => FieldOf(a.Text(0), 1)),
         new("col_description(oid, int4) text", static _ => null),
 
         // Of what Torc has not, or does not measure.
         new("pg_get_viewdef pg_get_ruledef pg_get_triggerdef pg_get_partkeydef pg_get_statisticsobjdef_columns pg_tablespace_location(any, any?) text", static _ => null),
         new("pg_get_function_result pg_get_function_arguments pg_get_function_identity_arguments pg_get_serial_sequence(any, any?) text", static _ => null),
         new("pg_table_size pg_relation_size pg_total_relation_size pg_indexes_size pg_database_size(any) int8", static _ => null),
+        new("pg_stat_get_numscans(oid) int8", static _ => null),
         new("pg_advisory_unlock_all() text", static _ => ""),
         new("pg_size_pretty(number) text", static a => PrettySize(a.Integer(0))),
 
@@ -56,7 +71,7 @@ internal static class CatalogFunctions
     /// <summary>As a statement would write it; the number, when nothing has it.</summary>
     public static string NameOf(SqlType reference, long oid, ISessionFacts session) => reference.Name switch
     {
-        "regtype" => FindType(oid)?.Title,
+        "regtype" => FindType(oid)?.Title ?? Array.Find(PseudoTypes, type => type.Oid == oid).Name,
         "regnamespace" or "regproc" => Array.Find(Listed(reference.Name), own => own.Oid == oid).Name,
         _ => Relation.Find(oid, session) is { } relation ? (relation.Namespace == Relation.Information ? relation.Schema + "." : "") + TextFunctions.QuoteName(relation.Name) : null,
     } ?? (oid == 0 ? "-" : oid.ToString(CultureInfo.InvariantCulture));
@@ -68,7 +83,9 @@ internal static class CatalogFunctions
             _ => new SqlException(SqlState.NoObject, $"{(reference.Name == "regtype" ? "type" : reference.Name == "regproc" ? "function" : "schema")} {SqlException.Quote(name)} does not exist"),
         };
 
-    private static long? Find(string reference, string text, ISessionFacts session) => reference == "regtype" ? Read(text, static tokens => SqlType.Of(TypeNames.Read(tokens)))?.Oid
+    private static long? Find(string reference, string text, ISessionFacts session) => reference == "regtype"
+        ? Read(text, static tokens => SqlType.Of(TypeNames.Read(tokens)))?.Oid
+            ?? PseudoTypes.Where(type => type.Name == text).Select(static type => (long?)type.Oid).FirstOrDefault()
         : (reference, Read(text, PartsOfName)) switch
         {
             ("regclass", [var name]) => Relation.All(session).FirstOrDefault(relation => relation.Name == name && relation.Namespace != Relation.Information)?.Oid,
@@ -103,7 +120,20 @@ internal static class CatalogFunctions
         return [.. parts];
     }
 
-    private static SqlType? FindType(long oid) => oid is > 0 and <= int.MaxValue ? SqlType.Find((int)oid) : null;
+    private static SqlType? FindType(long oid) => oid is > 0 and <= int.MaxValue
+        ? SqlType.Find((int)oid) ?? SqlType.Vectors.FirstOrDefault(vector => vector.Oid == oid)
+        : null;
+
+    private static IEnumerable<object> Subscripts(Arguments a) => Enumerable
+        .Range(a.Types[0].IsVector ? 0 : 1, a.Integer(1) == 1 ? a.Items(0).Length : 0)
+        .Select(static subscript => (object)(long)subscript);
+
+    private static string Records(object?[] items) =>
+        Arrays.Write(items.Select(static (item, place) => $"({item},{place + 1})"));
+
+    private static object? FieldOf(string record, int place) => record.Trim('(', ')').Split(',') is { Length: 2 } fields
+        ? fields[place].Length == 0 ? null : TextForm.Parse(fields[place], SqlType.Int4)
+        : throw Scalar.Refusal($"{SqlException.Quote(record)} is not a record of _pg_expandarray");
 
     private static string? SetConfig(Arguments a)
     {

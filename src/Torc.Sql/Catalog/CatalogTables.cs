@@ -1,3 +1,4 @@
+using Torc.Sql.Syntax;
 using Torc.Sql.Tables;
 using Torc.Sql.Values;
 
@@ -7,9 +8,16 @@ namespace Torc.Sql.Catalog;
 internal static class CatalogTables
 {
     private const long FirstOid = 12_000, SearchMethod = 4_000, ArrayInput = 750, ArrayReceive = 2_400;
+    private const long KeyOperators = 10_001, SearchOperators = 10_002;
 
     /// <summary>Drivers know the type of an array by the functions that read it. No others are listed.</summary>
     public static readonly (long Oid, string Name)[] Procedures = [(ArrayInput, "array_in"), (ArrayReceive, "array_recv")];
+
+    /// <summary>The rows of the function <c>pg_get_keywords()</c>. Only reserved words are listed.</summary>
+    public static readonly CatalogTable Keywords = new(
+        "pg_get_keywords",
+        "text: word; char: catcode=R; bool: barelabel=f; text: catdesc=reserved baredesc?",
+        static _ => Tokens.ReservedWords.Select(static word => Row(word)));
 
     private static readonly CatalogTable[] Filled =
     [
@@ -40,9 +48,9 @@ internal static class CatalogTables
             """
             oid: indexrelid indrelid; int2: indnatts indnkeyatts;
             bool: indisunique indnullsnotdistinct=f indisprimary indisexclusion=f indimmediate=t indisclustered=f indisvalid=t indisready=t indislive=t indisreplident=f;
-            int2[]: indkey indoption?; oid[]: indcollation? indclass?; text: indexprs? indpred?
+            int2vector: indkey indoption; oidvector: indcollation indclass; text: indexprs? indpred?
             """,
-            static session => Relation.Indexes(session).Select(static index => Row(index.Oid, index.Owner!.Oid, index.Columns.Count, index.Columns.Count, index.IsKeyIndex, index.IsKeyIndex, index.Places))),
+            static session => Relation.Indexes(session).Select(Index)),
         new(
             "pg_constraint",
             """
@@ -63,10 +71,18 @@ internal static class CatalogTables
             "pg_proc",
             """
             oid: oid; name: proname; oid: pronamespace=11 proowner=10 prolang=12; char: prokind=f; bool: prosecdef=f proisstrict=t proretset=f; char: provolatile=s; int2: pronargs=3; oid: prorettype=0;
-            oid[]: proargtypes? proallargtypes?; text[]: proargmodes? proargnames? proacl?; text: prosrc?
+            oid[]: proargtypes? proallargtypes?; text[]: proargmodes? proargnames? proacl?;
+            text: prosrc? proargdefaults?
             """,
             static _ => Procedures.Select(static procedure => Row(procedure.Oid, procedure.Name))),
         new("pg_am", "oid: oid; name: amname; char: amtype", static _ => [Row(Relation.Heap, "heap", "t"), Row(Relation.Btree, "btree", "i"), Row(SearchMethod, "search", "i")]),
+        new(
+            "pg_opclass",
+            """
+            oid: oid opcmethod; name: opcname=default_ops; oid: opcnamespace=11 opcowner=10 opcfamily=0 opcintype=0;
+            bool: opcdefault=t; oid: opckeytype=0
+            """,
+            static _ => [Row(KeyOperators, Relation.Btree), Row(SearchOperators, SearchMethod)]),
         new(
             "pg_database",
             """
@@ -130,6 +146,16 @@ internal static class CatalogTables
     }).FirstOrDefault(table => table.Name == name);
 
     public static object?[] Row(params object?[] values) => values;
+
+    private static object?[] Index(Relation index)
+    {
+        string ForEachColumn(long value) => Arrays.Write(index.Columns.Select(_ => (object)value));
+
+        int count = index.Columns.Count;
+        return Row(
+            index.Oid, index.Owner!.Oid, count, count, index.IsKeyIndex, index.IsKeyIndex, index.Places,
+            ForEachColumn(0), ForEachColumn(0), ForEachColumn(index.IsKeyIndex ? KeyOperators : SearchOperators));
+    }
 
     private static object?[] Attribute(Relation relation, string name, SqlType type, int place)
     {

@@ -34,8 +34,8 @@ internal static class JsonFunctions
 
         new("unnest(array) same", static a => a[0]) { ReturnsRows = true },
         new("cardinality(array) int4", static a => a.Items(0).Length),
-        new("array_length array_upper(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length is > 0 and int length ? length : null),
-        new("array_lower(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length > 0 ? 1 : null),
+        new("array_length(array, int4) int4", static a =>
+            a.Integer(1) == 1 && a.Items(0).Length is > 0 and int length ? length : null),
         new("array_position(array, any) int4", static a => a.Values[0] is not null && Array.IndexOf(a.Items(0), a.Values[1]) is >= 0 and int place ? place + 1 : null) { TakesNulls = true },
         new("array_to_string(array, text, text?) text", static a => TextFunctions.Joined(a.Text(1), a.Items(0).Select(item => item is not null ? TextForm.Format(item, a.Types[0].Element!) : a.Count > 2 ? a.Text(2) : null))),
         new("string_to_array(text, text) text[]", static a => Arrays.Write(a.Text(0).Length == 0 ? [] : a.Text(0).Split(a.Text(1)))) { Searches = true },

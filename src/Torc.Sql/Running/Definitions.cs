@@ -7,7 +7,10 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-/// <summary>A table is declared as an index, whose fields carry what was said of their columns. These statements take effect at once, also within BEGIN.</summary>
+/// <summary>
+/// A table is declared as an index, whose fields carry the declarations of the columns. Inside BEGIN, TRUNCATE and DROP
+/// wait for the commit, because they delete data. CREATE and ALTER take effect immediately.
+/// </summary>
 internal sealed class Definitions(SqlSession session)
 {
     private const int KeysAtOnce = 500;
@@ -27,9 +30,17 @@ internal sealed class Definitions(SqlSession session)
             Drop(drop);
         else
             Array.ForEach([.. ((Truncate)statement).Tables.Select(session.FindTable)], Empty);
-        if (session.Block.IsOpen && statement is not CreateIndex)
+        if (session.Block.IsOpen && statement is CreateTable or AddColumn)
             session.Tell("01000", $"{tag} takes effect immediately, and ROLLBACK does not undo it", "WARNING");
         return tag;
+    }
+
+    /// <summary>Removes the declaration of a table whose rows have been deleted.</summary>
+    public void Undeclare(Table table)
+    {
+        if (table.Key.Declaration is { IsCounted: true })
+            session.Store.Call("DEL", table.Counter);
+        session.Store.Call("FT.DROPINDEX", Store.Word(table.Name));
     }
 
     private Table? Declared(TableName name) => name.Schema is null or "public"
@@ -65,6 +76,10 @@ internal sealed class Definitions(SqlSession session)
         if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } twice)
             throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(twice.Name)} specified more than once", twice.At);
         string[] words = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
+
+        // This transaction has dropped a table of that name. Its rows and its counter stay, in case of a rollback.
+        if (session.StoredTables.Any(table => table.Name == create.Table.Name))
+            session.Store.Call("FT.DROPINDEX", Store.Word(create.Table.Name));
         session.Store.Call("FT.CREATE", words.Select(Store.Word));
     }
 
@@ -129,19 +144,33 @@ internal sealed class Definitions(SqlSession session)
         foreach (Table table in tables.Distinct())
         {
             Empty(table);
-            if (table.Key.Declaration is { IsCounted: true })
-                session.Store.Call("DEL", table.Counter);
-            session.Store.Call("FT.DROPINDEX", Store.Word(table.Name));
+            if (session.Block.IsOpen)
+                session.Block.DropAtCommit(table);
+            else
+                Undeclare(table);
         }
     }
 
     private void Empty(Table table)
     {
-        session.Pending.Restore([.. session.Pending.Rows.Where(row => !table.Covers(row.Key))]);
+        if (session.Block.IsOpen)
+        {
+            DeleteAtCommit(table);
+            return;
+        }
         foreach (byte[][] keys in session.NewReader(table).Keys([]).Chunk(KeysAtOnce))
         {
             session.Budget.Check();
             session.Store.Call("UNLINK", keys);
         }
+    }
+
+    private void DeleteAtCommit(Table table)
+    {
+        TableReader reader = session.NewReader(table);
+        reader.KeepDocuments();
+        reader.Show(Table.WholeKey);
+        foreach (byte[][] keys in reader.Read([], []).Select(TableReader.KeysIn))
+            session.Block.Add(keys.Select(key => new PendingRow(key, table.Kind, reader.Documents![key], null)));
     }
 }

@@ -18,7 +18,9 @@ internal static class Queries
         string sql = query.Columns.Any(static column => column.Value.Type.IsReference)
             ? $"SELECT {string.Join(", ", [.. columns.Select(static column => column.Sql), .. query.Locked.Select((_, place) => $"c{columns.Length + place}")])} FROM ({query.Sql})"
             : query.Sql;
-        return (sql, [.. query.Columns.Zip(columns, static (named, column) => new ResultColumn(named.Name, column.Type))], query.Locked);
+        ResultColumn[] shown = [.. columns.Select((column, place) =>
+            new ResultColumn(query.Columns[place].Name, column.Type) { Origin = OriginOf(query, place) })];
+        return (sql, shown, query.Locked);
     }
 
     /// <summary>The result owns the translation.</summary>
@@ -36,6 +38,12 @@ internal static class Queries
             throw;
         }
     }
+
+    private static (long Table, int Column) OriginOf(BoundQuery query, int place) =>
+        query.Origins.ElementAtOrDefault(place) is { Column: { IsHidden: false } column } origin
+        && origin.Relation!.Reader!.Table is { Index: not null } table
+            ? (table.Oid, 1 + table.Shown.TakeWhile(other => other != column).Count())
+            : default;
 
     /// <summary>FOR UPDATE takes no lock: the commit fails if such a row has changed.</summary>
     private static object?[] Watched(SqlSession session, object?[] row, IReadOnlyList<TableReader> locked)

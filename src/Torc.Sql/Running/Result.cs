@@ -3,7 +3,11 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Running;
 
-internal sealed record ResultColumn(string Name, SqlType Type);
+internal sealed record ResultColumn(string Name, SqlType Type)
+{
+    /// <summary>Its table and position in the catalog, by which drivers update results; else zero.</summary>
+    public (long Table, int Column) Origin { get; init; }
+}
 
 internal sealed record Notice(string Severity, string Code, string Message);
 

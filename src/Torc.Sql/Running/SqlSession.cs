@@ -16,6 +16,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     private readonly Schema _schema;
     private Database? _database;
     private long _statementMicros;
+    private bool _isChanging;
 
     public SqlSession(ISqlHost host)
     {
@@ -32,13 +33,19 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     public TransactionBlock Block { get; }
 
+    public Cursors Cursors { get; } = new();
+
     public Budget Budget { get; private set; }
 
     public Database Database => _database ??= new Database(() => Budget.Check());
 
     public long NowMicros => Block.BeganMicros ?? _statementMicros;
 
-    public IReadOnlyList<Table> Tables => _schema.Tables;
+    public IReadOnlyList<Table> Tables =>
+        Block.Dropped.IsEmpty ? _schema.Tables : [.. _schema.Tables.Where(table => !Block.HasDropped(table))];
+
+    /// <summary>Includes the tables that the open transaction will drop when it commits.</summary>
+    public IReadOnlyList<Table> StoredTables => _schema.Tables;
 
     public IEnumerable<(string Name, string Value)> Settings => _settings.Values;
 
@@ -65,12 +72,15 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         ResultColumn[]? Describe()
         {
             using var translation = new Translation(this, parameters, null);
+            if (statement is DeclareCursor declare)
+                Queries.Bind(translation, declare.Query); // finds the types of the parameters
             return statement switch
             {
                 QueryStatement query => Queries.Bind(translation, query.Query).Columns,
                 Change change => new ChangeRun(this, change).Describe(translation),
                 Explain explain => Explanation.Describe(this, translation, explain),
                 ShowSetting show => Show(show).Columns,
+                FetchRows { IsMove: false } fetch => Cursors.ColumnsOf(fetch.Cursor),
                 _ => null,
             };
         }
@@ -107,7 +117,11 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             OverflowException => new SqlException(SqlState.OutOfRange, "a number is out of range"),
             FormatException or JsonException or SearchException => new SqlException(SqlState.BadText, error.Message),
             RegexMatchTimeoutException => new SqlException(SqlState.LimitExceeded, "a regular expression takes too long on one value"),
-            OutOfMemoryException => new SqlException(SqlState.OutOfMemory, "out of memory"),
+            OutOfMemoryException => new SqlException(SqlState.OutOfMemory,
+                "the node ran out of memory before the statement reached its limit (sql-memory-max)")
+            {
+                Hint = "Narrow the query, or lower sql-memory-max to fit the memory of the node.",
+            },
             _ => new SqlException(SqlState.Internal,
                 $"the statement failed with an internal error: {error.GetType().Name}: {error.Message}"),
         };
@@ -117,14 +131,17 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     public Table FindTable(TableName name) => FindSource(name) is { Series: SeriesScope.None } table ? table
         : throw SqlException.NotSupported("modifying a time series (use TS.ADD and TS.DEL)");
 
-    public Table FindSource(TableName name) => (name.Schema is null or "public" ? _schema.Find(name.Name, Budget) : null)
+    public Table FindSource(TableName name) => (name.Schema is null or "public" ? FindPublic(name.Name) : null)
         ?? throw new SqlException(SqlState.NoTable, $"relation {SqlException.Quote(name.Schema is null ? name.Name : $"{name.Schema}.{name.Name}")} does not exist", name.At)
         {
             Hint = "A table name refers to a CREATE TABLE table, an FT.CREATE index, or a prefix of existing keys: "
                 + "both user and \"user:\" select the keys user:*.",
         };
 
-    public TableReader NewReader(Table table) => new(table, _schema, Store, Pending, Budget);
+    public TableReader NewReader(Table table) => new(table, _schema, Store, Pending, Budget)
+    {
+        IsForChange = _isChanging,
+    };
 
     public string? FindSetting(string name) => _settings.Find(name);
 
@@ -146,7 +163,14 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             throw new SqlException(SqlState.ReadOnly, $"cannot execute {what} in a read-only transaction");
     }
 
-    public void Dispose() => _database?.Dispose();
+    public void Dispose()
+    {
+        Cursors.CloseAll();
+        _database?.Dispose();
+    }
+
+    private Table? FindPublic(string name) =>
+        _schema.Find(name, Budget) is { } table && !Block.HasDropped(table) ? table : null;
 
     /// <summary>The store can only take back both levels, so the other one is set again.</summary>
     private void SetLevel(string side, string? level)
@@ -174,6 +198,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             _database = null;
         }
         _schema.Refresh();
+        _isChanging = statement is Change or Explain { Statement: Change };
         (_statementMicros, Budget) = (Host.WallMicros, new Budget(Host, _settings.TimeoutMs is > 0 and long own ? Math.Min(own, Host.Limits.TimeoutMs) : Host.Limits.TimeoutMs));
     }
 
@@ -192,13 +217,32 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             Control control => Result.Done(Block.Run(control)),
             SetSetting or DiscardAll or Deallocate => Result.Done(Adjust(statement)),
             ShowSetting show => Show(show),
+            DeclareCursor declare => Declare(declare, Translate),
+            FetchRows fetch => Cursors.Fetch(fetch),
+            CloseCursor close => Result.Done(Cursors.Close(close.Cursor)),
             Idle idle => Result.Done(idle.Tag),
             _ => Result.Done(new Definitions(this).Run(statement)),
         };
-        Budget budget = Budget;
         result.Copy = statement as Copy;
+        return Resumable(result);
+    }
+
+    private Result Resumable(Result result)
+    {
+        Budget budget = Budget;
         result.OnResume = () => (Budget = budget).Resume();
         return result;
+    }
+
+    private Result Declare(DeclareCursor declare, Func<Translation> translate)
+    {
+        if (!Block.IsOpen && !declare.IsHeld)
+            throw new SqlException(SqlState.NoTransaction, "DECLARE CURSOR can only be used in transaction blocks")
+            {
+                Hint = "Send BEGIN first, or declare the cursor WITH HOLD.",
+            };
+        Cursors.Open(declare, () => Resumable(Queries.Run(this, translate(), declare.Query, "SELECT")));
+        return Result.Done("DECLARE CURSOR");
     }
 
     private string Adjust(Statement statement)
@@ -217,6 +261,8 @@ internal sealed class SqlSession : IBindingSession, IDisposable
         foreach ((string level, _) in Settings.Where(static setting => setting.Name.StartsWith("torc.", StringComparison.Ordinal) && setting.Value.Length > 0).ToList())
             Set(level, null, isLocal: false);
         _settings.Reset();
+        if (statement is DiscardAll)
+            Cursors.CloseAll();
         return statement is DiscardAll ? "DISCARD ALL" : "RESET";
     }
 

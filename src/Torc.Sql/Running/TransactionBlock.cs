@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Torc.Sql.Syntax;
 using Torc.Sql.Tables;
 
@@ -8,7 +9,10 @@ internal sealed class TransactionBlock(SqlSession session)
 {
     private const int SavepointsMax = 1_000;
 
-    private readonly List<(string Name, PendingRow[] Rows)> _savepoints = [];
+    private sealed record Savepoint(string Name, PendingRow[] Rows, ImmutableList<Table> Dropped, long Cursors);
+
+    private readonly List<Savepoint> _savepoints = [];
+    private long _cursorsAtBegin;
     private bool _hasFailed;
 
     /// <summary>Null outside of one.</summary>
@@ -20,6 +24,13 @@ internal sealed class TransactionBlock(SqlSession session)
     public bool? IsReadOnly { get; private set; }
 
     public char Status => !IsOpen ? 'I' : _hasFailed ? 'E' : 'T';
+
+    /// <summary>The tables whose declarations the commit removes.</summary>
+    public ImmutableList<Table> Dropped { get; private set; } = [];
+
+    public bool HasDropped(Table table) => Dropped.Exists(dropped => dropped.Oid == table.Oid);
+
+    public void DropAtCommit(Table table) => Dropped = Dropped.Add(table);
 
     public void Fail() => _hasFailed = IsOpen;
 
@@ -49,6 +60,8 @@ internal sealed class TransactionBlock(SqlSession session)
         {
             if (IsOpen)
                 session.Tell("25001", "there is already a transaction in progress", "WARNING");
+            else
+                _cursorsAtBegin = session.Cursors.Declared;
             BeganMicros ??= session.NowMicros;
         }
         if (!IsOpen)
@@ -65,7 +78,7 @@ internal sealed class TransactionBlock(SqlSession session)
         if (control.Step == TransactionStep.Savepoint)
         {
             _savepoints.Add(_savepoints.Count < SavepointsMax
-                ? (control.Savepoint, [.. session.Pending.Rows])
+                ? new Savepoint(control.Savepoint, [.. session.Pending.Rows], Dropped, session.Cursors.Declared)
                 : throw new SqlException(SqlState.LimitExceeded,
                     $"a transaction can have at most {SavepointsMax} savepoints"));
             return "SAVEPOINT";
@@ -74,7 +87,12 @@ internal sealed class TransactionBlock(SqlSession session)
         if (place < 0)
             throw new SqlException(SqlState.NoSavepoint, $"savepoint {SqlException.Quote(control.Savepoint)} does not exist");
         if (control.Step == TransactionStep.RollbackTo)
-            session.Pending.Restore(_savepoints[place++].Rows);
+        {
+            Savepoint target = _savepoints[place++];
+            session.Pending.Restore(target.Rows);
+            session.Cursors.CloseSince(target.Cursors);
+            Dropped = target.Dropped;
+        }
         _savepoints.RemoveRange(place, _savepoints.Count - place);
         _hasFailed = false;
         return control.Step == TransactionStep.Release ? "RELEASE" : "ROLLBACK";
@@ -85,11 +103,17 @@ internal sealed class TransactionBlock(SqlSession session)
         if (!IsOpen)
             session.Tell(SqlState.NoTransaction, "there is no transaction in progress", "WARNING");
         PendingRow[] rows = [.. session.Pending.Rows];
+        Table[] dropped = commits && !Dropped.IsEmpty ? [.. session.StoredTables.Where(HasDropped)] : [];
+        if (IsOpen && !commits)
+            session.Cursors.CloseSince(_cursorsAtBegin);
+        session.Cursors.CloseUnlessHeld();
         session.Pending.Restore([]);
+        Dropped = [];
         _savepoints.Clear();
         (BeganMicros, IsReadOnly, _hasFailed) = (null, null, false);
         if (commits && session.Pending.TryWrite(rows) is not null)
             throw new SqlException(SqlState.Conflict, "could not serialize access due to concurrent update") { Hint = "Nothing was written. Run the transaction again." };
+        Array.ForEach(dropped, new Definitions(session).Undeclare);
         return commits ? "COMMIT" : "ROLLBACK";
     }
 }

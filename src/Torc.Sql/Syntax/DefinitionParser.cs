@@ -70,6 +70,11 @@ internal sealed class DefinitionParser(Tokens tokens, QueryParser queries)
             throw SqlException.NotSupported("ALTER TABLE with anything but ADD COLUMN", tokens.At,
                 "FT.DROPINDEX drops the definition and keeps the rows; "
                     + "you can then define the table again with CREATE TABLE.");
+        if (tokens.Take("constraint"))
+            tokens.Name("a name");
+        RefuseOtherConstraints();
+        if (tokens.Is("primary"))
+            throw SqlException.NotSupported("adding a primary key", tokens.At, "Declare it in CREATE TABLE.");
         tokens.Take("column");
         return new AddColumn(table, tokens.Take("if", "not", "exists"), Column());
     }

@@ -23,6 +23,12 @@ internal sealed class OperandParser(Tokens tokens, ExpressionParser expressions,
                 operand = new Subscript(at, operand, expressions.Read());
                 tokens.Expect("]");
             }
+            else if (tokens.Take("."))
+            {
+                // The only records are those of _pg_expandarray, whose fields are read by functions.
+                string field = tokens.TakeAny("x", "n") ?? throw SqlException.NotSupported("a field of a record", at);
+                operand = new Call(at, "." + field, operand);
+            }
             else if (tokens.Take("collate"))
             {
                 SkipCollation(tokens);

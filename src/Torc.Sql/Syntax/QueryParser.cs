@@ -138,11 +138,18 @@ internal sealed class QueryParser
             DistinctOn = on,
             From = _tokens.Take("from") ? From() : null,
             Where = Behind("where"),
-            GroupBy = !_tokens.Take("group", "by") ? null : _tokens.Take("(", ")") ? [] : Expressions.List(),
+            GroupBy = !_tokens.Take("group", "by") ? null : _tokens.Take("(", ")") ? [] : _tokens.List(GroupKey),
             Having = Behind("having"),
             Windows = _tokens.Take("window") ? _tokens.List(NamedWindow) : [],
         });
     }
+
+    private Expression GroupKey() =>
+        ((_tokens.Is("rollup") || _tokens.Is("cube")) && _tokens.Is("(", 1))
+        || (_tokens.Is("grouping") && _tokens.Is("sets", 1))
+            ? throw SqlException.NotSupported("GROUP BY with ROLLUP, CUBE or GROUPING SETS", _tokens.At,
+                "Combine one query for each grouping with UNION ALL.")
+            : Expressions.Read();
 
     private (string, Window) NamedWindow()
     {

@@ -50,10 +50,11 @@ internal sealed class StatementParser
             "discard" => _tokens.Take("all") ? new DiscardAll() : Skipped(word),
             "deallocate" => ReadDeallocate(),
             "vacuum" or "analyze" or "unlisten" => Skipped(word),
-            "close" when _tokens.Take("all") => new Idle("CLOSE CURSOR ALL"),
+            "declare" or "fetch" or "move" or "close" => new CursorParser(_tokens, _queries).Read(word),
             "grant" or "revoke" => throw SqlException.NotSupported(word.ToUpperInvariant(), at,
                 "Manage users and permissions with ACL SETUSER."),
-            "listen" or "notify" or "declare" or "fetch" or "prepare" or "execute" or "do" or "call" or "merge" or "lock" or "comment" => throw SqlException.NotSupported(word.ToUpperInvariant(), at),
+            "listen" or "notify" or "prepare" or "execute" or "do" or "call" or "merge" or "lock" or "comment" =>
+                throw SqlException.NotSupported(word.ToUpperInvariant(), at),
             _ => throw unknown,
         };
     }

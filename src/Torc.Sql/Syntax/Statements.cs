@@ -82,6 +82,15 @@ internal sealed record SetSetting(int At, string Tag, string? Name, string? Valu
 
 internal sealed record ShowSetting(int At, string Name) : Statement;
 
+/// <param name="IsHeld">WITH HOLD: the cursor outlives the commit.</param>
+internal sealed record DeclareCursor(string Cursor, bool IsHeld, Query Query) : Statement;
+
+/// <param name="IsMove">MOVE: the rows are skipped.</param>
+internal sealed record FetchRows(string Cursor, long Count, bool IsMove) : Statement;
+
+/// <param name="Cursor">Null: all.</param>
+internal sealed record CloseCursor(string? Cursor) : Statement;
+
 internal sealed record DiscardAll : Statement;
 
 /// <param name="Name">Null: all.</param>

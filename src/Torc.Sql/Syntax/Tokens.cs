@@ -28,12 +28,14 @@ internal sealed class Tokens(string text)
 
     public bool IsName => Next.Kind == TokenKind.QuotedName || (Next.Kind == TokenKind.Word && !Reserved.Contains(Next.Text));
 
+    public static IEnumerable<string> ReservedWords => Reserved.Order(StringComparer.Ordinal);
+
     public static bool IsReserved(string word) => Reserved.Contains(word);
 
     public Token Peek(int distance)
     {
         while (_ahead.Count <= distance)
-            _ahead.Add(_lexer.Next());
+            _ahead.Add(Checked(_lexer.Next()));
         return _ahead[distance];
     }
 
@@ -124,4 +126,19 @@ internal sealed class Tokens(string text)
 
     public SqlException Expected(string what) =>
         new(SqlState.Syntax, Next.Kind == TokenKind.End ? "syntax error at end of input" : $"syntax error at or near {SqlException.Quote(text[At..Next.End])}", At) { Hint = $"Expected {what}." };
+
+    /// <summary>A no-break space counts as a letter, which would cause an error about words that look right.</summary>
+    private static Token Checked(Token token)
+    {
+        for (int place = 0; token.Kind == TokenKind.Word && place < token.Text.Length; place++)
+        {
+            if (char.IsWhiteSpace(token.Text[place]))
+                throw new SqlException(SqlState.Syntax,
+                    $"syntax error at a non-ASCII space (U+{(int)token.Text[place]:X4})", token.At + place)
+                {
+                    Hint = "Replace it with an ordinary space.",
+                };
+        }
+        return token;
+    }
 }

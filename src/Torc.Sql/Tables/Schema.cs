@@ -16,6 +16,7 @@ internal sealed class Schema(ISqlHost host, Store store)
     private readonly Dictionary<string, (Table Table, long AtMicros)> _looks = [];
     private Dictionary<(long Birth, int Length), Table> _decoded = [];
     private List<Table>? _indexed;
+    private bool _canCheckScans;
 
     /// <summary>Those that have an index, and that the user may read.</summary>
     public IReadOnlyList<Table> Tables => _indexed ?? Load();
@@ -43,8 +44,7 @@ internal sealed class Schema(ISqlHost host, Store store)
             return indexed;
         if (_looks.TryGetValue(name, out (Table Table, long AtMicros) look) && host.MonotonicMicros - look.AtMicros < LookLifeMicros)
             return look.Table;
-        byte[] prefix = TableNames.PrefixOf(name);
-        if ((Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { })) ?? SeriesRows.Look(name, prefix, store)) is not { } table)
+        if (Look(name, budget) is not { } table)
             return null;
         if (_looks.Count == LooksMax)
             _looks.Clear();
@@ -58,7 +58,12 @@ internal sealed class Schema(ISqlHost host, Store store)
         for (int first = 0, end = Partitions, range = end; first < end;)
         {
             range = Math.Min(range, end - first);
-            if (store.Scan(index, prefix, scan with { BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax }, first, range, budget) is not { } partials)
+            RowScan sent = scan with
+            {
+                BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax,
+                Checks = _canCheckScans ? scan.Checks : TypeChecks.None,
+            };
+            if (store.Scan(index, prefix, sent, first, range, budget) is not { } partials)
             {
                 range = range > 1 ? Math.Max(range / RangeDivisor, 1)
                     : throw new SqlException(SqlState.LimitExceeded,
@@ -77,12 +82,31 @@ internal sealed class Schema(ISqlHost host, Store store)
         }
     }
 
+    private Table? Look(string name, Budget budget)
+    {
+        byte[] prefix = TableNames.PrefixOf(name);
+        try
+        {
+            return Sample.Look(name, prefix, Scan(null, prefix, Sample.Scan, budget, static _ => { }))
+                ?? SeriesRows.Look(name, prefix, store);
+        }
+        catch (SqlException denied) when (denied.Code == SqlState.NoPrivilege)
+        {
+            throw new SqlException(denied.Code, $"permission denied for table {SqlException.Quote(name)}")
+            {
+                Hint = "Reading a table requires TORC.ROWS and a key pattern that covers its whole prefix. "
+                    + $"The store replied: {denied.Message}",
+            };
+        }
+    }
+
     /// <summary>A definition only grows, so its length tells its revisions apart.</summary>
     private List<Table> Load()
     {
         IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Word("INDEXES")).Items;
         Partitions = (int)reply[0].Integer;
-        _decoded = reply.Skip(1).Chunk(2).ToDictionary(
+        _canCheckScans = reply[^1].Integer != 0;
+        _decoded = reply.Skip(1).SkipLast(1).Chunk(2).ToDictionary(
             static index => (index[0].Integer, index[1].Bytes.Length),
             index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length)) ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
         return _indexed = [.. _decoded.Values];

@@ -31,6 +31,13 @@ internal sealed class Store(ISqlHost host)
         SqlState.OfStoreError(reply.Text) ?? (reply.Text.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed),
         reply.Text.StartsWith("ERR ", StringComparison.Ordinal) ? reply.Text[4..] : reply.Text);
 
+    /// <param name="error">Starts with <see cref="Misfits.ErrorStart"/>.</param>
+    public static SqlException Misfit(string error) => new(SqlState.BadText, error["ERR ".Length..])
+    {
+        Hint = $"Correct the value, read it as text with {Table.DocumentColumn} ->> 'field', "
+            + "or declare a table in which the column is text.",
+    };
+
     public static Stored DocumentOf(RespValue reply)
     {
         if (reply.IsError && reply.Text.StartsWith("WRONGTYPE", StringComparison.Ordinal))
@@ -81,6 +88,8 @@ internal sealed class Store(ISqlHost host)
         budget.Check();
         if (reply.IsError && reply.Text == RowScan.TooMuch)
             return null;
+        if (reply.IsError && reply.Text.StartsWith(Misfits.ErrorStart, StringComparison.Ordinal))
+            throw Misfit(reply.Text);
         return [.. Checked(reply).Items.Select(static partial => (new ByteReader(partial.Bytes.Span).ReadInt64(), partial.Bytes[sizeof(long)..]))];
     }
 }

@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Search.Definitions;
 using Torc.Search.Rows;
 
 namespace Torc.Sql.Tables;
@@ -40,6 +41,9 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     /// <summary>Not null: it shows these, and nothing of the store.</summary>
     public IEnumerable<(byte[] Key, byte[] Document)>? Given { get; set; }
+
+    /// <summary>The statement changes data, so it must not take a value of the wrong type for a null.</summary>
+    public bool IsForChange { get; init; }
 
     public long RowsRead { get; private set; }
 
@@ -85,13 +89,17 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     }
 
     /// <summary>Of the stored rows that meet the conditions.</summary>
-    public IEnumerable<byte[]> Keys(List<Condition> conditions) => Scan(ScanOf([Table.WholeKey], conditions, isWhole: false)).SelectMany(static piece =>
+    public IEnumerable<byte[]> Keys(List<Condition> conditions) =>
+        Scan(ScanOf([Table.WholeKey], conditions, isWhole: false)).SelectMany(KeysIn);
+
+    /// <summary>Decodes rows whose only column is <see cref="Table.WholeKey"/>.</summary>
+    public static byte[][] KeysIn(ReadOnlyMemory<byte> rows)
     {
         List<byte[]> keys = [];
-        for (var cells = new ByteReader(piece.Span); cells.Remaining > 0;)
+        for (var cells = new ByteReader(rows.Span); cells.Remaining > 0;)
             keys.Add(Cell.Read(ref cells).Bytes.ToArray());
-        return keys;
-    });
+        return [.. keys];
+    }
 
     public string WayOf(List<Condition> conditions) => conditions.Exists(IsByKey) ? "by key"
         : table.Series != SeriesScope.None ? "a time range in each series selected by key and labels"
@@ -128,12 +136,17 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         {
             Kind = table.Kind,
             PrefixLength = table.Prefix.Length,
+            Checks = ChecksOfScan(),
             Filters = filters,
             Sums = sums,
             Order = isWhole ? Order : [],
             Limit = isWhole ? Limit : long.MaxValue,
         };
     }
+
+    /// <summary>RETURNING has none, because it reads rows that are already written.</summary>
+    private TypeChecks ChecksOfScan() => Given is not null && Documents is null ? TypeChecks.None
+        : (IsForChange ? TypeChecks.ForChange : 0) | (table.Index is null ? TypeChecks.Guessed : 0);
 
     private IEnumerable<ReadOnlyMemory<byte>> Scan(RowScan scan) => schema.Scan(table.Index, table.Prefix, scan, budget, read => RowsRead += read);
 
@@ -159,8 +172,15 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
     private byte[] Sift(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
     {
         var sieve = new RowSieve(scan);
-        foreach ((byte[] key, byte[] document) in documents)
-            sieve.Add(key, table.Kind, Stored.View(table.Kind, document));
+        try
+        {
+            foreach ((byte[] key, byte[] document) in documents)
+                sieve.Add(key, table.Kind, Stored.View(table.Kind, document));
+        }
+        catch (SearchException refusal) when (refusal.Message.StartsWith(Misfits.ErrorStart, StringComparison.Ordinal))
+        {
+            throw Store.Misfit(refusal.Message);
+        }
         using var rows = new ByteWriter();
         sieve.WriteRows(rows);
         return rows.Written.ToArray();
@@ -174,7 +194,11 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         if (table.Series != SeriesScope.None)
             return Math.Min(SamplesAssumed, Limit);
         int partitions = Math.Max(schema.Partitions / EstimateDivisor, 1);
-        RowScan counting = ScanOf([], Conditions, isWhole: false) with { Sums = [new RowSum(Summing.Rows, 0)] };
+        RowScan counting = ScanOf([], Conditions, isWhole: false) with
+        {
+            Sums = [new RowSum(Summing.Rows, 0)],
+            Checks = TypeChecks.None,
+        };
         long counted = store.Scan(table.Index, table.Prefix, counting, 0, partitions, budget)?.Sum(static partial => Cell.At(partial.Rows.Span).Integer) ?? 0;
         return Math.Min((counted + 0.5) * schema.Partitions / partitions, Limit);
     }

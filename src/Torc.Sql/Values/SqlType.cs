@@ -47,6 +47,16 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     public static readonly SqlType TimestampTz = new("timestamptz", "timestamp with time zone", 1184, 1185, Family.Timestamp, 8);
     public static readonly SqlType Interval = new("interval", "interval", 1186, 1187, Family.Interval, 16);
 
+    /// <summary>Arrays in <c>pg_index</c>. Their subscripts start at 0, and spaces separate their items.</summary>
+    public static readonly IReadOnlyList<SqlType> Vectors =
+    [
+        new("int2vector", "int2vector", 22, 0, Family.Array, -1) { Element = Int2 },
+        new("oidvector", "oidvector", 30, 0, Family.Array, -1)
+        {
+            Element = new("oid", "oid", 26, 1028, Family.Integer, 4),
+        },
+    ];
+
     public static readonly IReadOnlyList<SqlType> Plain =
     [
         Boolean, Int2, Int4, Int8, Numeric, Float4, Float8, Text, Bytes, Jsonb, Date, Timestamp, TimestampTz, Interval,
@@ -77,6 +87,8 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
 
     public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1) { Element = this with { Length = 0 } };
 
+    public bool IsVector => Family == Family.Array && Name[0] != '_';
+
     public bool IsNumber => Family is Family.Integer or Family.Numeric or Family.Real;
 
     public bool IsTime => Family is Family.Date or Family.Timestamp;
@@ -90,7 +102,8 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     public static SqlType? Find(int oid) => ByOid.GetValueOrDefault(oid);
 
     /// <summary>By a name in this code; [] makes it an array.</summary>
-    public static SqlType Named(string name) => name.EndsWith("[]", StringComparison.Ordinal) ? ByName[name[..^2]].Array : ByName[name];
+    public static SqlType Named(string name) => name.EndsWith("[]", StringComparison.Ordinal) ? ByName[name[..^2]].Array
+        : ByName.GetValueOrDefault(name) ?? Vectors.First(vector => vector.Name == name);
 
     public static SqlType Of(TypeName name)
     {

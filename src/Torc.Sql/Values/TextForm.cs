@@ -16,6 +16,7 @@ internal static class TextForm
         Family.Bytes => "\\x" + Convert.ToHexStringLower((byte[])value),
         Family.Date or Family.Timestamp => Times.Format(Micros(value), type),
         Family.Interval => Times.FormatInterval(Micros(value)),
+        Family.Array when type.IsVector => string.Join(' ', Arrays.Read((string)value)),
         Family.Array => Arrays.Format((string)value, type.Element!),
         Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normal(JsonValues.Parse((string)value)),
         _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,

@@ -25,6 +25,7 @@ public interface IPostgresClient
 public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDisposable
 {
     private const int HeadBytes = 5, PieceBytes = 64 << 10, DataBytesMax = 65 << 20, TextBytesMax = 16 << 20, RowBytesMax = 256 << 20;
+    private const int SkippedBytesMax = 1 << 30;
     private const int StatementsMax = 10_000, PortalsMax = 100;
 
     private readonly SqlSession _session = new(host);
@@ -37,6 +38,7 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     private (Result Result, CopyReader Reader)? _copy;
     private string _text = ""; // in which an error has its position
     private int _whole; // of the output: what follows may be half a message
+    private int _bytesToSkip; // of a message that is too long
     private bool _skipsToSync, _isOver;
 
     /// <summary>Of the statement that runs. Any thread may look.</summary>
@@ -62,7 +64,9 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
     /// <summary>Takes bytes in any pieces, and answers the messages that are whole. False: the connection is to be closed.</summary>
     public bool Receive(ReadOnlySpan<byte> bytes)
     {
-        _input.Write(bytes);
+        int skipped = Math.Min(_bytesToSkip, bytes.Length);
+        _bytesToSkip -= skipped;
+        _input.Write(bytes[skipped..]);
         _copy?.Result.Resume();
         int taken = 0;
         while (!_isOver && _input.Written[taken..] is { Length: >= HeadBytes } rest)
@@ -71,6 +75,11 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             int length = BinaryPrimitives.ReadInt32BigEndian(rest[1..]);
             if (Refusal(kind, length) is { } refusal)
             {
+                if (kind is 'Q' or 'P' or 'B' or 'd' && length is >= sizeof(int) and <= SkippedBytesMax)
+                {
+                    taken += Skip(kind, 1 + length, rest.Length, refusal);
+                    continue;
+                }
                 _output.Write(ServerMessages.Fatal(refusal));
                 _isOver = true;
             }
@@ -109,6 +118,22 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
                     Hint = "Use COPY to load many rows.",
                 }
             : null;
+    }
+
+    /// <summary>
+    /// Refuses a message that is too long, and returns how many of its bytes have arrived. The connection stays open,
+    /// because a client that is still sending would report a crash instead of reading the error.
+    /// </summary>
+    private int Skip(char kind, int bytes, int available, SqlException refusal)
+    {
+        _bytesToSkip = Math.Max(bytes - available, 0);
+        if (!_skipsToSync && (kind != 'd' || _copy is not null))
+        {
+            _whole = _output.Length;
+            _simple = kind == 'Q' ? [] : _simple;
+            Fail(refusal);
+        }
+        return bytes - _bytesToSkip;
     }
 
     private void Take(char kind, ReadOnlySpan<byte> body)
@@ -267,6 +292,11 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             _output.Message('3');
             return;
         }
+        if (what == 'P' && !_portals.ContainsKey(name) && _session.Cursors.ColumnsOf(name) is { } ofCursor)
+        {
+            _output.Description(ofCursor, []);
+            return;
+        }
         Prepared prepared = what == 'S' ? StatementOf(name) : PortalOf(name).Prepared;
         if (what == 'S')
         {
@@ -336,6 +366,8 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             for (int place = 0; place < columns.Length; place++)
             {
                 _output.Value(row[place], columns[place].Type, formats.IsBinary(place));
+                if (_output.Length - at > host.Limits.MemoryBytesMax / RespSql.CopiesOfReply)
+                    throw RespSql.TooLarge("a row", host.Limits, "Select fewer or shorter values.");
                 if (_output.Length > RowBytesMax)
                     throw new SqlException(SqlState.LimitExceeded, $"a row has more than {RowBytesMax} bytes");
             }

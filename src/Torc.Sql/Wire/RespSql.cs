@@ -9,7 +9,13 @@ namespace Torc.Sql.Wire;
 /// <summary>TORC.SQL for one connection. A reply says first how many rows it has, so it is made whole in memory.</summary>
 public sealed class RespSql(ISqlHost host) : IDisposable
 {
+    /// <summary>How many times its size a reply can take in the buffers between here and the socket.</summary>
+    internal const int CopiesOfReply = 4;
+
     private const long ReplyBytesMax = 512 << 20;
+
+    /// <summary>Rows are collected in pieces, because one buffer that doubles takes three times as much.</summary>
+    private const int PieceBytes = 64 << 10;
 
     private readonly SqlSession _session = new(host);
 
@@ -21,24 +27,32 @@ public sealed class RespSql(ISqlHost host) : IDisposable
     /// <summary>The reply to a statement and its parameters; an error is one, too.</summary>
     public byte[] Run(byte[][] arguments, RespProtocol protocol)
     {
-        using var reply = new ByteWriter();
         string text = "";
         try
         {
             text = TextForm.Decode(arguments[0]);
             using Result? result = Execute(text, arguments[1..]);
-            Write(reply, result, protocol);
+            return ReplyOf(result, protocol);
         }
         catch (Exception error)
         {
-            reply.Clear();
+            using var reply = new ByteWriter();
             reply.Error(ErrorText(_session.Fail(error), text));
+            return reply.Written.ToArray();
         }
-        _session.Notices.Clear();
-        return reply.Written.ToArray();
+        finally
+        {
+            _session.Notices.Clear();
+        }
     }
 
     public void Dispose() => _session.Dispose();
+
+    internal static SqlException TooLarge(string what, SqlLimits limits, string hint) => new(SqlState.OutOfMemory,
+        $"{what} needs more than {limits.MemoryBytesMax} bytes of memory to be sent (sql-memory-max)")
+    {
+        Hint = hint,
+    };
 
     private Result? Execute(string text, byte[][] parameters)
     {
@@ -60,35 +74,64 @@ public sealed class RespSql(ISqlHost host) : IDisposable
         return _session.Execute(prepared, [.. parameters.Select((bytes, place) => TextForm.Parse(BinaryForm.Text(bytes), prepared.Parameters[place]))]);
     }
 
-    private void Write(ByteWriter reply, Result? result, RespProtocol protocol)
+    private byte[] ReplyOf(Result? result, RespProtocol protocol)
     {
         ResultColumn[] columns = result?.Columns ?? [];
-        long bytesMax = Math.Min(host.Limits.MemoryBytesMax, ReplyBytesMax);
-        using var rows = new ByteWriter();
-        int count = 0;
-        for (; result?.Read() is { } row; count++)
+        List<byte[]> pieces = [];
+        int count = result is null ? 0 : CollectRows(result, protocol, pieces);
+        using var frame = new ByteWriter();
+        frame.MapHeader(5, protocol);
+        WriteTexts(frame, "columns", [.. columns.Select(static column => column.Name)]);
+        WriteTexts(frame, "types", [.. columns.Select(static column => column.Type.Title)]);
+        frame.Bulk("rows"u8);
+        frame.ArrayHeader(count);
+        pieces.Insert(0, frame.Written.ToArray());
+        frame.Clear();
+        frame.Bulk("done"u8);
+        frame.Bulk(result?.Tag ?? "");
+        WriteTexts(frame, "notices", [.. _session.Notices.Select(static notice => notice.Message)]);
+        pieces.Add(frame.Written.ToArray());
+
+        byte[] reply = new byte[pieces.Sum(static piece => piece.Length)];
+        int at = 0;
+        foreach (byte[] piece in pieces)
         {
-            rows.ArrayHeader(columns.Length);
+            piece.CopyTo(reply, at);
+            at += piece.Length;
+        }
+        return reply;
+    }
+
+    /// <summary>Adds the encoded rows to <paramref name="pieces"/>, and returns the number of rows.</summary>
+    private int CollectRows(Result result, RespProtocol protocol, List<byte[]> pieces)
+    {
+        const string Hint = "Narrow the query, read it through a cursor, or use sql-port, which streams rows.";
+        using var piece = new ByteWriter();
+        long collected = 0;
+        int count = 0;
+        for (; result.Read() is { } row; count++)
+        {
+            ResultColumn[] columns = result.Columns!;
+            piece.ArrayHeader(columns.Length);
             for (int place = 0; place < columns.Length; place++)
             {
-                WriteValue(rows, row[place], columns[place].Type, protocol);
-                if (rows.Length > bytesMax)
-                    throw new SqlException(SqlState.OutOfMemory,
-                        $"the reply has more than {bytesMax} bytes (sql-memory-max)")
+                WriteValue(piece, row[place], columns[place].Type, protocol);
+                if (collected + piece.Length > host.Limits.MemoryBytesMax / CopiesOfReply)
+                    throw TooLarge("the reply", host.Limits, Hint);
+                if (collected + piece.Length > ReplyBytesMax)
+                    throw new SqlException(SqlState.OutOfMemory, $"the reply has more than {ReplyBytesMax} bytes")
                     {
-                        Hint = "Narrow the query with WHERE or LIMIT, or use sql-port, which streams rows.",
+                        Hint = Hint,
                     };
+                if (piece.Length < PieceBytes)
+                    continue;
+                pieces.Add(piece.Written.ToArray());
+                collected += piece.Length;
+                piece.Clear();
             }
         }
-        reply.MapHeader(5, protocol);
-        WriteTexts(reply, "columns", [.. columns.Select(static column => column.Name)]);
-        WriteTexts(reply, "types", [.. columns.Select(static column => column.Type.Title)]);
-        reply.Bulk("rows"u8);
-        reply.ArrayHeader(count);
-        reply.Write(rows.Written);
-        reply.Bulk("done"u8);
-        reply.Bulk(result?.Tag ?? "");
-        WriteTexts(reply, "notices", [.. _session.Notices.Select(static notice => notice.Message)]);
+        pieces.Add(piece.Written.ToArray());
+        return count;
     }
 
     private static void WriteTexts(ByteWriter reply, string name, string[] texts)

@@ -68,8 +68,8 @@ public static class ServerMessages
         {
             SqlType type = columns[place].Type;
             to.Terminated(columns[place].Name);
-            to.Int32(0); // of no table
-            to.Int16(0);
+            to.Int32((int)columns[place].Origin.Table);
+            to.Int16(columns[place].Origin.Column);
             to.Int32(type.Oid);
             to.Int16(type.Size);
             to.Int32(type.Modifier);

@@ -68,6 +68,11 @@ public sealed class PsqlTests(SqlCluster shared)
         "-At").ShouldBe("customers\nnumeric|10|2\n_int4|t\njsonb|f\npurchases\n");
 
     [SystemFact]
+    public void Rows_are_fetched_through_a_cursor() =>
+        shared.Psql(0, "SELECT id FROM customers ORDER BY id;", "-At", "-v", "FETCH_COUNT=4")
+            .ShouldBe("1\n2\n3\n4\n5\n6\n");
+
+    [SystemFact]
     public void A_mistake_is_pointed_at() =>
         shared.TryPsql(0, "SELECT id FROM customer;").Errors.ShouldContain("relation \"customer\" does not exist\nLINE 1: SELECT id FROM customer;\n                       ^");
 

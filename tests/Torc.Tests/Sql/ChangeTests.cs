@@ -99,6 +99,37 @@ public sealed class ChangeTests : IDisposable
         (_sql.Session.Status, _sql.Run("SELECT name FROM t WHERE id = 2")).ShouldBe(('I', outcome == "COMMIT" ? "new" : "b"));
     }
 
+    [Theory]
+    [InlineData("TRUNCATE t; SELECT count(*) FROM t", "0")]
+    [InlineData("DROP TABLE t; SELECT count(*) FROM pg_tables", "0")]
+    [InlineData("DROP TABLE t; SELECT count(*) FROM t", "42P01")]
+    public void A_rollback_undoes_truncate_and_drop(string text, string seen)
+    {
+        _sql.Run($"BEGIN; {text}").ShouldBe(seen, _sql.Error?.Message);
+        _other.Run("SELECT id FROM t ORDER BY id").ShouldBe("1;2");
+        _sql.Run("ROLLBACK; INSERT INTO t (name) VALUES ('c'); SELECT id FROM t ORDER BY id").ShouldBe("1;2;3");
+    }
+
+    [Fact]
+    public void Truncate_and_drop_take_effect_at_the_commit()
+    {
+        _sql.Run("BEGIN; INSERT INTO t VALUES (8, 'c'); TRUNCATE t; INSERT INTO t VALUES (2, 'd')");
+        _sql.Run("SAVEPOINT s; DROP TABLE t; ROLLBACK TO s; COMMIT").ShouldBe("COMMIT", _sql.Error?.Message);
+        _other.Run("SELECT * FROM t").ShouldBe("2|d|5");
+        _sql.Run("BEGIN; DROP TABLE t; COMMIT").ShouldBe("COMMIT", _sql.Error?.Message);
+        Redis.CallTogether("DBSIZE", "FT._LIST").ShouldBe(":0 *0");
+    }
+
+    [Theory]
+    [InlineData("COMMIT", "7|x")]
+    [InlineData("ROLLBACK", "1|a;2|b")]
+    public void A_table_can_be_replaced_in_a_transaction(string end, string rows)
+    {
+        _sql.Run("BEGIN; DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, name text); INSERT INTO t VALUES (7, 'x')");
+        _sql.Run(end).ShouldBe(end, _sql.Error?.Message);
+        _other.Run("SELECT * FROM t ORDER BY id").ShouldBe(rows);
+    }
+
     [Fact]
     public void Documents_of_json_keep_what_is_not_written()
     {

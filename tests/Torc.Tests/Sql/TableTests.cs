@@ -67,6 +67,7 @@ public sealed class TableTests : IDisposable
     [InlineData("SELECT shops.id, count(*), count(price) FROM shops LEFT JOIN {0} ON shops.id = shop AND price < 5 GROUP BY 1 ORDER BY 1")]
     [InlineData("SELECT shops.id, count(*) FROM shops FULL JOIN {0} ON shops.id = shop AND price < 50 WHERE price IS NULL GROUP BY 1 ORDER BY 1")]
     [InlineData("SELECT count(*) FROM shops JOIN {0} ON shops.id = shop OR region = price")]
+    [InlineData("SELECT count(*) FROM {0} WHERE (shop = 's1' AND id < 90) OR (price = 4 AND 's1' = shop) OR id = 2")]
     [InlineData("SELECT DISTINCT shop FROM {0} WHERE price NOT IN (1, 2) ORDER BY 1")]
     [InlineData("SELECT count(*) FROM {0} WHERE price NOT IN (1, NULL)")]
     [InlineData("SELECT id, price FROM {0} WHERE shop = ANY('{{s1,s2}}') ORDER BY price DESC, id LIMIT 5 OFFSET 3")]
@@ -97,6 +98,26 @@ public sealed class TableTests : IDisposable
         Fill();
         _sql.Run("EXPLAIN " + query).ShouldStartWith(plan);
         _sql.Run("SELECT count(*) FROM sales").ShouldBe($"{Sales}");
+    }
+
+    [Fact]
+    public void A_comparison_in_every_branch_of_an_or_is_used_to_find_rows()
+    {
+        Fill();
+        const string Query = "SELECT b.id FROM sales a, sales b "
+            + "WHERE (a.id = b.id AND a.id = 5 AND a.price > 0) OR (b.id = a.id AND b.price < 0 AND a.id = 5)";
+        _sql.Run(Query).ShouldBe("5");
+        _sql.Run("EXPLAIN " + Query).ShouldContain("sales b: by key (rows read: 1)");
+    }
+
+    [Theory]
+    [InlineData("SELECT 1 AS one GROUP BY ROLLUP (one)", "GROUP BY with ROLLUP")]
+    [InlineData("ALTER TABLE t ADD CONSTRAINT c UNIQUE (x)", "a constraint with UNIQUE")]
+    [InlineData("SELECT 1 FROM\u00a0t", "U+00A0")]
+    public void An_error_names_its_cause(string text, string cause)
+    {
+        _sql.Run(text);
+        _sql.Error!.Message.ShouldContain(cause);
     }
 
     [Fact]
@@ -133,6 +154,18 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
+    public void The_ordered_index_reads_few_rows_and_sees_a_write_that_its_replica_missed()
+    {
+        var three = new IndexedCluster(3, partitions: 1, shards: 1);
+        three.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
+        three.Fill(4_200);
+        using var sql = new LoopSql(three, three.LeaveOneBehind("HSET d:7 n 9999", "DEL d:4199"));
+
+        sql.Run("SELECT key FROM i ORDER BY n DESC LIMIT 2").ShouldBe("7;4198", sql.Error?.Message);
+        sql.Session.RowsRead.ShouldBeLessThan(200);
+    }
+
+    [Fact]
     public void Limits_are_named()
     {
         Fill();
@@ -159,6 +192,7 @@ public sealed class TableTests : IDisposable
         _cluster[0].Call("AUTH", "clerk", "secret").ShouldBe("+OK");
         _sql.Run("SELECT tablename FROM pg_tables WHERE schemaname = 'public'").ShouldBe("shops");
         _sql.Run("SELECT count(*) FROM sales").ShouldBe("42501");
+        _sql.Error!.Message.ShouldBe("permission denied for table \"sales\"");
         _sql.Run("UPDATE shops SET region = 9").ShouldBe("42501");
         _sql.Run("SELECT max(region) FROM shops").ShouldBe("1");
     }

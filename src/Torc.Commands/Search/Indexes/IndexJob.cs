@@ -91,13 +91,13 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         if (run.Result is InfoPartial info)
             TellOfBuild(info);
         run.Result.Encode(partial);
-        _digested = wantsDigests ? run : null;
+        _digested = wantsDigests && !run.IsOrdered ? run : null;
     }
 
     public override void TryDigest()
     {
         PartRun? run = hasQuery ? _question.StartDigests(_index!.Part, Scope(wantsDigests: true)) : null;
-        _digested = run?.Step(this) == StepOutcome.Done ? run : null;
+        _digested = run?.Step(this) == StepOutcome.Done && !run.IsOrdered ? run : null;
     }
 
     public override IEnumerable<PendingIoWait> List(KeyListing keys)

@@ -81,6 +81,40 @@ public sealed class PostgresSessionTests : IDisposable
     [InlineData("5800000004", "")]
     public void A_head_that_cannot_be_or_Terminate_ends_the_session(string head, string answer) => (_talk.Say(Convert.FromHexString(head)), _talk.IsOver).ShouldBe((answer, true));
 
+    [Theory]
+    [InlineData('Q', "E(54000) Z(I) Z(I)")]
+    [InlineData('P', "E(54000) Z(I)")]
+    public void A_statement_that_is_too_long_is_refused_and_the_session_goes_on(char kind, string answer)
+    {
+        byte[] message = Message(kind, new byte[17 << 20]);
+        _talk.Say(message[..100], message[100..^3], [.. message[^3..], .. Sync]).ShouldBe(answer);
+        _talk.Query("SELECT 1").ShouldBe("T D(1) C(SELECT 1) Z(I)");
+    }
+
+    [Fact]
+    public void A_cursor_can_be_described_as_a_portal()
+    {
+        _talk.Query("BEGIN; DECLARE c CURSOR FOR SELECT 1").ShouldBe("C(BEGIN) C(DECLARE CURSOR) Z(T)");
+        _talk.Say(Message('D', 'P', "c"), Sync).ShouldBe("T Z(T)");
+        _talk.Query("FETCH ALL c; CLOSE c").ShouldBe("T D(1) C(FETCH 1) C(CLOSE CURSOR) Z(T)");
+    }
+
+    [Fact]
+    public void A_result_that_is_too_large_is_refused_within_the_memory_limit()
+    {
+        const int Limit = 8 << 20;
+        using var host = new PostgresTalk { Limits = new SqlLimits { MemoryBytesMax = Limit } };
+        using var sql = new RespSql(host);
+        byte[] Run(string text) => sql.Run([Encoding.UTF8.GetBytes(text)], RespProtocol.Resp2);
+        Run("SELECT repeat('x', 1000) FROM generate_series(1, 1500)").Length.ShouldBeGreaterThan(1_500_000);
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        byte[] reply = Run("SELECT repeat('x', 10000) FROM generate_series(1, 100) a, generate_series(1, 100) b");
+        (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(Limit);
+        Encoding.UTF8.GetString(reply).ShouldMatch("^-OOM .*sql-memory-max");
+        host.Query("SELECT r, r, r FROM repeat('x', 1000000) r").ShouldBe("T E(53200) Z(I)");
+    }
+
     [Fact]
     public void Many_rows_leave_in_pieces()
     {

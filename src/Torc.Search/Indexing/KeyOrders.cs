@@ -1,0 +1,37 @@
+using System.Buffers.Text;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Indexing;
+
+/// <summary>The ordered indexes of a table's primary key, which is the part of each key after the prefix.</summary>
+internal sealed class KeyOrders
+{
+    public KeyOrders(NameTable keys, int prefixLength)
+    {
+        PrefixLength = prefixLength;
+        AsText = new OrderedIndex(id => Extremes.Of(OrderedIndex.CodeOf(Suffix(keys[id]))));
+        AsInteger = new OrderedIndex(id => IntegerOf(Suffix(keys[id])));
+    }
+
+    public int PrefixLength { get; }
+
+    public OrderedIndex AsText { get; }
+
+    public OrderedIndex AsInteger { get; }
+
+    /// <summary>Reads a key that is an integer. Only one spelling counts, so that each value has one key.</summary>
+    public static bool TryParse(ReadOnlySpan<byte> text, out long whole) =>
+        Utf8Parser.TryParse(text, out whole, out int used) && used == text.Length
+        && text is [(byte)'0'] or [> (byte)'0', ..] or [(byte)'-', > (byte)'0', ..];
+
+    public void Add(int id)
+    {
+        AsText.Update(id);
+        AsInteger.Update(id);
+    }
+
+    private static Extremes IntegerOf(ReadOnlySpan<byte> text) =>
+        TryParse(text, out long whole) ? Extremes.Of(whole) : Extremes.Of(Oddities.Missing);
+
+    private ReadOnlySpan<byte> Suffix(ReadOnlySpan<byte> key) => key[Math.Min(PrefixLength, key.Length)..];
+}

@@ -1,0 +1,101 @@
+using Torc.Search.Indexing;
+using Torc.Search.Running;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Rows;
+
+/// <summary>
+/// Compares the bounds in an ordered index with the filters of a scan, and with the rows that it has found so far.
+/// Bounds are doubles and values may be more precise, so a comparison that is too close to call excludes nothing.
+/// </summary>
+internal sealed class ColumnRanking : IRanking
+{
+    /// <summary>Covers the rounding errors of converting a value to a double.</summary>
+    private const double RelativeSlack = 1e-15;
+
+    /// <summary>Up to here, seconds in a double tell all microseconds apart.</summary>
+    private const double PreciseSecondsMax = 4e9;
+
+    private readonly FirstRows _first;
+    private readonly RowOrder _by;
+    private readonly RowColumn _column;
+    private readonly bool _isOnlyOrder;
+    private readonly bool _acceptsNull;
+    private readonly double _low = double.NegativeInfinity;
+    private readonly double _high = double.PositiveInfinity;
+
+    public ColumnRanking(RowScan scan, FirstRows first)
+    {
+        _first = first;
+        _by = scan.Order[0];
+        _column = scan.Columns[_by.Column];
+        _isOnlyOrder = scan.Order.Count == 1;
+        RowFilter[] filters = [.. scan.Filters.Where(filter => filter.Column == _by.Column)];
+        _acceptsNull = Array.TrueForAll(filters, static filter => filter.Accepts(default));
+        foreach (RowFilter filter in filters)
+        {
+            if (filter.Comparison is Comparison.Greater or Comparison.GreaterOrEqual)
+                _low = double.MaxNumber(_low, CodeOf(Cell.At(filter.Values[0])));
+            else if (filter.Comparison is Comparison.Less or Comparison.LessOrEqual)
+                _high = double.MinNumber(_high, CodeOf(Cell.At(filter.Values[0])));
+        }
+    }
+
+    public double? Rank(in Extremes range)
+    {
+        if (!IsOrdered(range) || StartsWithNull(range))
+            return double.NegativeInfinity;
+        if (range.HasNumbers && !IsClearlyAbove(range.Min, _high) && !IsClearlyAbove(_low, range.Max))
+            return _by.IsDescending ? -range.Max : range.Min;
+        return HasNull(range) ? double.PositiveInfinity : null;
+    }
+
+    public bool Excludes(in Extremes range)
+    {
+        if (!IsOrdered(range) || !_first.TryGetLast(out Cell last))
+            return false;
+        bool isBestNull = StartsWithNull(range) || !range.HasNumbers;
+        if (isBestNull || last.IsNull)
+            return isBestNull == last.IsNull ? _isOnlyOrder : last.IsNull == _by.AreNullsFirst;
+        double code = CodeOf(last);
+        double best = _by.IsDescending ? range.Max : range.Min;
+        return best == code ? _isOnlyOrder && IsExact(last, code)
+            : _by.IsDescending ? IsClearlyAbove(code, best)
+            : IsClearlyAbove(best, code);
+    }
+
+    /// <summary>The number that the ordered index would hold for a value, or NaN if it is of another kind.</summary>
+    private double CodeOf(in Cell cell) => (_column.Reading, cell.Kind) switch
+    {
+        (Reading.Text, CellKind.Text) => OrderedIndex.CodeOf(cell.Bytes),
+        (Reading.Time, CellKind.Integer) => cell.Real / StoredValues.MicrosPerSecond,
+        (not (Reading.Text or Reading.Time), CellKind.Integer or CellKind.Real) => cell.Real,
+        _ => double.NaN,
+    };
+
+    private bool IsClearlyAbove(double one, double other)
+    {
+        double rounding = _column.Reading == Reading.Time ? 1 / StoredValues.MicrosPerSecond : 0;
+        return one - other > rounding + (Math.Abs(one) * RelativeSlack);
+    }
+
+    /// <summary>Whether all values with this code are equal to the cell.</summary>
+    private bool IsExact(in Cell cell, double code) => _column.Reading switch
+    {
+        Reading.Integer or Reading.Real => Math.Abs(code) < Cell.ExactMax,
+        Reading.Time => Math.Abs(code) < PreciseSecondsMax && cell.Integer % (long)StoredValues.MicrosPerSecond == 0,
+        _ => false,
+    };
+
+    private bool HasNull(in Extremes range) => _acceptsNull && range.Has(Oddities.Missing);
+
+    private bool StartsWithNull(in Extremes range) => _by.AreNullsFirst && HasNull(range);
+
+    /// <summary>False if a document may read as something other than the index holds, such as 2.5 as null.</summary>
+    private bool IsOrdered(in Extremes range) =>
+        !range.Has(_column.Reading == Reading.Integer ? Oddities.Unindexed | Oddities.Fraction : Oddities.Unindexed)
+        && (!range.HasNumbers || (IsReadable(range.Min) && IsReadable(range.Max)));
+
+    private bool IsReadable(double code) => _column.Origin == Origin.Key || _column.Reading == Reading.Text
+        || (Math.Abs(code) < Cell.ExactMax && !StoredValues.Read(code, _column.Reading).IsNull);
+}

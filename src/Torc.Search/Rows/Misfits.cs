@@ -1,0 +1,49 @@
+using System.Text;
+using Torc.Search.Definitions;
+
+namespace Torc.Search.Rows;
+
+/// <summary>Which misfits fail a scan instead of reading as null. The numbers are sent.</summary>
+[Flags]
+public enum TypeChecks : byte
+{
+    None = 0,
+
+    /// <summary>The statement changes data, so a misfit in a row that meets the filters is an error.</summary>
+    ForChange = 1,
+
+    /// <summary>The types are guessed, so a misfit is an error unless another column rules its row out.</summary>
+    Guessed = 2,
+}
+
+/// <summary>A misfit is a stored value that does not fit the type of its column, such as "n/a" as an integer.</summary>
+public static class Misfits
+{
+    /// <summary>The start of the error, by which SQL recognizes it in a shard's reply.</summary>
+    public const string ErrorStart = "ERR invalid stored value: ";
+
+    private const int ShownKeyBytesMax = 200;
+
+    internal static bool IsGuess(RowScan scan, Reading reading) =>
+        (scan.Checks & TypeChecks.Guessed) != 0 && reading is not (Reading.Text or Reading.Json);
+
+    /// <summary>False for a text such as 01234 or 1e5, which would change if it were read as a number.</summary>
+    internal static bool IsPlainNumber(ReadOnlySpan<byte> text)
+    {
+        static bool AreDigits(ReadOnlySpan<byte> digits) =>
+            !digits.IsEmpty && !digits.ContainsAnyExceptInRange((byte)'0', (byte)'9');
+
+        text = text is [(byte)'-', ..] ? text[1..] : text;
+        int point = text.IndexOf((byte)'.');
+        ReadOnlySpan<byte> whole = point < 0 ? text : text[..point];
+        return AreDigits(whole) && whole is not [(byte)'0', _, ..] && (point < 0 || AreDigits(text[(point + 1)..]));
+    }
+
+    internal static SearchException Error(RowScan scan, ReadOnlySpan<byte> key, RowColumn column)
+    {
+        string shown = Encoding.UTF8.GetString(key[..Math.Min(key.Length, ShownKeyBytesMax)]);
+        string type = IsGuess(scan, column.Reading) ? "the type guessed for" : "the type of";
+        return new SearchException(
+            $"{ErrorStart}field \"{column.Path}\" of key \"{shown}\" does not fit {type} its column");
+    }
+}

@@ -1,0 +1,69 @@
+using Torc.Search.Indexing;
+using Torc.Search.Tables;
+
+namespace Torc.Search.Running;
+
+/// <summary>A collector that wants only the first documents in the order of a column.</summary>
+internal interface IRanking
+{
+    /// <summary>
+    /// The lowest rank is visited first. If a range with a rank above negative infinity is excluded, all ranges with
+    /// the same or a higher rank must be excluded too. Null means that no document in the range can match.
+    /// </summary>
+    double? Rank(in Extremes range);
+
+    /// <summary>Whether no document within these bounds can change the result.</summary>
+    bool Excludes(in Extremes range);
+}
+
+/// <summary>
+/// Chooses the blocks of documents that a run visits, the most promising first. Each block is chosen at most once. The
+/// index may change between calls, because bounds that were read earlier still cover every unchanged document.
+/// </summary>
+internal sealed class OrderedWalk
+{
+    private const int WorkOfNode = 60;
+
+    private readonly OrderedIndex _index;
+    private readonly IRanking _ranking;
+    private readonly Matches _matches;
+    private readonly PriorityQueue<(int Level, int Node, Extremes Bounds), double> _frontier = new();
+
+    public OrderedWalk(OrderedIndex index, IRanking ranking, Matches matches)
+    {
+        _index = index;
+        _ranking = ranking;
+        _matches = matches;
+        Add(ExtremesTree.RootLevel, 0);
+    }
+
+    /// <summary>The first document number of the next block, or null if no other block can change the result.</summary>
+    public int? NextBlock()
+    {
+        while (_frontier.TryDequeue(out (int Level, int Node, Extremes Bounds) next, out double rank))
+        {
+            if (_ranking.Excludes(next.Bounds))
+            {
+                if (rank > double.NegativeInfinity)
+                    _frontier.Clear();
+                continue;
+            }
+            _matches.Spend(WorkOfNode);
+            if (next.Level == 0)
+            {
+                _index.Tighten(next.Node, _matches.Contents.Documents.Used);
+                return next.Node * ExtremesTree.BlockSize;
+            }
+            for (int child = 0; child < ExtremesTree.Fanout; child++)
+                Add(next.Level - 1, next.Node * ExtremesTree.Fanout + child);
+        }
+        return null;
+    }
+
+    private void Add(int level, int node)
+    {
+        Extremes bounds = _index.Tree[level, node];
+        if (_ranking.Rank(bounds) is double rank)
+            _frontier.Enqueue((level, node, bounds), rank);
+    }
+}

@@ -1,0 +1,96 @@
+// The ordered index of a column is a tree over document numbers, in which each node has the least and the
+// greatest value below it. A best-first walk finds the first K documents of either order in about K blocks.
+//
+// Invariant: a node covers every document below it. It may cover more, because a write only widens nodes, and usually
+// stops at the leaf. A query tightens each leaf that it visits, so it pays at most once for a value that has gone.
+//
+// A B-tree sorted by value was rejected. Every write would move an entry, and a query that runs in steps could meet a
+// changed document twice.
+
+namespace Torc.Search.Tables;
+
+/// <summary>The values in a range of documents that its least and greatest number do not describe.</summary>
+[Flags]
+internal enum Oddities : byte
+{
+    None = 0,
+    Missing = 1,
+    Fraction = 2,
+
+    /// <summary>A value that the index does not hold.</summary>
+    Unindexed = 4,
+}
+
+/// <summary>Bounds the values of a range of documents.</summary>
+internal readonly record struct Extremes(double Min, double Max, Oddities Oddities)
+{
+    public static Extremes Empty => Of(Oddities.None);
+
+    public bool HasNumbers => Min <= Max;
+
+    public static Extremes Of(Oddities oddities) => new(double.PositiveInfinity, double.NegativeInfinity, oddities);
+
+    public static Extremes Of(double value) => new(value, value, double.IsInteger(value) ? 0 : Oddities.Fraction);
+
+    public bool Has(Oddities oddities) => (Oddities & oddities) != 0;
+
+    public bool Covers(in Extremes other) => Min <= other.Min && Max >= other.Max && (other.Oddities & ~Oddities) == 0;
+
+    public Extremes With(in Extremes other) =>
+        new(Math.Min(Min, other.Min), Math.Max(Max, other.Max), Oddities | other.Oddities);
+}
+
+internal sealed class ExtremesTree
+{
+    /// <summary>The documents of a leaf, which are one word of a <see cref="Window"/>.</summary>
+    public const int BlockSize = 64;
+
+    public const int Fanout = 16;
+
+    /// <summary>Leaves are at level 0. One node at this level spans all document numbers.</summary>
+    public const int RootLevel = 7;
+
+    private readonly Extremes[][] _levels = [.. Enumerable.Repeat<Extremes[]>([], RootLevel + 1)];
+
+    public Extremes this[int level, int node] => node < _levels[level].Length ? _levels[level][node] : Extremes.Empty;
+
+    public void Approach(int id)
+    {
+        if (id / BlockSize < _levels[0].Length)
+            Paging.Approach(ref _levels[0][id / BlockSize]);
+    }
+
+    public void Widen(int id, in Extremes value)
+    {
+        for (int level = 0, node = id / BlockSize; level <= RootLevel; level++, node /= Fanout)
+        {
+            ref Extremes bounds = ref At(level, node);
+            if (bounds.Covers(value))
+                return;
+            bounds = bounds.With(value);
+        }
+    }
+
+    /// <summary>Replaces the bounds of a block with its exact ones.</summary>
+    public void Tighten(int block, Extremes exact)
+    {
+        for (int level = 0, node = block; level <= RootLevel && this[level, node] != exact; level++)
+        {
+            At(level, node) = exact;
+            node /= Fanout;
+            for (int sibling = node * Fanout; sibling < (node + 1) * Fanout; sibling++)
+                exact = exact.With(this[level, sibling]);
+        }
+    }
+
+    private ref Extremes At(int level, int node)
+    {
+        int length = _levels[level].Length;
+        if (node >= length)
+        {
+            Array.Resize(ref _levels[level], Math.Max(node + 1, 2 * length));
+            _levels[level].AsSpan(length).Fill(Extremes.Empty);
+        }
+        return ref _levels[level][node];
+    }
+}
