@@ -96,12 +96,12 @@ internal static class SqlCommands
             .Where(index => index.Definition.Prefixes.All(prefix => login.User.MayUsePrefixWith(call.Spec, call.Arguments, prefix, KeyRights.Read)))];
         context.Reply.ArrayHeader(2 + (2 * indexes.Length));
         context.Reply.Integer(context.Session.Node.AllPartitions.Count);
-        context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.ExactDecimals ? 1 : 0);
         foreach (IndexEntry index in indexes)
         {
             context.Reply.Integer((long)index.Birth);
             context.Reply.Bulk(index.Definition.Encode());
         }
+        context.Reply.Integer(context.Session.View.Map?.Level >= ClusterLevel.CheckedScans ? 1 : 0);
     }
 
     private static void OnQueries(in SessionContext context)

@@ -89,9 +89,6 @@ public static class ClusterLevel
     /// <summary>From this level on WATCH and key locks learn when a missing key was last written.</summary>
     public const byte Absences = 7;
 
-    /// <summary>From this level on shards read, filter and add up exact decimals for SQL.</summary>
-    public const byte ExactDecimals = 7;
-
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
 
@@ -112,6 +109,11 @@ public static class ClusterLevel
 
     /// <summary>From this level on the record of a hash with field TTLs has a flag, by which INFO counts it.</summary>
     public const byte FieldDeadlineFlags = 7;
+
+    /// <summary>
+    /// From this level on an SQL scan can read exact decimals, and refuse values that do not fit their column.
+    /// </summary>
+    public const byte CheckedScans = 7;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

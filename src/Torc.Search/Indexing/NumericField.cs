@@ -15,12 +15,16 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
 
     /// <summary>Has no pages as long as all values are small integers.</summary>
     private readonly Column<byte> _scales = new();
+    private OrderedIndex? _order;
 
     public DoubleColumn Numbers { get; } = new();
 
     public override long Bytes => Present.Count * 8L + Numbers.Bytes;
 
     public override string Expected => "a number";
+
+    public override OrderedIndex Order => _order ??= new OrderedIndex(
+        id => Numbers.At(id, 0) is var number && !double.IsNaN(number) ? Extremes.Of(number) : WithoutValue(id));
 
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {

@@ -36,10 +36,10 @@ public static class StoredValues
         _ => default,
     };
 
-    /// <summary>For a reading that <see cref="IsOfNumbers"/>, other than <see cref="Reading.Decimal"/>.</summary>
+    /// <summary>For a reading that <see cref="IsOfNumbers"/>. A decimal is only approximated here.</summary>
     public static Cell Read(double number, Reading reading) => reading switch
     {
-        Reading.Real => Cell.Of(number),
+        Reading.Real or Reading.Decimal => Cell.Of(number),
         Reading.Number => Cell.OfNumber(number),
         Reading.Time when number is < SecondsMin or >= SecondsEnd or double.NaN => default,
         Reading.Time when double.IsInteger(number) => Cell.Of((long)number * 1_000_000),
@@ -50,10 +50,10 @@ public static class StoredValues
     public static bool IsOfNumbers(Reading reading) =>
         reading is Reading.Integer or Reading.Real or Reading.Number or Reading.Time or Reading.Decimal;
 
-    /// <summary>Of the end of a key. A number has one spelling there, so that each value has one key.</summary>
+    /// <summary>Reads the part of a key after the prefix.</summary>
     public static Cell ReadKey(ReadOnlySpan<byte> text, Reading reading) =>
         reading != Reading.Integer ? Read(text, reading)
-        : text is [(byte)'0'] or [>= (byte)'1' and <= (byte)'9', ..] or [(byte)'-', >= (byte)'1' and <= (byte)'9', ..] && Utf8Parser.TryParse(text, out long whole, out int used) && used == text.Length ? Cell.Of(whole)
+        : KeyOrders.TryParse(text, out long whole) ? Cell.Of(whole)
         : default;
 
     private static Cell TruthOf(ReadOnlySpan<byte> text) =>

@@ -48,8 +48,8 @@ internal sealed class ExpressionBinder
     /// The functions that convert a value to JSON also take the name of a table, which means its row.
     /// </summary>
     public Typed[] ArgumentsOf(Call call) =>
-        call is { Name: "row_to_json" or "to_json" or "to_jsonb" or "json_agg" or "jsonb_agg",
-            Arguments: [ColumnName { Table: null } name] }
+        call.Name is "row_to_json" or "to_json" or "to_jsonb" or "json_agg" or "jsonb_agg"
+            && call.Arguments is [ColumnName { Table: null } name]
             && !_scope.Has(name) && _scope.Relations.Find(relation => relation.Name == name.Column) is { } table
             ? [RowAsJson(table, name.At)]
             : [.. call.Arguments.Select(Bind)];
@@ -101,7 +101,7 @@ internal sealed class ExpressionBinder
         Case branches => Choose(branches),
         Cast cast => Converted(cast),
         ArrayOf array => Items([.. array.Items.Select(Bind)]),
-        Subscript subscript => Item(Bind(subscript.Operand), Bind(subscript.Index)),
+        Subscript subscript => Item(Bind(subscript.Operand), subscript.Index),
         Call call => Calls.Bind(call),
         DefaultValue => throw new SqlException(SqlState.Syntax, "DEFAULT is not allowed in this context", expression.At),
         _ => throw SqlException.NotSupported("a whole row as a value", expression.At,
@@ -239,6 +239,9 @@ internal sealed class ExpressionBinder
             ? _translation.Constant(Arrays.Write(items.Select(static item => item.Value)), type)
             : new Typed(_translation.Call("array", Arrays.Write, items.Select(static item => item.Sql)), type);
     }
+
+    private Typed Item(Typed array, Expression index) => Item(array,
+        Bind(array.Type.IsVector ? new Binary(index.At, "+", index, new Literal(-1, LiteralKind.Number, "1")) : index));
 
     private Typed Item(Typed array, Typed index) => array.Type.Element is not { } element
         ? throw new SqlException(SqlState.TypeMismatch, $"cannot subscript type {array.Type.Title}", array.At)

@@ -150,7 +150,7 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     {
         SqlType from = value.Type;
         if (value.Parameter > 0)
-            parameters[value.Parameter - 1] ??= to.Bare;
+            parameters[value.Parameter - 1] ??= to.IsReference ? SqlType.Text : to.Bare;
         if (from == to)
             return value;
         ISessionFacts facts = session;

@@ -8,9 +8,8 @@ internal static class ArrayFunctions
     [
         new("unnest(array) same", static a => a[0]) { ReturnsRows = true },
         new("cardinality(array) int4", static a => a.Items(0).Length),
-        new("array_length array_upper(array, int4) int4", static a =>
+        new("array_length(array, int4) int4", static a =>
             a.Integer(1) == 1 && a.Items(0).Length is > 0 and int length ? length : null),
-        new("array_lower(array, int4) int4", static a => a.Integer(1) == 1 && a.Items(0).Length > 0 ? 1 : null),
         new("array_position(array, element) int4", static a =>
             a.Values[0] is null ? null : Position(a)) { TakesNulls = true },
         new("array_to_string(array, text, text?) text", static a => Joined(a)),

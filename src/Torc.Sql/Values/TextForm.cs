@@ -17,6 +17,7 @@ internal static class TextForm
         Family.Date or Family.Timestamp => Times.Format((long)value, type),
         Family.Interval => IntervalText.Format(Interval.Of(value)),
         Family.Text when type.IsPadded => Padded((string)value, type.Length),
+        Family.Array when type.IsVector => string.Join(' ', Arrays.Read((string)value)),
         Family.Array => Arrays.Format((string)value, type.Element!),
         Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normal(JsonValues.Parse((string)value)),
         _ => type.IsNumber ? Numbers.Format(value, type) : (string)value,

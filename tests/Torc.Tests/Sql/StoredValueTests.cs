@@ -66,6 +66,21 @@ public sealed class StoredValueTests
     }
 
     [Fact]
+    public void The_index_serves_decimals_that_are_rounded_to_the_scale_of_their_column()
+    {
+        var cluster = new IndexedCluster(1, partitions: 1, shards: 1);
+        using var sql = new LoopSql(cluster);
+        sql.Run("CREATE TABLE t (id int PRIMARY KEY, price numeric(8, 2))");
+        cluster.Ask(0, "HSET t:0 price 44.995");
+        for (int id = 1; id <= 4_500; id++) // a shard sorts fewer rows without the ordered index
+            cluster[0].Call("HSET", $"t:{id}", "price", $"{id / 100}.{id % 100:00}");
+
+        sql.Run("SELECT id FROM t WHERE price = 45 ORDER BY id").ShouldBe("0;4500");
+        sql.Run("SELECT * FROM t ORDER BY price DESC, id LIMIT 1").ShouldBe("0|45.00");
+        sql.Session.RowsRead.ShouldBeLessThan(500);
+    }
+
+    [Fact]
     public void A_sum_of_bigints_may_exceed_64_bits_on_a_shard()
     {
         using var sql = new LoopSql(new IndexedCluster(1, partitions: 1, shards: 1));
