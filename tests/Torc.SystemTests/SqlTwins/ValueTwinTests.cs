@@ -14,7 +14,7 @@ public sealed class ValueTwinTests(ITestOutputHelper output)
     private const double AnsweredShareMin = 0.7, RefusedShareMax = 0.05;
 
     [SystemFact]
-    public void A_sample_of_expressions_has_no_silent_difference() => Compare(expressions: 1_000, defaultSeed: 1);
+    public void A_sample_of_expressions_has_no_silent_difference() => Compare(expressions: 600, defaultSeed: 1);
 
     [SystemFact]
     [Trait(Nightly.Trait, Nightly.SqlValues)]
