@@ -14,6 +14,11 @@ public enum TypeChecks : byte
 
     /// <summary>The types are guessed, so a misfit is an error unless another column rules its row out.</summary>
     Guessed = 2,
+
+    /// <summary>
+    /// The rows decide what happens to other rows, as in NOT IN, so a filter on a misfit must not rule out its row.
+    /// </summary>
+    Deciding = 4,
 }
 
 /// <summary>A misfit is a stored value that does not fit the type of its column, such as "n/a" as an integer.</summary>

@@ -159,6 +159,6 @@ public sealed record RowScan(IReadOnlyList<RowColumn> Columns, int Shown)
         && Columns.All(static column => Enum.IsDefined(column.Origin) && Enum.IsDefined(column.Reading))
         && Filters.All(filter => filter.Column < Columns.Count && filter.IsSound)
         && Sums.All(sum => sum.Summing == Summing.Rows || (Enum.IsDefined(sum.Summing) && sum.Column < Columns.Count))
-        && Checks <= (TypeChecks.ForChange | TypeChecks.Guessed)
+        && Checks <= (TypeChecks.ForChange | TypeChecks.Guessed | TypeChecks.Deciding)
         && Order.All(by => by.Column < Shown);
 }

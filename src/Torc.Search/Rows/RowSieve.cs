@@ -111,8 +111,11 @@ public sealed class RowSieve
         }
     }
 
-    /// <summary>A filter cannot rule out a value that shows the guess of its column's type to be wrong.</summary>
+    /// <summary>Whether a filter on this column may treat a misfit as null, and so rule out its row.</summary>
+    private bool FiltersMisfits(int column) =>
+        (_scan.Checks & TypeChecks.Deciding) == 0 && !Misfits.IsGuess(_scan, _scan.Columns[column].Reading);
+
     private bool MayAccept(RowFilter filter) =>
-        (_misfits.Contains(filter.Column) && Misfits.IsGuess(_scan, _scan.Columns[filter.Column].Reading))
+        (_misfits.Contains(filter.Column) && !FiltersMisfits(filter.Column))
         || filter.Accepts(Cell.At(_row.Written[_starts[filter.Column]..]));
 }

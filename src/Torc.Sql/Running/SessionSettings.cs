@@ -26,7 +26,7 @@ internal sealed class SessionSettings(string user)
         new("lc_collate", "C", Takes: []), new("lc_ctype", "C", Takes: []),
         new("transaction_isolation", "read committed", Takes: ["read committed", "read uncommitted"]),
         new("default_transaction_isolation", "read committed", Takes: ["read committed", "read uncommitted"]),
-        new("bytea_output", "hex", Takes: ["hex"]),
+        new("bytea_output", "hex", Takes: ["hex"]), new("default_table_access_method", "heap", Takes: ["heap"]),
         new("statement_timeout", "0"), new("search_path", "\"$user\", public"), new("extra_float_digits", "1"), new("client_min_messages", "notice"),
         new("lock_timeout", "0"), new("idle_in_transaction_session_timeout", "0"), new("work_mem", "4MB"), new("jit", "off"), new("synchronous_commit", "on"),
         new("torc.read_consistency", ""), new("torc.write_consistency", ""),

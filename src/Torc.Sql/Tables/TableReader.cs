@@ -144,9 +144,14 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         };
     }
 
-    /// <summary>RETURNING has none, because it reads rows that are already written.</summary>
-    private TypeChecks ChecksOfScan() => Given is not null && Documents is null ? TypeChecks.None
-        : (IsForChange ? TypeChecks.ForChange : 0) | (table.Index is null ? TypeChecks.Guessed : 0);
+    private TypeChecks ChecksOfScan()
+    {
+        bool isTarget = Documents is not null;
+        if (Given is not null && !isTarget) // RETURNING reads rows that are already written
+            return TypeChecks.None;
+        TypeChecks checks = table.Index is null ? TypeChecks.Guessed : TypeChecks.None;
+        return IsForChange ? checks | TypeChecks.ForChange | (isTarget ? 0 : TypeChecks.Deciding) : checks;
+    }
 
     private IEnumerable<ReadOnlyMemory<byte>> Scan(RowScan scan) => schema.Scan(table.Index, table.Prefix, scan, budget, read => RowsRead += read);
 

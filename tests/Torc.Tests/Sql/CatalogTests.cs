@@ -21,6 +21,7 @@ public sealed class CatalogTests : IDisposable
     [InlineData("SELECT count(*) FROM pg_index JOIN pg_opclass o ON o.oid = indclass[0] AND opcdefault", "2")]
     [InlineData("SELECT word FROM pg_catalog.pg_get_keywords() WHERE word LIKE 'sel%'", "select")]
     [InlineData("SELECT 'trigger'::regtype, 'trigger'::regtype::oid", "trigger|2279")]
+    [InlineData("SELECT current_setting('default_table_access_method')", "heap")]
     public void A_query_of_a_tool_is_answered(string query, string rows) =>
         _sql.Run(query).ShouldBe(rows, _sql.Error?.Message);
 

@@ -30,6 +30,7 @@ public sealed class MisfitTests : IDisposable
     [InlineData("DELETE FROM dev WHERE temp IS NULL AND id = 'c'")]
     [InlineData("DELETE FROM dev WHERE coalesce(temp, 0) = 0")]
     [InlineData("DELETE FROM dev WHERE id IN (SELECT id FROM dev WHERE temp IS NULL)")]
+    [InlineData("DELETE FROM dev WHERE id NOT IN (SELECT id FROM dev WHERE temp > 0)")]
     [InlineData("UPDATE dev SET temp = temp")]
     [InlineData("INSERT INTO dev SELECT id || '2', temp FROM dev")]
     [InlineData("INSERT INTO dev VALUES ('c', 1) ON CONFLICT (id) DO UPDATE SET temp = dev.temp + 1")]
