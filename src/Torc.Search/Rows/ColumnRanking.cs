@@ -1,3 +1,4 @@
+using System.Globalization;
 using Torc.Search.Indexing;
 using Torc.Search.Running;
 using Torc.Search.Tables;
@@ -69,13 +70,17 @@ internal sealed class ColumnRanking : IRanking
     {
         (Reading.Text, CellKind.Text) => OrderedIndex.CodeOf(cell.Bytes),
         (Reading.Time, CellKind.Integer) => cell.Real / StoredValues.MicrosPerSecond,
+        (Reading.Decimal, CellKind.Decimal) =>
+            double.TryParse(cell.Bytes, CultureInfo.InvariantCulture, out double nearest) ? nearest : double.NaN,
         (not (Reading.Text or Reading.Time), CellKind.Integer or CellKind.Real) => cell.Real,
         _ => double.NaN,
     };
 
     private bool IsClearlyAbove(double one, double other)
     {
-        double rounding = _column.Reading == Reading.Time ? 1 / StoredValues.MicrosPerSecond : 0;
+        double rounding = _column.Reading == Reading.Time ? 1 / StoredValues.MicrosPerSecond
+            : _column.Scale is int scale ? Math.Pow(10, -scale)
+            : 0;
         return one - other > rounding + (Math.Abs(one) * RelativeSlack);
     }
 

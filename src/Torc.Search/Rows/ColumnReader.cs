@@ -39,19 +39,19 @@ internal sealed class ColumnReader
             Origin.Key => StoredValues.ReadKey(key[Math.Min(_scan.PrefixLength, key.Length)..], column.Reading),
             Origin.WholeKey => Cell.OfBytes(key),
             Origin.Kind => Cell.Of((long)kind),
-            Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column.Reading),
-            _ when document.IsJson => FromJson(_paths[place]!, column.Reading, document.Bytes),
+            Origin.Document => StoredValues.Read(document.IsJson ? document.Bytes : AsObject(document), column),
+            _ when document.IsJson => FromJson(_paths[place]!, column, document.Bytes),
             _ => document.TryFind(_paths[place]!.Name, out ReadOnlySpan<byte> value)
-                ? FromHash(value, column.Reading)
+                ? FromHash(value, column)
                 : default,
         };
     }
 
-    private Cell FromHash(ReadOnlySpan<byte> value, Reading reading)
+    private Cell FromHash(ReadOnlySpan<byte> value, RowColumn column)
     {
-        Cell cell = StoredValues.Read(value, reading);
+        Cell cell = StoredValues.Read(value, column);
         IsMisfit = _scan.Checks != TypeChecks.None
-            && (cell.IsNull || (Misfits.IsGuess(_scan, reading) && !Misfits.IsPlainNumber(value)));
+            && (cell.IsNull || (Misfits.IsGuess(_scan, column.Reading) && !Misfits.IsPlainNumber(value)));
         return cell;
     }
 
@@ -68,8 +68,9 @@ internal sealed class ColumnReader
         return _text.Written;
     }
 
-    private Cell FromJson(FieldPath path, Reading reading, ReadOnlySpan<byte> json)
+    private Cell FromJson(FieldPath path, RowColumn column, ReadOnlySpan<byte> json)
     {
+        Reading reading = column.Reading;
         _selected.Clear();
         bool isJson = path.TrySelect(json, _work, _selected);
         IsMisfit = !isJson && (_scan.Checks & TypeChecks.ForChange) != 0;
@@ -81,15 +82,16 @@ internal sealed class ColumnReader
         if (areSeveral)
             value = AsArray(_selected.Written);
         byte first = value[0];
-        Cell cell = FromValue(value, reading, unescaped: areSeveral ? _selected : _text);
+        Cell cell = FromValue(value, column, unescaped: areSeveral ? _selected : _text);
         if (_scan.Checks != TypeChecks.None && first != 'n' && reading is not (Reading.Text or Reading.Json))
             IsMisfit = cell.IsNull || first == '[' || (first == '"' && Misfits.IsGuess(_scan, reading));
         return cell;
     }
 
     /// <summary>As in an index, an array is several values. A text has them all, another type the first.</summary>
-    private static Cell FromValue(ReadOnlySpan<byte> value, Reading reading, ByteWriter unescaped)
+    private static Cell FromValue(ReadOnlySpan<byte> value, RowColumn column, ByteWriter unescaped)
     {
+        Reading reading = column.Reading;
         if (reading == Reading.Json)
             return value[0] == 'n' ? default : Cell.OfText(value);
         var reader = new Utf8JsonReader(value, LooseJson.Options with { MaxDepth = LooseJson.DepthMax + 1 });
@@ -99,9 +101,9 @@ internal sealed class ColumnReader
         if (reader.TokenType == JsonTokenType.StartObject || (reading == Reading.Text && TryReadValue(ref rest)))
             return reading == Reading.Text ? Cell.OfText(value) : default;
         if (reader.TokenType != JsonTokenType.String || !reader.ValueIsEscaped)
-            return StoredValues.Read(reader.ValueSpan, reading);
+            return StoredValues.Read(reader.ValueSpan, column);
         unescaped.Clear();
-        return LooseJson.TryWriteString(ref reader, unescaped) ? StoredValues.Read(unescaped.Written, reading) : default;
+        return LooseJson.TryWriteString(ref reader, unescaped) ? StoredValues.Read(unescaped.Written, column) : default;
     }
 
     private static bool TryReadValue(ref Utf8JsonReader reader)

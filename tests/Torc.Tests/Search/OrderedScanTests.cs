@@ -31,6 +31,7 @@ public sealed class OrderedScanTests : IDocumentSource
     [InlineData(4UL, 0.002, Reading.Time)]
     [InlineData(5UL, 0.002, Reading.Text)]
     [InlineData(6UL, 0.002, Reading.Number)]
+    [InlineData(7UL, 0.002, Reading.Decimal)]
     public void The_first_rows_are_those_of_a_full_sort(ulong seed, double oddShare, Reading reading)
     {
         var random = new SeededRandom(seed);
@@ -132,8 +133,8 @@ public sealed class OrderedScanTests : IDocumentSource
 
     private static int KeyOf(byte[][] row) => (int)Cell.At(row[0]).Integer;
 
-    private static byte[] CellOf(string? stored, Reading reading) =>
-        (stored is null ? default : StoredValues.Read(Encoding.UTF8.GetBytes(stored), reading)).Encode();
+    private static byte[] CellOf(string? stored, Reading reading) => stored is null ? default(Cell).Encode()
+        : StoredValues.Read(Encoding.UTF8.GetBytes(stored), new RowColumn(Origin.Field, reading)).Encode();
 
     /// <summary>Shows only the columns of the order, because any of several rows that tie may be chosen.</summary>
     private static string[] Sorted(IEnumerable<byte[][]> rows, RowScan scan)
