@@ -8,13 +8,23 @@ namespace Torc.Search.Indexing;
 
 internal sealed class NumericField(Field field) : FieldIndex(field)
 {
+    /// <summary>The scale of a value whose decimal digits cannot be recovered from its double.</summary>
+    public const byte UnknownScale = byte.MaxValue;
+
     private const int ExactDigitsMax = 15;
+
+    /// <summary>Has no pages as long as all values are small integers.</summary>
+    private readonly Column<byte> _scales = new();
+    private OrderedIndex? _order;
 
     public DoubleColumn Numbers { get; } = new();
 
     public override long Bytes => Present.Count * 8L + Numbers.Bytes;
 
     public override string Expected => "a number";
+
+    public override OrderedIndex Order => _order ??= new OrderedIndex(
+        id => Numbers.At(id, 0) is var number && !double.IsNaN(number) ? Extremes.Of(number) : WithoutValue(id));
 
     public static bool TryParse(ReadOnlySpan<byte> text, out double value)
     {
@@ -26,6 +36,11 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
         value = whole;
         return true;
     }
+
+    /// <summary>
+    /// The decimal places with which a document's first value was written. SQL needs them to be exact.
+    /// </summary>
+    public byte ScaleOf(int id) => _scales[id];
 
     public override void Approach(int id) => Numbers.Approach(id);
 
@@ -39,6 +54,19 @@ internal sealed class NumericField(Field field) : FieldIndex(field)
             intake.Numbers.Add(value);
         }
         Numbers.Set(id, CollectionsMarshal.AsSpan(intake.Numbers));
+        byte scale = values.IsEmpty ? (byte)0 : ScaleOf(new ByteReader(values).ReadBlob());
+        if (scale != _scales[id])
+            _scales.At(id) = scale;
         return true;
+    }
+
+    /// <param name="number">A valid number.</param>
+    private static byte ScaleOf(ReadOnlySpan<byte> number)
+    {
+        ReadOnlySpan<byte> digits = number.TrimStart((byte)'-');
+        int point = digits.IndexOf((byte)'.');
+        bool isPlain = !digits.ContainsAnyExceptInRange((byte)'.', (byte)'9');
+        return !isPlain || digits.Length - (point < 0 ? 0 : 1) > ExactDigitsMax ? UnknownScale
+            : (byte)(point < 0 ? 0 : digits.Length - 1 - point);
     }
 }

@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Documents;
+using Torc.Search.Indexing;
 using Torc.Search.Running;
 
 namespace Torc.Search.Rows;
@@ -37,6 +38,19 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
     public override Partial? Decode(ReadOnlySpan<byte> bytes) =>
         throw new InvariantException("partial results of a row scan cannot be decoded");
 
+    internal override OrderedIndex? OrderIn(PartContents contents)
+    {
+        if (scan is not { Order: [var first, ..], Sums: [], Limit: < long.MaxValue })
+            return null;
+        RowColumn column = scan.Columns[first.Column];
+        if (column.Origin == Origin.Key && contents.KeyOrders is { } keys && keys.PrefixLength == scan.PrefixLength)
+            return column.Reading switch { Reading.Integer => keys.AsInteger, Reading.Text => keys.AsText, _ => null };
+        return IndexedFilters.KeptField(Definition, column) is { } field
+            && (field.Type == FieldType.Numeric || column.Reading == Reading.Text)
+                ? contents.Fields[field.Number].Order
+                : null;
+    }
+
     protected internal override Collector NewCollector() => new Sifting(Definition, scan);
 
     private sealed class Sifted(RowSieve sieve) : Partial
@@ -56,6 +70,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         private const int WorkOfCell = 3;
 
         private readonly RowSieve _sieve = new(scan);
+        private readonly IndexedNumbers _numbers = new();
         private readonly RowColumn[] _columns = [.. scan.Columns];
         private readonly Field?[] _kept = [.. scan.Columns.Select(column => IndexedFilters.KeptField(definition, column))];
         private readonly int _work = WorkOfCell * (1 + scan.Columns.Count + scan.Filters.Count + scan.Sums.Count);
@@ -64,6 +79,8 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
         public override Partial Result => new Sifted(_sieve);
 
         public override bool IsFull => _sieve.IsFull;
+
+        internal override IRanking NewRanking() => _sieve.NewRanking();
 
         public override int Take(ReadOnlySpan<int> ids, Matches matches)
         {
@@ -85,27 +102,39 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
             return _sieve.HasTooMuch ? throw new SearchException(RowScan.TooMuch) : taken;
         }
 
-        private bool IsBeyondLimit(int id, Matches matches) => _firstOfOrder >= 0 && _kept[_firstOfOrder] is { Type: FieldType.Numeric } field
-            && matches.Number(id, field) is var number && Math.Abs(number) < Cell.ExactMax && _sieve.TryPassOver(StoredValues.Read(number, _columns[_firstOfOrder].Reading));
+        private bool IsBeyondLimit(int id, Matches matches) =>
+            _firstOfOrder >= 0 && _kept[_firstOfOrder] is { Type: FieldType.Numeric } field
+            && _numbers.TryRead(matches, id, field, _columns[_firstOfOrder], out Cell first)
+            && _sieve.TryPassOver(first);
+
+        /// <summary>Only the row has an unindexed value, and shows whether a value passes the scan's checks.</summary>
+        private bool NeedsRow(int id, Field field, Reading reading, Matches matches) =>
+            matches.Contents.Fields[field.Number].Unindexed.Contains(id)
+            || (scan.Checks != TypeChecks.None && reading != Reading.Text && !IsSound(id, field, reading, matches));
+
+        private bool IsSound(int id, Field field, Reading reading, Matches matches) => !definition.IsJson
+            && field.Type == FieldType.Numeric && !StoredValues.Read(matches.Number(id, field), reading).IsNull;
 
         private bool TryAddKept(int id, Matches matches)
         {
             _sieve.BeginRow();
             for (int place = 0; place < _columns.Length; place++)
             {
-                Reading reading = _columns[place].Reading;
                 if (_kept[place] is not { } field)
                 {
                     if (_columns[place].Origin is Origin.Field or Origin.Document)
                         return false;
                     _sieve.Add(_sieve.Columns.Read(place, matches.Key(id), definition.On, default));
                 }
+                else if (NeedsRow(id, field, _columns[place].Reading, matches))
+                {
+                    return false;
+                }
                 else if (field.Type == FieldType.Numeric)
                 {
-                    double number = matches.Number(id, field);
-                    if (Math.Abs(number) >= Cell.ExactMax)
+                    if (!_numbers.TryRead(matches, id, field, _columns[place], out Cell number))
                         return false;
-                    _sieve.Add(StoredValues.Read(number, reading));
+                    _sieve.Add(number);
                 }
                 else
                 {
@@ -114,7 +143,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                     if (count > 1)
                         return false;
                     matches.Spend(text.Length / 16);
-                    _sieve.Add(count == 0 ? default : StoredValues.Read(text, reading));
+                    _sieve.Add(count == 0 ? default : StoredValues.Read(text, _columns[place]));
                 }
             }
             _sieve.EndRow();

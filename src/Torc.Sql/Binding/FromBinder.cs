@@ -38,14 +38,15 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
             case QuerySource inner:
                 BoundQuery query = translation.Once(() => new QueryBinder(translation).Bind(inner.Query, scope.Outer));
                 return Derived($"({query.Sql})", alias, inner.Alias ?? new Alias(alias), ColumnsOf(query), source.At);
+            case FunctionSource { Call: { Name: "pg_get_keywords", Arguments: [] }, IsNumbered: false } keywords:
+                return Of(CatalogTables.Keywords, keywords.Alias, alias, source.At, isKept);
             case FunctionSource function:
                 return Called(function, alias);
             case NamedSource { Table: { Schema: null } name } named when scope.FindCommonTable(name.Name) is { } common:
                 translation.Count(common.Work, source.At);
                 return Derived(common.Alias, alias, named.Alias ?? new Alias(name.Name), ColumnsOf(common.Query), source.At);
             case NamedSource named when CatalogTables.Find(named.Table.Schema, named.Table.Name) is { } catalog:
-                JoinedRows rows = translation.Join(catalog.Open(translation.Session));
-                return (Lent(rows, alias, isKept), Derived("", alias, named.Alias ?? new Alias(named.Table.Name), catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}")), source.At).Item2);
+                return Of(catalog, named.Alias, alias, source.At, isKept);
             default:
                 var table = (NamedSource)source;
                 return Of(translation.Session.NewReader(translation.Session.FindSource(table.Table)), table.Alias ?? new Alias(table.Table.Name), source.At, isKept);
@@ -62,7 +63,17 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         JoinedRows rows = translation.Join(reader);
         translation.Readers.Add((name.Name, reader, rows));
         return (Lent(rows, relation.Alias, isKept), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
-            .Select(column => new Attribute(column.Name, column.Type, () => relation.SqlOf(column)) { IsHidden = column.IsHidden, Relation = relation, Column = column })));
+            .Select(column => new Attribute(column.Name, column.Type, () => SqlOf(column))
+            { IsHidden = column.IsHidden, Relation = relation, Column = column })));
+
+        string SqlOf(TableColumn column) => translation.ValueOf(column, relation.SqlOf(column));
+    }
+
+    private (Func<string>, List<Attribute>) Of(CatalogTable catalog, Alias? name, string alias, int at, bool isKept)
+    {
+        JoinedRows rows = translation.Join(catalog.Open(translation.Session));
+        var columns = catalog.Columns.Select(static (column, place) => (column.Name, column.Type, $"c{place}"));
+        return (Lent(rows, alias, isKept), Derived("", alias, name ?? new Alias(catalog.Name), columns, at).Item2);
     }
 
     private (Func<string>, List<Attribute>) Derived(string sql, string alias, Alias name, IEnumerable<(string Name, SqlType Type, string Sql)> columns, int at) =>
@@ -72,6 +83,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
     {
         Typed value = expressions.Within("FROM", () => translation.Settled(expressions.Calls.Plain(function.Call)));
         Alias name = function.Alias ?? new Alias(function.Call.Name);
+        if (CallBinder.ReturnsPairs(function.Call))
+            return Pairs(function, value, name, alias);
         bool hasRows = CallBinder.ReturnsRows(function.Call);
         (string, SqlType, string) item = (function.Call.Name.Contains("_elements", StringComparison.Ordinal) ? "value" : name.Name, hasRows ? value.Type.Element! : value.Type, "value");
         (Func<string> sql, List<Attribute> attributes) = Derived(
@@ -79,6 +92,16 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         if (attributes[0].Name != name.Name && attributes.Count == 1) // the name of a function's table is its value, too
             attributes.Add(attributes[0] with { Name = name.Name, IsHidden = true });
         return (sql, attributes);
+    }
+
+    private (Func<string>, List<Attribute>) Pairs(FunctionSource function, Typed rows, Alias name, string alias)
+    {
+        (string, SqlType, string)[] columns =
+        [
+            ("key", SqlType.Text, "value ->> 0"), ("value", rows.Type.Element!, "value ->> 1"),
+            ("ordinality", SqlType.Int8, "key + 1"),
+        ];
+        return Derived($"json_each({rows.Sql})", alias, name, columns[..(function.IsNumbered ? 3 : 2)], function.At);
     }
 
     private List<Attribute> Register(Relation relation, Alias name, int at, IEnumerable<Attribute> attributes)
@@ -123,7 +146,8 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
                 ?? throw new SqlException(SqlState.NoColumn, $"column {SqlException.Quote(name)} specified in USING clause does not exist in both tables", join.At);
             (Attribute left, Attribute right) = (Side(lefts), Side(rights));
             Typed[] both = translation.Unify([new Typed(left.Sql(), left.Type, join.At), new Typed(right.Sql(), right.Type, join.At)], "JOIN/USING");
-            conditions.Add($"({left.Sql()} = {right.Sql()})");
+            conditions.Add(new Operators(translation)
+                .Apply("=", new Typed(left.Sql(), left.Type), new Typed(right.Sql(), right.Type), join.At).Sql);
             Attribute kept = join.Kind == "right" ? right : left;
             merged.Add(join.Kind != "full" && kept.Type.Oid == both[0].Type.Oid ? kept with { IsHidden = false }
                 : new Attribute(name, both[0].Type, () => join.Kind == "full" ? $"coalesce({both[0].Sql}, {both[1].Sql})" : both[join.Kind == "right" ? 1 : 0].Sql));

@@ -36,9 +36,8 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
 }
 
 /// <summary>An aggregate of which the shards could do a part. Until that is decided its SQL is a mark.</summary>
-/// <param name="Summing">Null: an average.</param>
 /// <param name="Argument">Null: count(*).</param>
-internal sealed record PartlyAggregate(string Mark, Summing? Summing, Attribute? Argument);
+internal sealed record PartlyAggregate(string Mark, Summing Summing, Attribute? Argument);
 
 /// <summary>A table of WITH.</summary>
 /// <param name="Alias">Its name in SQLite's SQL.</param>
@@ -76,8 +75,8 @@ internal sealed class Scope(Scope? outer)
 
     public bool HasWindows { get; set; }
 
-    /// <summary>The function of the select list that returns rows: its SQL, and its name in FROM.</summary>
-    public (string Sql, string Alias)? Rows { get; set; }
+    /// <summary>Null unless the select list has a set-returning function.</summary>
+    public ReturnedRows? Rows { get; set; }
 
     public BoundTable? FindCommonTable(string name) => CommonTables.GetValueOrDefault(name) ?? outer?.FindCommonTable(name);
 

@@ -67,6 +67,7 @@ public sealed class TableTests : IDisposable
     [InlineData("SELECT shops.id, count(*), count(price) FROM shops LEFT JOIN {0} ON shops.id = shop AND price < 5 GROUP BY 1 ORDER BY 1")]
     [InlineData("SELECT shops.id, count(*) FROM shops FULL JOIN {0} ON shops.id = shop AND price < 50 WHERE price IS NULL GROUP BY 1 ORDER BY 1")]
     [InlineData("SELECT count(*) FROM shops JOIN {0} ON shops.id = shop OR region = price")]
+    [InlineData("SELECT count(*) FROM {0} WHERE (shop = 's1' AND id < 90) OR (price = 4 AND 's1' = shop) OR id = 2")]
     [InlineData("SELECT DISTINCT shop FROM {0} WHERE price NOT IN (1, 2) ORDER BY 1")]
     [InlineData("SELECT count(*) FROM {0} WHERE price NOT IN (1, NULL)")]
     [InlineData("SELECT id, price FROM {0} WHERE shop = ANY('{{s1,s2}}') ORDER BY price DESC, id LIMIT 5 OFFSET 3")]
@@ -100,6 +101,26 @@ public sealed class TableTests : IDisposable
     }
 
     [Fact]
+    public void A_comparison_in_every_branch_of_an_or_is_used_to_find_rows()
+    {
+        Fill();
+        const string Query = "SELECT b.id FROM sales a, sales b "
+            + "WHERE (a.id = b.id AND a.id = 5 AND a.price > 0) OR (b.id = a.id AND b.price < 0 AND a.id = 5)";
+        _sql.Run(Query).ShouldBe("5");
+        _sql.Run("EXPLAIN " + Query).ShouldContain("sales b: by key (rows read: 1)");
+    }
+
+    [Theory]
+    [InlineData("SELECT 1 AS one GROUP BY ROLLUP (one)", "GROUP BY with ROLLUP")]
+    [InlineData("ALTER TABLE t ADD CONSTRAINT c UNIQUE (x)", "a constraint with UNIQUE")]
+    [InlineData("SELECT 1 FROM\u00a0t", "U+00A0")]
+    public void An_error_names_its_cause(string text, string cause)
+    {
+        _sql.Run(text);
+        _sql.Error!.Message.ShouldContain(cause);
+    }
+
+    [Fact]
     public void A_sum_moves_no_rows_and_a_join_asks_for_few()
     {
         Fill();
@@ -129,7 +150,20 @@ public sealed class TableTests : IDisposable
         using var sql = new LoopSql(one);
         one.Ask(0, "FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC t TAG none NUMERIC").ShouldBe("+OK");
         one.Fill(Rows);
-        sql.Run("SELECT count(*), count(none), sum(n), avg(n), min(t), max(none) FROM i WHERE n % 2 = 1").ShouldBe($"{Rows / 2}|0|{Rows * Rows / 4}|{Rows / 2}|odd|∅", sql.Error?.Message);
+        sql.Run("SELECT count(*), count(none), sum(n), avg(n), min(t), max(none) FROM i WHERE n % 2 = 1")
+            .ShouldBe($"{Rows / 2}|0|{Rows * Rows / 4}|{Rows / 2}.0000000000000000|odd|∅", sql.Error?.Message);
+    }
+
+    [Fact]
+    public void The_ordered_index_reads_few_rows_and_sees_a_write_that_its_replica_missed()
+    {
+        var three = new IndexedCluster(3, partitions: 1, shards: 1);
+        three.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
+        three.Fill(4_200);
+        using var sql = new LoopSql(three, three.LeaveOneBehind("HSET d:7 n 9999", "DEL d:4199"));
+
+        sql.Run("SELECT key FROM i ORDER BY n DESC LIMIT 2").ShouldBe("7;4198", sql.Error?.Message);
+        sql.Session.RowsRead.ShouldBeLessThan(200);
     }
 
     [Fact]
@@ -159,6 +193,7 @@ public sealed class TableTests : IDisposable
         _cluster[0].Call("AUTH", "clerk", "secret").ShouldBe("+OK");
         _sql.Run("SELECT tablename FROM pg_tables WHERE schemaname = 'public'").ShouldBe("shops");
         _sql.Run("SELECT count(*) FROM sales").ShouldBe("42501");
+        _sql.Error!.Message.ShouldBe("permission denied for table \"sales\"");
         _sql.Run("UPDATE shops SET region = 9").ShouldBe("42501");
         _sql.Run("SELECT max(region) FROM shops").ShouldBe("1");
     }
