@@ -1,3 +1,4 @@
+using Torc.Commands.Search;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Sessions;
@@ -39,7 +40,7 @@ internal static class KeyspaceCommands
         Name = name,
         Arity = -1,
         Kind = CommandKind.Plan,
-        MakePlan = static () => new FlushPlan(),
+        MakePlan = static () => new FlushWithIndexes(new FlushPlan()),
         Check = CheckFlush,
         Flags = CommandFlags.Write,
         Tips = CommandTips.AllShardsSucceed,

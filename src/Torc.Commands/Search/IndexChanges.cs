@@ -103,7 +103,7 @@ internal sealed class CreateIndex : IndexChange
         else if (!IndexDefinition.TryParse(context.Arguments, out _definition, out string? error))
             context.Reply.Error(error);
         else
-            return true;
+            return _definition.Level7Option is not { } name || Redis8Options.Check(context.Call, name, context.Reply);
         return false;
     }
 

@@ -52,6 +52,19 @@ internal static class SearchCommands
             "Groups, reduces and sorts the documents that match a query, at the connection's read level.", AggregateQuery.TryParse, hasQuery: true) with { MakePlan = static () => new AggregatePlan() },
         Ask("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
             "Runs a search or aggregation and reports its cost along with the result.", Profiled, hasQuery: true),
+        Ask("ft.mget", -3, "index key [key ...]",
+            "Returns the fields of each key, or nil for a key that is not in the index.",
+            LookupQuery.TryParse, hasQuery: true) with { Level = ClusterLevel.Redis8 },
+        Make("ft.del", -3, "index key [DD]",
+            "Deletes a key if it is a document of the index, with or without DD. The lookup and the deletion are "
+                + "separate steps.",
+            static () => new DeleteDocumentPlan()) with
+        {
+            MakeJob = static () => new IndexJob(DeleteDocumentPlan.TryParse, hasQuery: true),
+            Flags = CommandFlags.Write | CommandFlags.NoScript,
+            Categories = ["write", Group, "slow"],
+            Level = ClusterLevel.Redis8,
+        },
         Ask("ft.tagvals", 3, "index field",
             "Lists the distinct values of a TAG field.", TagValuesQuery.TryParse, hasQuery: false),
         Ask("ft.spellcheck", -3, "index query [DISTANCE distance] [DIALECT number]",

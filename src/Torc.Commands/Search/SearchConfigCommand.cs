@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Commands.Search.Indexes;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
@@ -14,6 +15,7 @@ internal static class SearchConfigCommand
         ("DEFAULT_DIALECT", null, "2"),
         ("MAXAGGREGATERESULTS", "search-results-max", ""),
         ("MAXSEARCHRESULTS", "search-results-max", ""),
+        ("MINPREFIX", null, "1"),
         ("ON_TIMEOUT", null, "fail"),
         ("TIMEOUT", "search-timeout", ""),
     ];
@@ -77,6 +79,8 @@ internal static class SearchConfigCommand
     {
         (string name, string wish) = (context.Arguments[2].Text(), context.Arguments[3].Text());
         (string? known, string? setting, string value) = Array.Find(Options, option => option.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        if (setting == "search-results-max" && wish == "-1") // in Redis, -1 removes the limit
+            wish = $"{IndexOptions.ResultsLimitMax}";
         string? problem = known is null
             ? $"Invalid option: use one of {string.Join(", ", Options.Select(static option => option.Name))}"
             : setting is not null ? context.Host.Configure([KeyValuePair.Create(setting, wish)])

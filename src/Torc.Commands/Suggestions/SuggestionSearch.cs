@@ -17,26 +17,30 @@ internal static class SuggestionSearch
     /// <summary>Ranks and scores, the best first. Null: it takes too many steps.</summary>
     public static List<(int Rank, float Score)>? Best(ElementReader entries, ReadOnlySpan<byte> typed, bool isFuzzy, int countMax)
     {
-        byte[] prefix = Suggestion.Fold(typed);
+        byte[] lower = Suggestion.Fold(typed);
+        ReadOnlySpan<byte> prefix = FullFolding.Fold(lower);
+        ReadOnlySpan<byte> shared = isFuzzy ? default : prefix[..FullFolding.UnambiguousLength(prefix)];
         var best = new PriorityQueue<int, (float Score, int Earlier)>();
         int count = entries.Left, steps = 0;
-        if (!isFuzzy)
-            Suggestion.Seek(ref entries, prefix, default);
+        Suggestion.Seek(ref entries, shared, default);
         for (; steps <= StepsMax && entries.MoveNext(); steps++)
         {
             var entry = new Suggestion(entries.Name);
-            int edits = Edits(entry.Folded, prefix, out int hopeless), rank = count - entries.Left - 1;
-            if (edits > 0 && !isFuzzy)
+            if (!entry.Folded.StartsWith(shared))
                 break;
-            if (edits <= 1)
+            ReadOnlySpan<byte> word = FullFolding.Fold(entry.Folded);
+            int edits = Edits(word, prefix, out int hopeless), rank = count - entries.Left - 1;
+            int decisive = isFuzzy ? hopeless : word.CommonPrefixLength(prefix) + 1;
+            if (edits <= (isFuzzy ? 1 : 0))
             {
-                best.Enqueue(rank, (ScoreOf(entry, prefix, edits), -rank));
+                best.Enqueue(rank, (ScoreOf(entry, lower, edits), -rank));
                 if (best.Count > countMax)
                     best.Dequeue();
             }
-            else if (hopeless <= entry.Folded.Length)
+            else if (decisive <= word.Length)
             {
-                Suggestion.Seek(ref entries, [.. entry.Folded[..hopeless], byte.MaxValue], default); // no UTF-8 has that byte
+                ReadOnlySpan<byte> skipped = entry.Folded[..FullFolding.LengthBeforeFolding(entry.Folded, decisive)];
+                Suggestion.Seek(ref entries, [.. skipped, byte.MaxValue], default); // no UTF-8 has that byte
                 steps += StepsOfSeek;
             }
         }

@@ -87,6 +87,13 @@ public readonly struct Value
         return IsNumber || RespDouble.TryParse(Text, out number);
     }
 
+    /// <summary>Like <see cref="TryNumber"/>, but an empty text is 0, as in the expressions of RediSearch.</summary>
+    public bool TryOperand(out double number)
+    {
+        number = 0;
+        return (IsText && Text.IsEmpty) || TryNumber(out number);
+    }
+
     /// <summary>A text itself, a number as a reply shows it, and anything else as empty.</summary>
     public ReadOnlySpan<byte> AsText() => IsNumber ? NumberText.Of(_number) : Text;
 

@@ -79,6 +79,11 @@ public sealed class IndexDefinition
     /// <summary>It leaves out keys that have its prefix and its kind, and values that fit.</summary>
     public bool IsChoosy => SkipsInitialScan || FilterText is not null;
 
+    /// <summary>An option that nodes below cluster level 7 cannot parse, or null if the definition has none.</summary>
+    public string? Level7Option { get; private set; }
+
+    internal bool SplitsIdeographs => Language == Language.Chinese;
+
     internal IReadOnlyList<string> Options => _options;
 
     internal string? FilterText { get; private set; }
@@ -206,7 +211,9 @@ public sealed class IndexDefinition
             else if (reader.Take("FILTER"))
                 FilterText = reader.Text("an expression");
             else if (reader.Take("LANGUAGE"))
-                Language = reader.Choice<Language>("a language");
+                ReadLanguage(reader);
+            else if (reader.Take("INDEXALL"))
+                ReadIndexAll(reader);
             else if (reader.Take("LANGUAGE_FIELD"))
                 language = reader.Text("a field");
             else if (reader.Take("SCORE"))
@@ -225,6 +232,21 @@ public sealed class IndexDefinition
         LanguagePath = language is null ? null : FieldPath.Parse(language, IsJson);
         ScorePath = score is null ? null : FieldPath.Parse(score, IsJson);
         PayloadPath = payload is null ? null : FieldPath.Parse(payload, IsJson);
+    }
+
+    private void ReadLanguage(ArgumentReader reader)
+    {
+        Language = reader.Choice<Language>("a language");
+        if (Language > Language.Turkish)
+            Level7Option = $"LANGUAGE {Language.ToString().ToLowerInvariant()}";
+    }
+
+    /// <summary>In Redis, INDEXALL speeds up <c>*</c> with a list of all documents. Torc always has one.</summary>
+    private void ReadIndexAll(ArgumentReader reader)
+    {
+        if (!reader.Take("ENABLE") && !reader.Take("DISABLE"))
+            throw reader.Expected("ENABLE or DISABLE");
+        Level7Option = "INDEXALL";
     }
 
     /// <summary>Options that save memory in Redis. They are shown, and take nothing away.</summary>

@@ -29,7 +29,7 @@ internal sealed class Synonyms
     {
         var members = new List<(byte[], byte[])>();
         for (uint left = reader.ReadUInt32(); left > 0 && !reader.Failed; left--)
-            members.Add((reader.ReadBlob().ToArray(), reader.ReadBlob().ToArray()));
+            members.Add((Letters.Lower(reader.ReadBlob()), reader.ReadBlob().ToArray()));
         return new Synonyms([.. members]);
     }
 

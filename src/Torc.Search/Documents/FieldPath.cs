@@ -24,6 +24,9 @@ public sealed class FieldPath
 
     public string Text { get; }
 
+    /// <summary>For <c>$name</c>: the path <c>$.name</c>, which applies unless a member is called "$name".</summary>
+    private FieldPath? Fallback { get; init; }
+
     /// <summary>The text as UTF-8.</summary>
     public byte[] Name { get; }
 
@@ -36,7 +39,10 @@ public sealed class FieldPath
             throw new SearchException($"ERR A JSONPath in an index or a query is limited to {PathCharsMax} characters");
         try
         {
-            return new FieldPath(text, DocumentPath.Parse(Encoding.UTF8.GetBytes(text)));
+            FieldPath? fallback = text is ['$', not ('.' or '['), ..]
+                ? new FieldPath(text, DocumentPath.Parse(Encoding.UTF8.GetBytes("$." + text[1..])))
+                : null;
+            return new FieldPath(text, DocumentPath.Parse(Encoding.UTF8.GetBytes(text))) { Fallback = fallback };
         }
         catch (JsonRefusalException refusal)
         {
@@ -47,6 +53,13 @@ public sealed class FieldPath
     /// <summary>Appends the JSON text of each value at the path as a blob; false when the document is malformed.</summary>
     /// <exception cref="SearchException">The work, or the document, is over a limit.</exception>
     public bool TrySelect(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
+    {
+        int before = to.Length;
+        return TrySelectExactly(json, work, to)
+            && (to.Length > before || Fallback is null || Fallback.TrySelectExactly(json, work, to));
+    }
+
+    private bool TrySelectExactly(ReadOnlySpan<byte> json, PathWork work, ByteWriter to)
     {
         try
         {

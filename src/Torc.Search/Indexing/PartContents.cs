@@ -62,7 +62,7 @@ internal sealed class PartContents
         _fields.AddRange(definition.Fields.Skip(_fields.Count).Select<Field, FieldIndex>(field => field.Type switch
         {
             FieldType.Tag => new TagField(field, _seed),
-            FieldType.Text => new TextField(field, definition.StopWords, _seed),
+            FieldType.Text => new TextField(field, definition, _seed),
             FieldType.Numeric => new NumericField(field),
             FieldType.Geo => new GeoField(field, _seed),
             _ => new VectorField(field, _seed),

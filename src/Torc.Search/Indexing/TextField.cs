@@ -15,6 +15,7 @@ internal sealed class TextField : TermField
     public const byte SoundKind = 31;
 
     private readonly WordSet _stopWords;
+    private readonly bool _splitsIdeographs;
     private readonly NameTable _roots;
     private readonly NumberSets _termsOfRoot = new();
     private readonly NumberLists _rootsOfTerm = new();
@@ -23,8 +24,14 @@ internal sealed class TextField : TermField
     private readonly Column<uint> _kinds = new();
     private long _rootsMade;
 
-    public TextField(Field field, WordSet stopWords, ulong seed)
-        : base(field, seed) => (_stopWords, _roots, Texts) = (stopWords, new NameTable(seed), field.IsSortable ? new KeptTexts(seed) : null);
+    public TextField(Field field, IndexDefinition definition, ulong seed)
+        : base(field, seed)
+    {
+        _stopWords = definition.StopWords;
+        _splitsIdeographs = definition.SplitsIdeographs;
+        _roots = new NameTable(seed);
+        Texts = field.IsSortable ? new KeptTexts(seed) : null;
+    }
 
     public override long Bytes => base.Bytes + _roots.Bytes + _termsOfRoot.Bytes + _rootsOfTerm.Bytes + Terms.Count * 4L;
 
@@ -51,7 +58,8 @@ internal sealed class TextField : TermField
                 intake.Terms.Add(Gap);
             if (value.IsEmpty && Field.IndexesEmpty)
                 Add(value, intake);
-            for (var words = new WordReader(value, intake.Scratch); intake.Terms.Count <= TermsMax && words.MoveNext();)
+            var words = new WordReader(value, intake.Scratch, _splitsIdeographs);
+            while (intake.Terms.Count <= TermsMax && words.MoveNext())
             {
                 if (!_stopWords.Contains(words.Word))
                     Add(words.Word, intake);

@@ -78,9 +78,17 @@ internal sealed class AndMatcher(Matcher[] children, Proximity? proximity) : Par
     }
 }
 
-internal sealed class OrMatcher(Matcher[] children, Allowance allowance) : ParentMatcher(children)
+/// <param name="tracksBranches">Evaluates every branch and remembers its matches, for <see cref="Proximity"/>.</param>
+internal sealed class OrMatcher(Matcher[] children, Allowance allowance, bool tracksBranches) : ParentMatcher(children)
 {
+    /// <summary>For each branch, its matches in the last window. A heavy plan has windows of one word.</summary>
+    private readonly ulong[]? _matched = tracksBranches ? new ulong[children.Length] : null;
+
     private long? _estimate;
+
+    public bool TracksBranches => _matched is not null;
+
+    public override bool IsHeavy => TracksBranches;
 
     public override long Estimate => _estimate ??= Math.Min(Children.Sum(child => child.Estimate), int.MaxValue);
 
@@ -96,15 +104,19 @@ internal sealed class OrMatcher(Matcher[] children, Allowance allowance) : Paren
     {
         Window unmatched = window.CopyIn(stackalloc ulong[Paging.Words]);
         Span<ulong> room = stackalloc ulong[Paging.Words];
-        for (int index = 0; index < Children.Length && !unmatched.IsEmpty; index++)
+        for (int index = 0; index < Children.Length && (TracksBranches || !unmatched.IsEmpty); index++)
         {
-            Window matched = unmatched.CopyIn(room);
+            Window matched = (TracksBranches ? window : unmatched).CopyIn(room);
             Children[index].Keep(matched);
+            _matched?[index] = matched.Words[0];
             unmatched.Remove(matched);
             allowance.Work -= 2;
         }
         window.Remove(unmatched);
     }
+
+    /// <summary>For a document of the last window. Always true unless the branches are tracked.</summary>
+    public bool MayHaveMatched(int branch, int id) => _matched is null || (_matched[branch] & (1UL << id)) != 0;
 }
 
 internal sealed class NotMatcher(Matcher child) : ParentMatcher([child])

@@ -19,7 +19,7 @@ internal sealed class Plan
     public Plan(Query query, PartContents contents, Allowance allowance)
     {
         (_query, _contents, _allowance) = (query, contents, allowance);
-        Root = Build(query.Root, true);
+        Root = Build(query.Root, isScored: true, isPlaced: false);
     }
 
     public Matcher Root { get; }
@@ -30,15 +30,16 @@ internal sealed class Plan
     /// <summary>How many words of bits a window may have, for its work to be bounded.</summary>
     public int WindowWords => _isHeavy || _scanners > LightMatchersMax ? 1 : Paging.Words;
 
-    private Matcher Build(Clause clause, bool isScored)
+    /// <param name="isPlaced">An enclosing intersection checks the positions of the clause's words.</param>
+    private Matcher Build(Clause clause, bool isScored, bool isPlaced)
     {
         Matcher matcher = clause switch
         {
             AllClause => new AllMatcher(),
-            AndClause and => BuildAnd(and, isScored),
-            OrClause or => new OrMatcher([.. or.Children.Select(child => Build(child, isScored))], _allowance),
-            NotClause not => new NotMatcher(Build(not.Child, false)),
-            OptionalClause optional => new OptionalMatcher(Build(optional.Child, isScored)),
+            AndClause and => BuildAnd(and, isScored, isPlaced),
+            OrClause or => BuildOr(or, isScored, isPlaced),
+            NotClause not => new NotMatcher(Build(not.Child, isScored: false, isPlaced: false)),
+            OptionalClause optional => new OptionalMatcher(Build(optional.Child, isScored, isPlaced: false)),
             TermClause term => new TermMatcher(FieldsOf(term), term, _query.Language, _contents, _allowance),
             PatternClause pattern => new PatternMatcher(FieldsOf(pattern), pattern.Pattern, _contents, _allowance),
             RangeClause range => RangeMatcher.Of(range, ((NumericField)_contents.Fields[range.Field.Number]).Numbers, _allowance),
@@ -55,10 +56,16 @@ internal sealed class Plan
         return matcher;
     }
 
-    private AndMatcher BuildAnd(AndClause and, bool isScored)
+    private AndMatcher BuildAnd(AndClause and, bool isScored, bool isPlaced)
     {
-        Matcher[] children = [.. and.Children.Select(child => Build(child, isScored))];
-        return new AndMatcher(children, and.Slop is not null || and.IsInOrder ? Proximity.Of(children, and.Slop, and.IsInOrder, _allowance) : null);
+        Matcher[] children = [.. and.Children.Select(child => Build(child, isScored, isPlaced || and.IsPlaced))];
+        return new AndMatcher(children, and.IsPlaced ? Proximity.Of(children, and, _contents, _allowance) : null);
+    }
+
+    private OrMatcher BuildOr(OrClause or, bool isScored, bool isPlaced)
+    {
+        Matcher[] children = [.. or.Children.Select(child => Build(child, isScored, isPlaced))];
+        return new OrMatcher(children, _allowance, isPlaced && Proximity.NeedsBranches(children));
     }
 
     private TermField[] FieldsOf(TermsClause clause)

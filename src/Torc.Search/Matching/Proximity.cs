@@ -1,95 +1,202 @@
 using System.Numerics;
 using Torc.Search.Indexing;
+using Torc.Search.Queries;
 using Torc.Search.Tables;
 
 namespace Torc.Search.Matching;
 
 /// <summary>
-/// Phrases, SLOP and INORDER: whether the words of some clauses stand close together in a document. Stop words take no place.
-/// Two values, of one field or of two, are a hundred places apart.
+/// Checks phrases, SLOP and INORDER: whether the children of an intersection occur close together in a document.
 /// </summary>
+/// <remarks>
+/// A child occurs wherever one of its words does, but only the matching branches of a union count. A child without
+/// words, such as a range, has no position and is ignored. Stop words take no position. Positions continue from one
+/// field to the next in schema order, except in a phrase. The values of one field are 100 positions apart.
+/// </remarks>
 internal sealed class Proximity
 {
-    private const int PlacesBetweenValues = 100;
+    private const int PositionsBetweenValues = 100;
 
-    /// <summary>For each field: who looks for words in it, the field's place there, and the bit of the clause.</summary>
-    private readonly (TermField Field, (TermsMatcher Matcher, int Place, ulong Bit)[] Lookers)[] _fields;
-    private readonly long[] _places;
-    private readonly long _slop;
-    private readonly bool _isInOrder;
+    private readonly Matcher[] _children;
+    private readonly AndClause _clause;
+    private readonly PartContents _contents;
     private readonly Allowance _allowance;
 
-    private Proximity(TermsMatcher[][] clauses, int? slop, bool isInOrder, Allowance allowance)
+    /// <summary>The words that are sought in each field, by the field's number.</summary>
+    private readonly SortedList<int, List<Sought>> _sought = [];
+
+    private readonly List<TermsMatcher> _words = [];
+
+    /// <summary>For each child that has words, the position that <see cref="Start"/> describes.</summary>
+    private readonly long[] _positions;
+
+    /// <summary>The sought words depend on which branches of a union match the document.</summary>
+    private readonly bool _dependsOnDocument;
+
+    private int _count;
+
+    private Proximity(Matcher[] children, AndClause clause, PartContents contents, Allowance allowance)
     {
-        _fields = [.. clauses
-            .SelectMany((matchers, index) => matchers.SelectMany(matcher => matcher.Fields.Select((field, place) => (field, Looker: (matcher, place, 1UL << index)))))
-            .GroupBy(found => found.field, found => found.Looker)
-            .OrderBy(group => group.Key.Field.Number)
-            .Select(group => (group.Key, group.ToArray()))];
-        (_places, _slop, _isInOrder, _allowance) = (new long[clauses.Length], slop ?? long.MaxValue, isInOrder, allowance);
+        _children = children;
+        _clause = clause;
+        _allowance = allowance;
+        _contents = contents;
+        _positions = new long[children.Length];
+        _dependsOnDocument = children.Any(TracksBranches);
     }
 
-    /// <summary>Of those children that are words, or unions of words; null if they are fewer than two.</summary>
-    public static Proximity? Of(Matcher[] children, int? slop, bool isInOrder, Allowance allowance)
-    {
-        TermsMatcher[][] clauses = [.. children.Select(WordsOf).OfType<TermsMatcher[]>()];
-        return clauses.Length > 1 ? new Proximity(clauses, slop, isInOrder, allowance) : null;
-    }
+    /// <summary>Null if fewer than two children have words.</summary>
+    public static Proximity? Of(Matcher[] children, AndClause clause, PartContents contents, Allowance allowance) =>
+        children.Where(HasWords).ToArray() is { Length: > 1 } placed
+            ? new Proximity(placed, clause, contents, allowance)
+            : null;
 
+    /// <summary>Whether a union mixes words with other clauses, so that it matters which branches match.</summary>
+    public static bool NeedsBranches(Matcher[] branches) => branches.Any(HasWords) && !branches.All(IsWord);
+
+    /// <summary>The children must have been evaluated on this window last.</summary>
     public void Keep(Window window)
     {
         foreach (int id in window)
         {
             if (_allowance.Defers(id))
                 return;
-            if (!Holds(id))
+            if (_dependsOnDocument || _count == 0)
+                ChooseWords(id);
+            if (_count > 1 && !Holds(id))
                 window.Remove(id);
         }
     }
 
-    private static TermsMatcher[]? WordsOf(Matcher matcher) => matcher switch
+    private static bool IsWord(Matcher matcher) => matcher is TermsMatcher { Fields: [TextField, ..] };
+
+    private static bool HasWords(Matcher matcher) =>
+        IsWord(matcher) || (matcher is AndMatcher or OrMatcher && ((ParentMatcher)matcher).Children.Any(HasWords));
+
+    private static bool TracksBranches(Matcher matcher) =>
+        matcher is OrMatcher { TracksBranches: true }
+        || (matcher is AndMatcher group && group.Children.Any(TracksBranches));
+
+    private void ChooseWords(int id)
     {
-        TermsMatcher { Fields: [TextField, ..] } words => [words],
-        OrMatcher union when union.Children.Select(WordsOf).ToArray() is var all && !all.Contains(null) => [.. all.SelectMany(words => words!)],
-        _ => null,
-    };
+        for (int index = 0; index < _sought.Count; index++)
+            _sought.GetValueAtIndex(index).Clear();
+        _count = 0;
+        foreach (Matcher child in _children)
+        {
+            _words.Clear();
+            if (!CollectWords(child, id))
+                continue;
+            foreach (TermsMatcher word in _words)
+                Seek(word, 1UL << _count);
+            _count++;
+        }
+    }
+
+    private void Seek(TermsMatcher word, ulong child)
+    {
+        _allowance.Work -= 2 * word.Fields.Length;
+        for (int place = 0; place < word.Fields.Length; place++)
+        {
+            if (!_sought.TryGetValue(word.Fields[place].Field.Number, out List<Sought>? words))
+                _sought.Add(word.Fields[place].Field.Number, words = []);
+            words.Add(new Sought(word, place, child));
+        }
+    }
+
+    /// <summary>Returns false, and collects nothing, if the clause matches the document without any word.</summary>
+    private bool CollectWords(Matcher matcher, int id)
+    {
+        int before = _words.Count;
+        _allowance.Work--;
+        if (IsWord(matcher))
+            _words.Add((TermsMatcher)matcher);
+        foreach (Matcher child in matcher is AndMatcher group ? group.Children : [])
+            CollectWords(child, id);
+        for (int branch = 0; matcher is OrMatcher union && branch < union.Children.Length; branch++)
+        {
+            if (union.MayHaveMatched(branch, id) && !CollectWords(union.Children[branch], id))
+            {
+                _words.RemoveRange(before, _words.Count - before);
+                break;
+            }
+        }
+        return _words.Count > before;
+    }
 
     private bool Holds(int id)
     {
-        Array.Fill(_places, -1);
-        long place = 0;
-        foreach ((TermField field, (TermsMatcher Matcher, int Place, ulong Bit)[] lookers) in _fields)
+        Array.Fill(_positions, -1);
+        long position = 0, previous = -1, slop = _clause.Slop ?? long.MaxValue;
+        for (int index = 0; index < _sought.Count; index++)
         {
-            ReadOnlySpan<int> terms = field.Lists[id];
-            _allowance.Work -= (1 + terms.Length / 2) * (long)lookers.Length;
-            foreach ((TermsMatcher matcher, _, _) in lookers)
-                matcher.Refresh();
+            (int number, List<Sought> words) = (_sought.GetKeyAtIndex(index), _sought.GetValueAtIndex(index));
+            ReadOnlySpan<int> terms = ((TextField)_contents.Fields[number]).Lists[id];
+            _allowance.Work -= (1 + terms.Length / 2) * (long)Math.Max(words.Count, 1);
+            if (index > 0)
+                position += PositionsBetween(_sought.GetKeyAtIndex(index - 1), number, id);
+            foreach (Sought word in words)
+                word.Matcher.Refresh();
             foreach (int term in terms)
             {
-                place += term == TermField.Gap ? PlacesBetweenValues : 1;
-                ulong clauses = 0;
-                foreach ((TermsMatcher matcher, int at, ulong bit) in term == TermField.Gap ? [] : lookers)
-                    clauses |= matcher.Likeness(at, term, id) > 0 ? bit : 0;
-                if (clauses != 0 && Start(clauses, place) is long start and >= 0 && place - start + 1 - _places.Length <= _slop)
+                position += term == TermField.Gap ? PositionsBetweenValues : 1;
+                ulong children = term == TermField.Gap ? 0 : ChildrenWith(term, words, id);
+                if (children == 0)
+                    continue;
+                if (Start(children, position, previous) is long start and >= 0 && position - start + 1 - _count <= slop)
                     return true;
+                previous = position;
             }
-            place += PlacesBetweenValues;
         }
         return false;
     }
 
-    /// <summary>
-    /// Notes that these clauses have a word here. Returns the latest place from which on all have had one, or -1.
-    /// In order, a clause's entry is where the latest chain of words that ends with it began; else it is where its own last word was.
-    /// </summary>
-    private long Start(ulong clauses, long place)
+    /// <summary>The positions that the document's words take in the fields between these two.</summary>
+    private long PositionsBetween(int firstField, int secondField, int id)
     {
-        for (ulong rest = clauses; rest != 0;)
+        if (_clause.IsPhrase)
+            return PositionsBetweenValues;
+        long positions = 0;
+        for (int number = firstField + 1; number < secondField; number++)
+        {
+            ReadOnlySpan<int> terms = _contents.Fields[number] is TextField text ? text.Lists[id] : default;
+            _allowance.Work -= 1 + terms.Length / 32;
+            positions += terms.Length + terms.Count(TermField.Gap) * (PositionsBetweenValues - 1L);
+        }
+        return positions;
+    }
+
+    private static ulong ChildrenWith(int term, List<Sought> words, int id)
+    {
+        ulong children = 0;
+        foreach (Sought word in words)
+            children |= word.Matcher.Likeness(word.Place, term, id) > 0 ? word.Child : 0;
+        return children;
+    }
+
+    /// <summary>
+    /// Records that these children occur at the position. Returns the start of the shortest span that ends here and
+    /// contains all children, or -1. If order matters, a child's entry is the start of the latest chain that ends with
+    /// that child; otherwise it is the child's own last position.
+    /// </summary>
+    /// <param name="previous">The last position of any child. One word alone cannot be close to itself.</param>
+    private long Start(ulong children, long position, long previous)
+    {
+        for (ulong rest = children; rest != 0;)
         {
             int index = BitOperations.Log2(rest);
-            _places[index] = _isInOrder && index > 0 ? _places[index - 1] : place;
+            _positions[index] = _clause.IsInOrder && index > 0 ? _positions[index - 1] : position;
             rest &= ~(1UL << index);
         }
-        return _isInOrder ? _places[^1] : _places.Min();
+        if (_clause.IsInOrder)
+            return _positions[_count - 1];
+        long start = previous;
+        foreach (long last in _positions.AsSpan(0, _count))
+            start = Math.Min(start, last);
+        return start;
     }
+
+    /// <param name="Place">The index of the field in the matcher's fields.</param>
+    /// <param name="Child">The bit of the child that the word belongs to.</param>
+    private readonly record struct Sought(TermsMatcher Matcher, int Place, ulong Child);
 }

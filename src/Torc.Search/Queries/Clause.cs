@@ -20,6 +20,12 @@ internal sealed record AndClause(Clause[] Children, int? Slop = null, bool IsInO
     public const int PlacedChildrenMax = 64;
 
     public bool IsPhrase { get; init; }
+
+    /// <summary>It is the operand of <c>@field:</c>, so it is never merged into the enclosing intersection.</summary>
+    public bool IsOfField { get; init; }
+
+    /// <summary>The positions of its words matter.</summary>
+    public bool IsPlaced => Slop is not null || IsInOrder;
 }
 
 internal sealed record OrClause(Clause[] Children) : Clause;

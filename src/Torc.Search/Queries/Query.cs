@@ -36,6 +36,9 @@ public sealed class Query
 
     public static Query All(IndexDefinition definition) => new(definition, new QueryOptions(), new AllClause());
 
+    public static Query OfKeys(IndexDefinition definition, params byte[][] keys) =>
+        new(definition, new QueryOptions(), new KeysClause(keys));
+
     /// <exception cref="SearchException">With the offset of the mistake, and what was expected there.</exception>
     public static Query Parse(IndexDefinition definition, ReadOnlySpan<byte> text, QueryOptions options) => new QueryParser(definition, text, options).Parse();
 

@@ -37,11 +37,14 @@ public sealed class QueryOptions
 
     public Dictionary<string, byte[]> Parameters { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Every dialect has the grammar of 2. From 3 on, values of JSON come as arrays.</summary>
+    /// <summary>Dialect 1 has its own operator precedence. From dialect 3 on, JSON values are arrays.</summary>
     public int Dialect => _dialect ?? 2;
 
     /// <summary>Clients that name no dialect expect Redis's default, in which single quotes make no phrase: redis-om puts them around any words.</summary>
     internal bool AreSingleQuotesExact => _dialect > 1;
+
+    /// <summary>Redis accepts parameters only with a DIALECT, so a query without one was written for Torc.</summary>
+    internal bool UnescapesTagParameters => _dialect is not null;
 
     /// <summary>Null when none was given; 0 asks for no limit.</summary>
     public long? TimeoutMs { get; private set; }

@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Search.Definitions;
+using Torc.Search.Words;
 
 namespace Torc.Search.Queries;
 
@@ -13,7 +14,8 @@ namespace Torc.Search.Queries;
 /// atom     (union), *, word, "phrase", $parameter, ismissing(@field), @text|text:unary,
 ///          @tag:{tag | …}, @number:[from to], @number >= n, @point:[lon lat radius unit], @vector:[VECTOR_RANGE radius $vector]
 /// </code>
-/// A stop word is no clause at all: null.
+/// A stop word is no clause at all: null. Dialect 1 has the same atoms but other precedences: adjacent plain words bind
+/// most tightly, then <c>|</c>, then <c>@text:</c>, then the intersection, and finally <c>-</c> and <c>~</c>.
 /// </summary>
 internal sealed class QueryParser
 {
@@ -33,15 +35,19 @@ internal sealed class QueryParser
     {
         if (text.Length > QueryScanner.BytesMax)
             throw QueryScanner.TooLong();
+        if (options.Language == Language.Chinese && !definition.SplitsIdeographs)
+            throw new SearchException("ERR LANGUAGE chinese requires an index that was created with LANGUAGE chinese");
         (_definition, _options, _scanner) = (definition, options, new QueryScanner(text.ToArray(), options.Parameters));
         _terms = new TermReader(definition, options, _scanner);
         _vectors = new VectorReader(_scanner);
     }
 
+    private bool IsDialect1 => _options.Dialect == 1;
+
     public Query Parse()
     {
         _scanner.SkipSeparators();
-        Clause root = (_scanner.Peek < 0 ? null : Union()) ?? new NothingClause();
+        Clause root = (_scanner.Peek < 0 ? null : Expression()) ?? new NothingClause();
         Nearest? nearest = null;
         if (_scanner.Take("=>"))
         {
@@ -53,8 +59,7 @@ internal sealed class QueryParser
         _scanner.SkipSpaces();
         if (_scanner.Peek >= 0)
             throw _scanner.Expected("the end of the query");
-        if (root is AndClause { IsPhrase: false } all && (_options.Slop is not null || _options.IsInOrder))
-            root = Placed(all with { Slop = all.Slop ?? _options.Slop, IsInOrder = all.IsInOrder || _options.IsInOrder });
+        root = new WordDistances(_options).Apply(root);
         if (_options.Conditions.Count > 0)
             root = new AndClause([root, .. _options.Conditions]);
         return new Query(_definition, _options, root, nearest, _vectors.Named(nearest));
@@ -70,31 +75,37 @@ internal sealed class QueryParser
         _ => null,
     };
 
-    private AndClause Placed(AndClause all) =>
-        all.Children.Length <= AndClause.PlacedChildrenMax ? all : throw _scanner.Expected($"at most {AndClause.PlacedChildrenMax} words with SLOP or INORDER");
+    private bool IsAtEndOfGroup()
+    {
+        _scanner.SkipSeparators();
+        return _scanner.Peek is < 0 or '|' or ')' or '=';
+    }
+
+    private Clause? Expression() => IsDialect1 ? Intersection(Union) : Union();
 
     private Clause? Union()
     {
         var children = new List<Clause>();
         do
         {
-            if (Intersection() is { } child)
+            if ((IsDialect1 ? Unary() : Intersection(Unary)) is { } child)
                 children.Add(child);
+            _scanner.SkipSeparators();
         }
         while (_scanner.Take("|"));
         return children.Count > 1 ? new OrClause([.. children]) : children.FirstOrDefault();
     }
 
-    private Clause? Intersection()
+    /// <param name="ends">The characters that begin an operand which is not part of this intersection.</param>
+    private Clause? Intersection(Func<Clause?> operand, string ends = "")
     {
         var children = new List<Clause>();
         do
         {
-            if (Unary() is { } child)
+            if (operand() is { } child)
                 children.Add(child);
-            _scanner.SkipSeparators();
         }
-        while (_scanner.Peek is not (< 0 or '|' or ')' or '='));
+        while (!IsAtEndOfGroup() && !ends.Contains((char)_scanner.Peek));
         return children.Count > 1 ? new AndClause([.. children]) : children.FirstOrDefault();
     }
 
@@ -106,20 +117,31 @@ internal sealed class QueryParser
         _scanner.SkipSeparators();
         Clause? clause;
         if (_scanner.TakeHere("-"))
-            clause = Unary() is { } negated ? new NotClause(negated) : null;
+            clause = Operand(endsInDialect1: "-~\"") is { } negated ? new NotClause(negated) : null;
         else if (_scanner.TakeHere("~"))
-            clause = Unary() is { } optional ? new OptionalClause(optional) : null;
+            clause = Operand(endsInDialect1: "~") is { } optional ? new OptionalClause(optional) : null;
         else
-            clause = WithAttributes(Atom());
+            clause = WithAttributes(IsDialect1 && _terms.IsAtPlainWord() ? PlainWords() : Atom());
         _depth--;
         return clause;
+    }
+
+    private Clause? Operand(string endsInDialect1) => IsDialect1 ? Intersection(Union, endsInDialect1) : Unary();
+
+    /// <summary>In dialect 1, adjacent plain words are one operand.</summary>
+    private Clause PlainWords()
+    {
+        var words = new List<Clause>();
+        for (; _terms.IsAtPlainWord(); _scanner.SkipSeparators())
+            words.Add(_terms.ReadWords(_named)!);
+        return words.Count > 1 ? new AndClause([.. words]) : words[0];
     }
 
     private Clause? Atom()
     {
         if (_scanner.TakeHere("("))
         {
-            Clause? inner = Union();
+            Clause? inner = Expression();
             return _scanner.Take(")") ? inner : throw _scanner.Expected("`)`");
         }
         if (_scanner.Peek == '@')
@@ -181,13 +203,13 @@ internal sealed class QueryParser
         _scanner.SkipSpaces();
         if (_scanner.Peek is '{' or '[')
             throw _scanner.Expected($"words, since `{first.Name}` is a TEXT field");
-        if (_named is not null && _options.Dialect > 1)
+        if (_named is not null && !IsDialect1)
             throw _scanner.Expected("words, since a field is already specified", start);
         Field[]? outer = _named;
-        _named = [.. fields.Distinct()];
-        Clause? clause = Unary();
+        _named = [.. outer is null ? fields.Distinct() : fields.Intersect(outer)];
+        Clause? clause = IsDialect1 ? Union() : Unary();
         _named = outer;
-        return clause;
+        return clause is AndClause all ? all with { IsOfField = true } : clause;
     }
 
     private Clause? Comparison(Field field)
@@ -236,9 +258,13 @@ internal sealed class QueryParser
             if (attributes.Is("weight"))
                 clause = attributes.Number(0, 1e9) is double weight && clause is not null ? clause with { Weight = weight } : null;
             else if (attributes.Is("slop"))
-                clause = attributes.Integer(-1, int.MaxValue) is int slop && clause is AndClause all ? Placed(all with { Slop = slop < 0 ? null : slop }) : clause;
+                clause = attributes.Integer(-1, int.MaxValue) is int slop && clause is AndClause all
+                    ? all with { Slop = slop < 0 ? null : slop }
+                    : clause;
             else if (attributes.Is("inorder"))
-                clause = attributes.Truth() is bool isInOrder && clause is AndClause all ? Placed(all with { IsInOrder = isInOrder }) : clause;
+                clause = attributes.Truth() is bool isInOrder && clause is AndClause all
+                    ? all with { IsInOrder = isInOrder }
+                    : clause;
             else if (attributes.Is("phonetic"))
                 clause = attributes.Truth() || clause is null ? clause : WithoutSounds(clause);
             else if (clause is VectorRangeClause range)

@@ -41,7 +41,10 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
     /// <summary>Spaces, and the punctuation that only separates words.</summary>
     public void SkipSeparators()
     {
-        while (Peek is (>= 0 and <= ' ') or ',' or '.' or '!' or '#' or '&' or '+' or '/' or '?' or '^' or '`' or 127 || (Peek == '\'' && !IsAtSingleQuoted()))
+        while (Peek is (>= 0 and <= ' ') or ',' or '.' or '!' or '#' or '&' or '+' or '/' or '?' or '^' or '`' or 127
+            || Peek is '<' or '>'
+            || (Peek == '=' && PeekAt(1) != '>')
+            || (Peek == '\'' && !IsAtSingleQuoted()))
             At++;
     }
 
@@ -100,6 +103,16 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
                 $"ERR No such parameter `{SearchException.Quote(Since(start + 1))}` at offset {start}: "
                     + "define it in PARAMS");
         return (_bytes += value.Length) <= BytesMax ? value : throw TooLong();
+    }
+
+    public bool IsAtDefinedParameter()
+    {
+        if (!IsAtParameter)
+            return false;
+        int start = At++;
+        bool isDefined = parameters.ContainsKey(Name("the name of a parameter"));
+        At = start;
+        return isDefined;
     }
 
     public byte[] WordOrParameter(string what) => IsAtParameter ? Parameter() : Word(what);
@@ -173,6 +186,19 @@ internal sealed class QueryScanner(byte[] text, Dictionary<string, byte[]> param
         using var plain = new ByteWriter(escaped.Length);
         for (int at = 0; at < escaped.Length; at++)
             plain.WriteByte(escaped[escaped[at] == '\\' && at + 1 < escaped.Length ? ++at : at]);
+        return plain.Written.ToArray();
+    }
+
+    /// <summary>In a tag, a backslash escapes only punctuation and white space, so <c>C:\data</c> is kept.</summary>
+    public static byte[] UnescapeTag(ReadOnlySpan<byte> escaped)
+    {
+        using var plain = new ByteWriter(escaped.Length);
+        for (int at = 0; at < escaped.Length; at++)
+        {
+            bool isEscape = escaped[at..] is [(byte)'\\', < 0x80 and var next, ..]
+                && !char.IsAsciiLetterOrDigit((char)next);
+            plain.WriteByte(escaped[isEscape ? ++at : at]);
+        }
         return plain.Written.ToArray();
     }
 

@@ -53,6 +53,20 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         return words.Length > 1 ? new AndClause(words) : words.FirstOrDefault() ?? new NothingClause();
     }
 
+    /// <summary>Whether the next operand is a word that is neither a pattern nor a stop word.</summary>
+    public bool IsAtPlainWord()
+    {
+        if (!scanner.IsAtWord)
+            return false;
+        int start = scanner.At;
+        byte[] word = Letters.Lower(scanner.Word("a word"));
+        bool isOperator = scanner.Peek == '*'
+            || (scanner.Peek == '\'' && word is [(byte)'w'])
+            || (scanner.Peek == '(' && word.AsSpan().SequenceEqual("ismissing"u8));
+        scanner.At = start;
+        return !isOperator && !IsStopWord(word);
+    }
+
     /// <summary>After <c>@field:{</c>. Any character but <c>{ | }</c> may stand in a tag without a backslash.</summary>
     public Clause ReadTags(Field field)
     {
@@ -73,7 +87,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     {
         int start = scanner.At;
         bool isOpenBefore = scanner.TakeHere("*");
-        byte[] text = scanner.IsAtParameter ? scanner.Parameter() : scanner.Peek is '"' or '\'' ? QueryScanner.Unescape(scanner.Quoted()) : BareTag(isOpenBefore);
+        byte[] text = scanner.Peek is '"' or '\'' ? QueryScanner.UnescapeTag(scanner.Quoted()) : BareTag(isOpenBefore);
         text = text.AsSpan().Trim(" \t\r\n"u8).ToArray();
         if (!fields[0].IsCaseSensitive)
             text = Letters.Lower(text);
@@ -85,16 +99,69 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         return new TermClause(fields, text);
     }
 
+    /// <summary>Text and parameters, which are separated by spaces.</summary>
     private byte[] BareTag(bool mayBeEmpty)
     {
-        int start = scanner.At;
-        while (scanner.Peek is not (< 0 or '{' or '|' or '}') && !(scanner.Peek == '*' && scanner.PeekAt(1) is < 0 or ' ' or '|' or '}'))
-            scanner.At += scanner.Peek == '\\' && scanner.PeekAt(1) >= 0 ? 2 : 1;
-        return scanner.At > start || mayBeEmpty ? QueryScanner.Unescape(scanner.Since(start)) : throw scanner.Expected("a tag");
+        if (IsAtEndOfTag() && !mayBeEmpty)
+            throw scanner.Expected("a tag");
+        using var tag = new ByteWriter();
+        for (bool isFirst = true; !IsAtEndOfTag(); isFirst = false)
+        {
+            int start = scanner.At;
+            if (isFirst ? scanner.IsAtParameter : scanner.IsAtDefinedParameter())
+            {
+                byte[] value = scanner.Parameter();
+                tag.Write(options.UnescapesTagParameters ? QueryScanner.UnescapeTag(value) : value);
+                if (scanner.Peek > ' ')
+                    break;
+                start = scanner.At;
+            }
+            while (!IsAtEndOfTag() && scanner.Peek != ' ')
+                scanner.At += scanner.Peek == '\\' && scanner.PeekAt(1) >= 0 ? 2 : 1;
+            scanner.TakeHere(" ");
+            tag.Write(QueryScanner.UnescapeTag(scanner.Since(start)));
+        }
+        return tag.Written.ToArray();
     }
 
-    private Clause? TryAffix(Field[] fields, bool isOpenBefore, bool isOpenAfter, byte[] text) =>
-        isOpenBefore || isOpenAfter ? Pattern(fields, new TermPattern(!isOpenBefore ? PatternKind.Prefix : isOpenAfter ? PatternKind.Infix : PatternKind.Suffix, text)) : null;
+    private bool IsAtEndOfTag() =>
+        scanner.Peek is < 0 or '{' or '|' or '}'
+        || (scanner.Peek == '*' && scanner.PeekAt(1) is < 0 or ' ' or '|' or '}');
+
+    private Clause? TryAffix(Field[] fields, bool isOpenBefore, bool isOpenAfter, byte[] text)
+    {
+        if (!isOpenBefore && !isOpenAfter)
+            return null;
+        if (NeedsSplitting(fields, text))
+            return Characters(fields, text, isOpenBefore, isOpenAfter);
+        PatternKind kind = !isOpenBefore ? PatternKind.Prefix : isOpenAfter ? PatternKind.Infix : PatternKind.Suffix;
+        return Pattern(fields, new TermPattern(kind, text));
+    }
+
+    private bool NeedsSplitting(Field[] fields, byte[] text) =>
+        definition.SplitsIdeographs && fields is [{ Type: FieldType.Text }, ..] && WordReader.WouldSplit(text);
+
+    /// <summary>A Chinese index stores each character as a word, so a Chinese word is a phrase.</summary>
+    private Clause Characters(Field[] fields, byte[] text, bool isOpenBefore = false, bool isOpenAfter = false)
+    {
+        using var scratch = new ByteWriter();
+        var pieces = new List<Clause>();
+        for (var reader = new WordReader(text, scratch, splitsIdeographs: true); reader.MoveNext();)
+        {
+            byte[] piece = reader.Word.ToArray();
+            bool opensBefore = isOpenBefore && reader.Start == 0, opensAfter = isOpenAfter && reader.End == text.Length;
+            if (pieces.Count == AndClause.PlacedChildrenMax)
+                throw scanner.Expected($"at most {AndClause.PlacedChildrenMax} characters without a space");
+            if (TryAffix(fields, opensBefore, opensAfter, piece) is { } affix)
+                pieces.Add(affix);
+            else if (!IsStopWord(piece))
+                pieces.Add(Word(fields, piece, false));
+        }
+        return AsPhrase([.. pieces]) ?? new NothingClause();
+    }
+
+    private static Clause? AsPhrase(Clause[] words) =>
+        words.Length > 1 ? new AndClause(words, 0, true) { IsPhrase = true } : words.FirstOrDefault();
 
     private Clause? TryWildcard(Field[] fields, bool lowers)
     {
@@ -130,6 +197,8 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     {
         if (pattern.Kind is PatternKind.Fuzzy or PatternKind.Wildcard && pattern.Text.Length > TermPattern.TextBytesMax)
             throw scanner.Expected($"a pattern of at most {TermPattern.TextBytesMax} bytes before this");
+        if (NeedsSplitting(fields, pattern.Text))
+            throw scanner.Expected("a pattern without Chinese words, because the index stores single characters");
         Count(fields.Length);
         return fields.Length == 0 ? new NothingClause() : new PatternClause(fields, pattern);
     }
@@ -144,10 +213,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
             return fields.Any(field => field.IndexesEmpty) ? Word(fields, text, false) : throw scanner.Expected("words, since the field was defined without INDEXEMPTY", start);
         if (!isExact)
             return AllWords(fields, text);
-        Clause[] words = Words(fields, text, false);
+        Clause[] words = [.. Words(fields, text, false).SelectMany(word => (word as AndClause)?.Children ?? [word])];
         if (words.Length > AndClause.PlacedChildrenMax)
             throw scanner.Expected($"a phrase of at most {AndClause.PlacedChildrenMax} words", start);
-        return words.Length > 1 ? new AndClause(words, 0, true) { IsPhrase = true } : words.FirstOrDefault();
+        return AsPhrase(words);
     }
 
     /// <summary>Words in any order, by their stems, or by their beginning where a star follows.</summary>
@@ -181,6 +250,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
     private Clause Word(Field[] fields, byte[] word, bool expands)
     {
         byte[][] synonyms = expands ? definition.Synonyms.Of(word) : [];
+        if (NeedsSplitting(fields, word) && synonyms.Length == 0)
+            return Characters(fields, word);
+        if (synonyms.Append(word).Any(term => NeedsSplitting(fields, term)))
+            return new OrClause([.. synonyms.Prepend(word).Select(term => Word(fields, term, false))]);
         Count(Math.Max(fields.Length, 1) * (1 + synonyms.Length));
         if (fields.Length == 0)
             return new NothingClause();

@@ -92,7 +92,8 @@ internal sealed class Markup
             matcher.Refresh();
         var words = new List<Word>();
         using var scratch = new ByteWriter();
-        for (var reader = new WordReader(text, scratch); words.Count < TermField.TermsMax && reader.MoveNext();)
+        var reader = new WordReader(text, scratch, matches.Query.Definition.SplitsIdeographs);
+        while (words.Count < TermField.TermsMax && reader.MoveNext())
         {
             int term = field.Terms.Find(reader.Word);
             words.Add(new Word(reader.Start, reader.End, term >= 0 && Array.Exists(lookers, looker => looker.Matcher.Likeness(looker.Place, term, id) > 0)));

@@ -63,7 +63,7 @@ internal sealed class SearchCollector : Collector
                 Offer(ids[taken], number, text, matches);
         }
         _partial.Total += taken;
-        return taken;
+        return _partial.IsOverLimit ? throw matches.Limits.TooManyResults() : taken;
     }
 
     public override bool Finish(Matches matches)
@@ -232,11 +232,12 @@ internal sealed class SearchCollector : Collector
                 AddPair(shown.Name, _value.Written, dialect < 3 || !document.IsJson ? shown.Field : null, hit.Id, matches);
             matches.Spend(4 + document.Bytes.Length / 64);
         }
+        int shownBytes = _pairs.Length;
         foreach (Document.Pair pair in _options.ShowsAll ? document : default)
         {
             if (document.IsJson && dialect >= 3)
                 AddPair(pair.Name, [(byte)'[', .. pair.Value, (byte)']'], null, hit.Id, matches);
-            else if (!IsShownOtherwise(pair.Name, definition))
+            else if (!IsShownOtherwise(pair.Name, _pairs.Written[..shownBytes], definition))
                 AddPair(pair.Name, pair.Value, _options.Markup.FieldAt(pair.Name, definition), hit.Id, matches);
         }
         hit.Pairs = _pairs.Written.ToArray();
@@ -251,9 +252,9 @@ internal sealed class SearchCollector : Collector
         return isThere;
     }
 
-    private bool IsShownOtherwise(ReadOnlySpan<byte> name, IndexDefinition definition)
+    private static bool IsShownOtherwise(ReadOnlySpan<byte> name, ReadOnlySpan<byte> pairs, IndexDefinition definition)
     {
-        foreach (Shown shown in _options.Shown)
+        foreach (Document.Pair shown in Document.OfPairs(pairs))
         {
             if (name.SequenceEqual(shown.Name))
                 return true;

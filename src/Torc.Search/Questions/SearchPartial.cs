@@ -33,6 +33,9 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
     /// <summary>The total that the reply tells.</summary>
     public long Shown => Math.Min(Total, question.Query.NearestCount ?? long.MaxValue);
 
+    /// <summary>A LIMIT above the limit on results is an error only if that many documents match.</summary>
+    public bool IsOverLimit => Math.Min(Total, _options.Kept) > question.Limits.ResultsMax;
+
     public static SearchPartial? Decode(SearchQuery question, ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
@@ -60,12 +63,19 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
         Total += more.Total;
         Rarity.Add(more.Rarity);
         Hits.AddRange(more.Hits);
-        if (Hits.Count > Math.Max(2L * _options.Kept, UntrimmedHits))
+        if (IsOverLimit)
+            Hits.Clear();
+        else if (Hits.Count > Math.Max(2L * _options.Kept, UntrimmedHits))
             Trim();
     }
 
     public override void WriteReply(ByteWriter to, RespProtocol protocol)
     {
+        if (IsOverLimit)
+        {
+            to.Error(question.Limits.TooManyResults().Message);
+            return;
+        }
         Trim();
         int first = Math.Min(_options.Offset, Hits.Count), count = Math.Min(_options.Count, Hits.Count - first);
         int items = 1 + (_options.WithScores ? 1 : 0) + (_options.WithPayloads ? 1 : 0) + (_options.WithSortKeys ? 1 : 0) + (_options.WithContent ? 1 : 0);

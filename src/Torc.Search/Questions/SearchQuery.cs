@@ -9,8 +9,14 @@ namespace Torc.Search.Questions;
 /// <summary>FT.SEARCH: the count of the matches, and a page of the best.</summary>
 public sealed class SearchQuery : IndexQuery
 {
-    private SearchQuery(Query query, SearchOptions options)
-        : base(query) => Options = options;
+    private SearchQuery(Query query, SearchOptions options, SearchLimits limits)
+        : base(query)
+    {
+        Options = options;
+        Limits = limits;
+    }
+
+    internal SearchLimits Limits { get; }
 
     internal SearchOptions Options { get; }
 
@@ -30,7 +36,7 @@ public sealed class SearchQuery : IndexQuery
         var options = new SearchOptions(definition, arguments);
         var query = Query.Parse(definition, text, options.OfQuery);
         options.Resolve(query);
-        return options.Kept > limits.ResultsMax ? throw limits.TooManyResults() : new SearchQuery(query, options);
+        return new SearchQuery(query, options, limits);
     }
 
     protected internal override Collector NewCollector() => new SearchCollector(this);

@@ -35,7 +35,10 @@ internal static class Letters
             to.WriteByte(char.IsAsciiLetterUpper((char)first) ? (byte)(first | 0x20) : first);
             return 1;
         }
-        to.Advance(Rune.ToLowerInvariant(letter).EncodeToUtf8(to.GetSpan(4)));
+        if (letter.Value == 'İ')
+            to.Write("i\u0307"u8); // the only letter whose lower case has two code points, which .NET does not map
+        else
+            to.Advance(Rune.ToLowerInvariant(letter).EncodeToUtf8(to.GetSpan(4)));
         return length;
     }
 

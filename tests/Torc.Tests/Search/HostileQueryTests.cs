@@ -53,6 +53,15 @@ public sealed class HostileQueryTests
         _index.Search(string.Concat(Enumerable.Repeat(piece, times)), "PARAMS", 2, "long", new string('x', 10_000)).Text.ShouldContain(error);
 
     [Fact]
+    public void Nesting_does_not_multiply_the_work_of_SLOP_without_bound()
+    {
+        string words = string.Join('|', Enumerable.Repeat("hello", 2000));
+        string nested = string.Concat(Enumerable.Repeat("(world (x | ", 20)) + words + new string(')', 40);
+        _index.Keys(nested).ShouldBe(["mine"]);
+        _index.Search(nested, "SLOP", 0).Text.ShouldContain("too many nested words");
+    }
+
+    [Fact]
     public void Each_limit_ends_a_run_with_its_name()
     {
         for (int key = 0; key < 60; key++)
@@ -66,6 +75,8 @@ public sealed class HostileQueryTests
         _index.Keys("*").Length.ShouldBe(10);
         _index.Limits = new SearchLimits { ResultsMax = 10 };
         _index.Search("*", "LIMIT", int.MaxValue, int.MaxValue).Text.ShouldContain("(search-results-max)");
+        _index.Keys("@g:{g1}", "LIMIT", 0, int.MaxValue).ShouldBe(["k1"]);
+        _index.Search("@g:{g1*}", "LIMIT", 0, 11).Text.ShouldContain("(search-results-max)"); // no part has 11 alone
         _index.Search("*=>[KNN 11 @v $v]", "PARAMS", 2, "v", "ab").Text.ShouldContain("(search-results-max)");
         _index.Ask(SplitIndex.Line("FT.TAGVALS i g")).Text.ShouldContain("(search-results-max)");
     }
@@ -75,7 +86,7 @@ public sealed class HostileQueryTests
     {
         string[] pieces = ["(", ")", "|", "-", "~", "*", "%", "\"", "'", "w'", "\\", " ", " ", "@t:", "@g:{", "}", "@n:[", "@n>", "]", "@p:[1 1 ", "km", "$v", "$", "hello", "the", "1 ", "inf",
             "=>", "{$weight:", "{$slop:", ";", "[KNN 1 @v $v", "@v:[VECTOR_RANGE 1 $v]", " AS d", "ismissing(@g)", "é", "\0"];
-        string[] words = ["LIMIT", "RETURN", "SORTBY", "HIGHLIGHT", "SUMMARIZE", "FIELDS", "INKEYS", "INFIELDS", "FILTER", "GEOFILTER", "SLOP", "INORDER", "WITHSCORES", "WITHSORTKEYS",
+        string[] words = ["LIMIT", "RETURN", "SORTBY", "HIGHLIGHT", "SUMMARIZE", "FIELDS", "INKEYS", "INFIELDS", "FILTER", "GEOFILTER", "SLOP", "INORDER", "DIALECT", "WITHSCORES", "WITHSORTKEYS",
             "AS", "LEN", "FRAGS", "0", "1", "1", "-1", "t", "n", "v", "p", "g", "", "99999999999"];
         int answered = 0;
         for (int round = 0; round < 4000; round++)

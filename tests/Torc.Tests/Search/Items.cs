@@ -139,8 +139,9 @@ internal sealed class Items(ulong seed, bool isJson)
             HashSet<string> fitting = [.. Words.Where(fits)];
             return new(field + text, item => texts(item).Any(found => found.Any(fitting.Contains)));
         }
-        Condition Pair(string text, Func<string[], int, int, bool> fits) => new(
-            field + text, item => texts(item).Any(found => Enumerable.Range(0, found.Length * found.Length).Any(both => fits(found, both / found.Length, both % found.Length))));
+        string[][] Parts(Item item, bool joins) => joins ? [[.. texts(item).SelectMany(words => words)]] : texts(item);
+        Condition Pair(string text, bool joinsFields, Func<string[], int, int, bool> fits) => new(
+            field + text, item => Parts(item, joinsFields).Any(found => Enumerable.Range(0, found.Length * found.Length).Any(both => fits(found, both / found.Length, both % found.Length))));
         return Random.Below(9) switch
         {
             0 => Any($"{part}*", found => found.StartsWith(part, StringComparison.Ordinal)),
@@ -148,9 +149,10 @@ internal sealed class Items(ulong seed, bool isJson)
             2 => Any($"*{word[1]}*", found => found.Contains(word[1])),
             3 => Any($"w'?{word[1]}*{word[^1]}'", found => Regex.IsMatch(found, $"^.{word[1]}.*{word[^1]}$")),
             4 when word.Length < 6 => Any($"%{word}%", found => found.Length < 7 && Edits(word, found) <= 1),
-            5 => Pair($"\"{word} the {next}\"", (found, first, second) => second == first + 1 && found[first] == word && found[second] == next),
+            5 => Pair($"\"{word} the {next}\"", false, (found, first, second) => second == first + 1 && found[first] == word && found[second] == next),
             6 when !AreKin(word, next) => Pair(
                 $"({word} {next})=>{{$slop: {slop}; $inorder: {isInOrder}}}",
+                true,
                 (found, first, second) => Math.Abs(second - first) <= slop + 1 && (second > first || !isInOrder) && AreKin(found[first], word) && AreKin(found[second], next)),
             _ => Any(word.ToUpperInvariant(), found => AreKin(found, word)),
         };

@@ -20,6 +20,9 @@ public sealed class ReplyTests
     [InlineData("replies")]
     [InlineData("words")]
     [InlineData("mistakes")]
+    [InlineData("distances")]
+    [InlineData("syntax")]
+    [InlineData("languages")]
     public void Replies_are_as_they_were_read(string name)
     {
         string path = Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "search", name + ".txt");
@@ -64,7 +67,7 @@ public sealed class ReplyTests
         var stemmer = new Stemmer();
         foreach (Language language in Enum.GetValues<Language>())
         {
-            string[] words = ["ընկերներ", "книгами", "marcaíocht", .. Enumerable.Range(0, 300).Select(_ => string.Concat(Enumerable.Range(0, 2 + random.Below(8)).Select(_ => Alphabet[random.Below(Alphabet.Length)])))];
+            string[] words = ["ընկերներ", "книгами", "marcaíocht", "الكتاب", "άνθρωπος", "किताबें", "bukunya", .. Enumerable.Range(0, 300).Select(_ => string.Concat(Enumerable.Range(0, 2 + random.Below(8)).Select(_ => Alphabet[random.Below(Alphabet.Length)])))];
             words.Count(word => stemmer.Stem(Encoding.UTF8.GetBytes(word), language).Length < Encoding.UTF8.GetByteCount(word)).ShouldBeGreaterThan(0, language.ToString());
         }
     }

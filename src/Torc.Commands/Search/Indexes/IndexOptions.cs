@@ -8,6 +8,9 @@ public sealed record IndexOptions
     /// <summary>Of a query that is given no limit.</summary>
     public const int TimeoutMsMax = 3_600_000;
 
+    /// <summary>The highest value of <see cref="SearchLimits.ResultsMax"/>.</summary>
+    public const int ResultsLimitMax = 100_000_000;
+
     /// <summary>Of a query that names none; 0: <see cref="TimeoutMsMax"/>.</summary>
     public int TimeoutMs { get; init; } = 10_000;
 
@@ -23,4 +26,7 @@ public sealed record IndexOptions
 
     /// <summary>A cursor that nobody reads for so long goes. MAXIDLE may ask for less.</summary>
     public int CursorIdleMsMax { get; init; } = 300_000;
+
+    /// <summary>Flushing database 0 also drops all indexes, as in Redis.</summary>
+    public bool FlushDropsIndexes { get; init; }
 }

@@ -88,7 +88,7 @@ internal sealed class Arithmetic(Operator kind, Expression left, Expression righ
     public static bool TryNumber(in Value value, Budget budget, out double number)
     {
         number = value.Number;
-        if (value.IsNumber || (budget.SpendBytes(value.Text.Length) && value.TryNumber(out number)))
+        if (value.IsNumber || (budget.SpendBytes(value.Text.Length) && value.TryOperand(out number)))
             return true;
         if (!value.IsMissing)
             budget.Fail($"Could not convert value to a number: '{value}'");
@@ -110,7 +110,7 @@ internal sealed class Comparison(Operator kind, Expression left, Expression righ
             return Holds(one.IsNothing ? 0 : 1, other.IsNothing ? 0 : 1);
         if (!one.IsNumber && !other.IsNumber)
             return Holds(Values.Compare(one, other), 0);
-        if (one.TryNumber(out double first) && other.TryNumber(out double second))
+        if (one.TryOperand(out double first) && other.TryOperand(out double second))
             return Holds(first, second);
         return kind is Operator.Equal or Operator.Unequal
             ? Value.Of(kind == Operator.Unequal)

@@ -29,7 +29,9 @@ internal static class Functions
         new("strlen", 1, 1, (arguments, _) => Value.Of(arguments[0].Text.Length), TextsFirst: 1),
         new("substr", 3, 3, TextFunctions.Substring, TextsFirst: 1),
         new("to_number", 1, 1, (arguments, budget) =>
-            arguments[0].TryNumber(out double number) ? Value.Of(number) : budget.Fail($"to_number: cannot convert string '{arguments[0]}'")),
+            arguments[0].TryOperand(out double number)
+                ? Value.Of(number)
+                : budget.Fail($"to_number: cannot convert string '{arguments[0]}'")),
         new("to_str", 1, 1, (arguments, _) => arguments[0].IsText ? arguments[0] : Value.Of(arguments[0].AsText().ToArray())),
         new("upper", 1, 1, (arguments, _) => TextFunctions.ChangeCase(arguments[0], toUpper: true)),
 
@@ -53,10 +55,13 @@ internal static class Functions
     public static Function? Find(string name) => Array.Find(All, function => function.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
 
     private static Function OfNumber(string name, Func<double, double> body) =>
-        new(name, 1, 1, (arguments, _) => Value.Of(arguments[0].TryNumber(out double number) ? body(number) : double.NaN));
+        new(name, 1, 1, (arguments, _) =>
+            Value.Of(arguments[0].TryOperand(out double number) ? body(number) : double.NaN));
 
     private static Function OfTime(string name, Func<DateTime, long> body) =>
-        new(name, 1, 1, (arguments, _) => TimeText.TryTime(arguments[0], out DateTime time) && time >= DateTime.UnixEpoch ? Value.Of(body(time)) : Value.Null);
+        new(name, 1, 1, (arguments, _) =>
+            arguments[0].TryOperand(out double seconds) && seconds >= 0
+            && TimeText.TryTime(arguments[0], out DateTime time) ? Value.Of(body(time)) : Value.Null);
 
     /// <summary>Metres, to the centimetre. Each place is <c>"lon,lat"</c> or two numbers.</summary>
     private static Value GeoDistance(ReadOnlySpan<Value> arguments, Budget budget)

@@ -21,15 +21,20 @@ internal static class TextFunctions
         return Value.Of(text);
     }
 
-    /// <summary>A negative offset counts from the end. A count of -1 takes the rest, and one below leaves more and more off the end.</summary>
+    /// <summary>
+    /// A negative offset counts from the end, and a negative count leaves that many bytes off the end. The exception is
+    /// a count of -1, which takes the whole rest because the manuals of both Redis and earlier releases say so.
+    /// </summary>
     public static Value Substring(ReadOnlySpan<Value> arguments, Budget budget)
     {
         if (!Arithmetic.TryNumber(arguments[1], budget, out double from) || !Arithmetic.TryNumber(arguments[2], budget, out double wanted))
             return Value.Missing;
         ReadOnlySpan<byte> text = arguments[0].Text;
         long offset = (int)from, count = (int)wanted;
-        text = text[(int)Math.Clamp(offset < 0 ? text.Length + offset : offset, 0, text.Length)..];
-        return Value.Of(text[..(int)Math.Clamp(count < 0 ? text.Length + count + 1 : count, 0, text.Length)].ToArray());
+        offset = offset < 0 ? text.Length + offset : offset;
+        text = offset < 0 || offset > text.Length ? default : text[(int)offset..];
+        count = count == -1 ? text.Length : count < 0 ? text.Length + count : count;
+        return Value.Of(text[..(int)Math.Clamp(count, 0, text.Length)].ToArray());
     }
 
     /// <summary>How often one text is in another, overlaps too. By Knuth, Morris and Pratt, so that no pair of texts takes long.</summary>

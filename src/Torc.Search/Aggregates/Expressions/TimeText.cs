@@ -15,7 +15,7 @@ internal static class TimeText
 
     public static bool TryTime(in Value value, out DateTime time)
     {
-        bool isTime = value.TryNumber(out double seconds) && seconds is >= SecondsMin and <= SecondsMax;
+        bool isTime = value.TryOperand(out double seconds) && seconds is >= SecondsMin and <= SecondsMax;
         time = DateTime.UnixEpoch.AddTicks(isTime ? (long)seconds * TimeSpan.TicksPerSecond : 0);
         return isTime;
     }

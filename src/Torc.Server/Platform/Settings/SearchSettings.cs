@@ -46,7 +46,8 @@ public static class SearchSettings
     { IsLive = true };
 
     public static readonly Setting<int> ResultsMax = Number(Group, "search-results-max", Standard.Limits.ResultsMax, 1,
-        100_000_000, "", "Maximum number of results that a query can request, including those that LIMIT skips.")
+        IndexOptions.ResultsLimitMax, "",
+        "Maximum number of results that a query can return, including those that LIMIT skips.")
         with
     { IsLive = true };
 
@@ -65,7 +66,19 @@ public static class SearchSettings
         with
     { IsLive = true };
 
-    public static IEnumerable<Setting> All => [IndexMemoryMax, IndexRowsPerSecondMax, Timeout, DocumentsMax, MemoryMax, ResultsMax, GroupsMax, CursorsMax, CursorIdleMax];
+    public static readonly Setting<SwitchChoice> FlushDropsIndexes = Choice(Group, "search-flush-drops-indexes",
+        SwitchChoice.Off,
+        "Whether FLUSHALL, or FLUSHDB in database 0, also drops all indexes, as in Redis. That includes the tables "
+        + "that CREATE TABLE made. The setting of the node that receives the command applies.",
+        ("yes", SwitchChoice.On), ("no", SwitchChoice.Off))
+        with
+    { IsLive = true };
+
+    public static IEnumerable<Setting> All =>
+    [
+        IndexMemoryMax, IndexRowsPerSecondMax, Timeout, DocumentsMax, MemoryMax, ResultsMax, GroupsMax, CursorsMax,
+        CursorIdleMax, FlushDropsIndexes,
+    ];
 
     internal static IndexOptions Options(SettingValues settings) => new()
     {
@@ -77,5 +90,6 @@ public static class SearchSettings
         Limits = SearchLimits.Default with { DocumentsReadMax = settings.Get(DocumentsMax), MemoryBytesMax = settings.Get(MemoryMax), ResultsMax = settings.Get(ResultsMax), GroupsMax = settings.Get(GroupsMax) },
         CursorsMax = settings.Get(CursorsMax),
         CursorIdleMsMax = settings.Get(CursorIdleMax),
+        FlushDropsIndexes = settings.Get(FlushDropsIndexes) == SwitchChoice.On,
     };
 }

@@ -31,21 +31,29 @@ public sealed class SuggestionTests
         cluster[0].Node.Shards.Sum(static shard => shard.Store.Statistics.LargeRows).ShouldBe(1);
         cluster[1].CallTogether("MULTI", "FT.SUGADD k new 1", "FT.SUGDEL k new", "EXEC").ShouldEndWith($"*2 :{model.Count + 1} :1");
         cluster[2].CopyByDump("k", "restored");
-        Compare(cluster[0], "restored", "ab");
+        foreach (string prefix in (string[])["ab", "s", "ss", "ß", "sß", "ass"])
+            Compare(cluster[0], "restored", prefix);
 
-        string Draw(int length) => string.Concat(Enumerable.Range(0, length).Select(_ => random.Pick("a", "b", "B", "é", "É", "è")));
+        string Draw(int length) => string.Concat(
+            Enumerable.Range(0, length).Select(_ => random.Pick("a", "b", "B", "é", "É", "è", "s", "ß")));
 
         void Compare(LoopNode node, string key, string prefix)
         {
             for (int edits = 0; edits <= 1; edits++)
             {
-                string[] expected = [.. model.Where(word => Enumerable.Range(0, word.Length + 1).Any(length => Distance(word[..length].ToLowerInvariant(), prefix.ToLowerInvariant()) <= edits))];
+                string[] expected =
+                    [.. model.Where(word => Starts(word).Any(start => Distance(start, Fold(prefix)) <= edits))];
                 string[] command = ["FT.SUGGET", key, prefix, "MAX", "10000", edits == 0 ? "WITHPAYLOADS" : "FUZZY"];
                 IEnumerable<string> found = node.Ask(command).Items.Select(static item => item.Text).Order(StringComparer.Ordinal);
                 found.ShouldBe(expected.Concat(edits == 0 ? expected.Select(static word => Payload + word) : []).Order(StringComparer.Ordinal), string.Join(' ', command));
             }
         }
     }
+
+    private static string Fold(string word) => word.ToLowerInvariant().Replace("ß", "ss");
+
+    private static IEnumerable<string> Starts(string word) =>
+        Enumerable.Range(0, Fold(word).Length + 1).Select(length => Fold(word)[..length]);
 
     /// <summary>Levenshtein's.</summary>
     private static int Distance(string one, string other)

@@ -62,6 +62,36 @@ public sealed class IndexCommandTests
         new LoopCluster(1, levelMax: ClusterLevel.ExactChanges)[0].Call(IndexedCluster.Create.Split(' ')).ShouldStartWith("-ERR 'ft.create' requires cluster level 5");
     }
 
+    [Theory]
+    [InlineData("FT.CREATE j LANGUAGE greek SCHEMA t TEXT")]
+    [InlineData("FT.CREATE j INDEXALL ENABLE SCHEMA t TEXT")]
+    public void An_option_that_older_nodes_cannot_parse_needs_level_7(string command)
+    {
+        new IndexedCluster(1, levelMax: ClusterLevel.KeyspaceFences).Ask(0, command).ShouldContain("cluster level 7");
+        _cluster.Ask(1, command).ShouldBe("+OK");
+    }
+
+    [Fact]
+    public void FT_MGET_returns_only_documents_of_the_index()
+    {
+        _cluster.Ask(0, "HSET other n 1").ShouldBe(":1");
+        _cluster.Ask(1, "FT.MGET i d:4 other d:99 d:3")
+            .ShouldBe("*4 *4 $1 n $1 4 $1 t $4 even $-1 $-1 *4 $1 n $1 3 $1 t $3 odd");
+    }
+
+    [Fact]
+    public void FT_DEL_deletes_only_a_document_of_the_index_and_needs_write_access()
+    {
+        _cluster.Ask(0, "SET d:text 1").ShouldBe("+OK");
+        _cluster.Ask(1, "FT.DEL i d:text").ShouldBe(":0");
+        _cluster.Ask(1, "FT.DEL i d:4 d:5").ShouldStartWith("-ERR expected DD");
+        _cluster.Ask(1, "FT.DEL i d:4").ShouldBe(":1");
+        _cluster.Ask(0, "ACL SETUSER ada on >secret %R~* +@all").ShouldBe("+OK");
+        _cluster.Ask(2, "AUTH ada secret").ShouldBe("+OK");
+        _cluster.Ask(2, "FT.DEL i d:5").ShouldStartWith("-NOPERM");
+        _cluster.Ask(0, "EXISTS d:text d:4 d:5").ShouldBe(":2");
+    }
+
     [Fact]
     public void Indexes_are_stored_in_bytes_that_stay()
     {

@@ -1,0 +1,50 @@
+using Torc.Search.Definitions;
+
+namespace Torc.Search.Queries;
+
+/// <summary>
+/// Applies the options SLOP and INORDER to every intersection of a query, so that adding a filter or parentheses never
+/// turns them off. The attribute <c>$slop</c> takes precedence over the option.
+/// </summary>
+internal sealed class WordDistances(QueryOptions options)
+{
+    /// <summary>Each intersection looks for all the words below it, so nesting multiplies the work.</summary>
+    private const int SoughtWordsMax = 2 * TermReader.ClausesMax;
+
+    private int _soughtWords;
+
+    /// <param name="depth">The number of enclosing intersections that check positions.</param>
+    /// <exception cref="SearchException">The query has too many words.</exception>
+    public Clause Apply(Clause clause, int depth = 0) => clause switch
+    {
+        AndClause and => Intersection(and, depth),
+        OrClause or => or with { Children = [.. or.Children.Select(child => Apply(child, depth))] },
+        NotClause not => not with { Child = Apply(not.Child) },
+        OptionalClause optional => optional with { Child = Apply(optional.Child) },
+        TermsClause terms when (_soughtWords += depth * terms.Fields.Length) > SoughtWordsMax =>
+            throw new SearchException("ERR The query has too many nested words for SLOP or INORDER: use fewer groups"),
+        _ => clause,
+    };
+
+    private AndClause Intersection(AndClause and, int depth)
+    {
+        if (!and.IsPhrase)
+            and = and with { Slop = and.Slop ?? options.Slop, IsInOrder = and.IsInOrder || options.IsInOrder };
+        Clause[] children = and.IsPlaced ? Merged(and.Children) : and.Children;
+        if (and.IsPlaced && children.Length > AndClause.PlacedChildrenMax)
+            throw new SearchException($"ERR SLOP and INORDER take at most {AndClause.PlacedChildrenMax} words");
+        return and with { Children = [.. children.Select(child => Apply(child, and.IsPlaced ? depth + 1 : depth))] };
+    }
+
+    /// <summary>
+    /// As in RediSearch, <c>(a b) c</c> and <c>a (b c)</c> mean <c>a b c</c>, and a further group counts as one word.
+    /// </summary>
+    private static Clause[] Merged(Clause[] children) => children switch
+    {
+        [AndClause first, ..] when IsPlain(first) => [.. Merged(first.Children), .. children[1..]],
+        [var first, AndClause second, ..] when IsPlain(second) => [first, .. Merged(second.Children), .. children[2..]],
+        _ => children,
+    };
+
+    private static bool IsPlain(AndClause group) => group is { IsPlaced: false, IsOfField: false, Weight: 1 };
+}

@@ -1,0 +1,125 @@
+using System.Diagnostics.CodeAnalysis;
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Search.Definitions;
+using Torc.Search.Documents;
+using Torc.Search.Queries;
+using Torc.Search.Running;
+
+namespace Torc.Search.Questions;
+
+/// <summary>FT.MGET: the fields of each given key, or null if the key is not a document of the index.</summary>
+public sealed class LookupQuery : IndexQuery
+{
+    private const int BytesPerDocument = 100;
+
+    private readonly byte[][] _keys;
+    private readonly SearchLimits _limits;
+
+    private LookupQuery(IndexDefinition definition, byte[][] keys, SearchLimits limits)
+        : base(Query.OfKeys(definition, keys))
+    {
+        _keys = keys;
+        _limits = limits;
+    }
+
+    public static bool TryParse(
+        IndexDefinition definition, CommandBuffer command, SearchLimits limits,
+        [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
+
+    public override Partial NewPartial() => new Found(this);
+
+    public override Partial? Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        var decoded = new Found(this);
+        while (reader.Remaining > 0 && !reader.Failed)
+            decoded.PairsByKey[reader.ReadBlob().ToArray()] = reader.ReadBlob().ToArray();
+        return reader.Complete ? decoded : null;
+    }
+
+    protected internal override Collector NewCollector() => new Reader(new Found(this));
+
+    private static LookupQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
+    {
+        if (command.Count - 2 > limits.ResultsMax)
+            throw limits.TooManyResults();
+        byte[][] keys = [.. Enumerable.Range(2, command.Count - 2).Select(index => command[index].ToArray())];
+        return new LookupQuery(definition, keys, limits);
+    }
+
+    /// <summary>Encoded as a blob of the key and a blob of its pairs, for each document.</summary>
+    private sealed class Found(LookupQuery question) : Partial
+    {
+        public Dictionary<byte[], byte[]> PairsByKey { get; } = new(BytesComparer.Instance);
+
+        public override void Encode(ByteWriter to)
+        {
+            foreach ((byte[] key, byte[] pairs) in PairsByKey.OrderBy(entry => entry.Key, BytesComparer.Instance))
+            {
+                to.WriteBlob(key);
+                to.WriteBlob(pairs);
+            }
+        }
+
+        public override void Merge(Partial other)
+        {
+            foreach ((byte[] key, byte[] pairs) in ((Found)other).PairsByKey)
+                PairsByKey[key] = pairs;
+        }
+
+        public override void WriteReply(ByteWriter to, RespProtocol protocol)
+        {
+            byte[]?[] documents = [.. question._keys.Select(key => PairsByKey.GetValueOrDefault(key))];
+            if (documents.Sum(pairs => pairs?.LongLength ?? 0) > question._limits.MemoryBytesMax)
+            {
+                to.Error($"ERR The reply needs more than {question._limits.MemoryBytesMax} bytes of memory "
+                    + "(search-memory-max): request fewer keys");
+                return;
+            }
+            to.ArrayHeader(documents.Length);
+            foreach (byte[]? pairs in documents)
+                Reply.Write(pairs is null ? null : Items(pairs), to, protocol);
+        }
+
+        private static List<byte[]> Items(byte[] pairs)
+        {
+            var items = new List<byte[]>();
+            for (var reader = new ByteReader(pairs); reader.Remaining > 0 && !reader.Failed;)
+                items.Add(reader.ReadBlob().ToArray());
+            return items;
+        }
+    }
+
+    private sealed class Reader(Found found) : Collector
+    {
+        public override Partial Result => found;
+
+        public override int Take(ReadOnlySpan<int> ids, Matches matches)
+        {
+            int taken = 0;
+            for (; taken < ids.Length && (taken == 0 || !matches.IsSpent); taken++)
+            {
+                DocumentRead read = matches.Read(ids[taken], out Document document);
+                if (read == DocumentRead.NotNow)
+                    break;
+                if (read == DocumentRead.Found)
+                    Add(matches.Key(ids[taken]), document, matches);
+            }
+            return taken;
+        }
+
+        private void Add(ReadOnlySpan<byte> key, Document document, Matches matches)
+        {
+            matches.Hold(BytesPerDocument + key.Length + (long)document.Bytes.Length);
+            using var pairs = new ByteWriter();
+            foreach (Document.Pair pair in document)
+            {
+                pairs.WriteBlob(pair.Name);
+                pairs.WriteBlob(pair.Value);
+            }
+            found.PairsByKey[key.ToArray()] = pairs.Written.ToArray();
+        }
+    }
+}
