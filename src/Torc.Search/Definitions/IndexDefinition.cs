@@ -101,7 +101,8 @@ public sealed class IndexDefinition
 
     /// <summary>Reads a whole FT.CREATE.</summary>
     public static bool TryParse(CommandBuffer command, [NotNullWhen(true)] out IndexDefinition? definition, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try(() => new IndexDefinition(Rest(command, 1), Synonyms.None), out definition, out error);
+        SearchException.Try(
+            () => new IndexDefinition(Rest(command, 1), Synonyms.None).CheckPaths(0), out definition, out error);
 
     /// <summary>Null when the bytes are no definition.</summary>
     public static IndexDefinition? Decode(ReadOnlySpan<byte> bytes)
@@ -181,10 +182,16 @@ public sealed class IndexDefinition
         var next = new IndexDefinition([.. _arguments, .. added], Synonyms);
         bool keepsOldFields = next._fields.Count == count && next._fields[_fields.Count - 1] with { Path = _fields[^1].Path } == _fields[^1];
         return keepsOldFields
-            ? next
+            ? next.CheckPaths(_fields.Count)
             : throw new SearchException(
                 "ERR An added field cannot have the same name as an option of the preceding field");
     }
+
+    /// <summary>Refuses a new field whose path cannot be evaluated. A stored definition must load regardless.</summary>
+    private IndexDefinition CheckPaths(int firstNew) =>
+        _fields.Skip(firstNew).FirstOrDefault(static added => added.Path.Refusal is not null) is { } refused
+            ? throw new SearchException(refused.Path.Refusal!)
+            : this;
 
     private IndexDefinition WithSynonyms(CommandBuffer command)
     {

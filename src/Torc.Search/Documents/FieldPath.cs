@@ -27,6 +27,9 @@ public sealed class FieldPath
     /// <summary>The text as UTF-8.</summary>
     public byte[] Name { get; }
 
+    /// <inheritdoc cref="DocumentPath.Refusal"/>
+    public string? Refusal => _path?.Refusal;
+
     /// <exception cref="SearchException">The text is no JSONPath.</exception>
     public static FieldPath Parse(string text, bool isJson)
     {
@@ -36,7 +39,7 @@ public sealed class FieldPath
             throw new SearchException($"ERR A JSONPath in an index or a query is limited to {PathCharsMax} characters");
         try
         {
-            return new FieldPath(text, DocumentPath.Parse(Encoding.UTF8.GetBytes(text)));
+            return new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes(text)));
         }
         catch (JsonRefusalException refusal)
         {

@@ -14,9 +14,11 @@ public sealed class DocumentPath
     private DocumentPath(string written)
     {
         Written = written;
-        IsLegacy = written is not ("$" or ['$', '.' or '[', ..]);
+        IsLegacy = written is not "$"
+            && !(written.StartsWith('$') && written.AsSpan(1).TrimStart(PathScanner.WhiteSpace) is ['.' or '[', ..]);
         Text = !IsLegacy ? written : written == "." ? "$" : written.StartsWith('.') ? "$" + written : "$." + written;
-        Steps = PathParser.Parse(Text, Text.Length - written.Length);
+        Steps = PathParser.Parse(Text, Text.Length - written.Length, out string? refusal);
+        Refusal = refusal;
     }
 
     /// <summary>What a command without a path goes by.</summary>
@@ -35,8 +37,22 @@ public sealed class DocumentPath
 
     public bool IsRoot => Steps.Length == 0;
 
-    /// <exception cref="JsonRefusalException">It is no path.</exception>
-    public static DocumentPath Parse(ReadOnlySpan<byte> text) => text switch
+    /// <summary>The error for a filter that cannot be evaluated, such as an invalid pattern, or null.</summary>
+    public string? Refusal { get; }
+
+    /// <exception cref="JsonRefusalException">The text is not a valid path.</exception>
+    public static DocumentPath Parse(ReadOnlySpan<byte> text)
+    {
+        DocumentPath path = ParseSyntax(text);
+        return path.Refusal is null ? path : throw new JsonRefusalException(path.Refusal);
+    }
+
+    /// <summary>
+    /// Also accepts a path with a <see cref="Refusal"/>, which then fails when its filter is evaluated. Earlier
+    /// releases stored such paths in index definitions, and those must still load.
+    /// </summary>
+    /// <exception cref="JsonRefusalException">The text is malformed.</exception>
+    public static DocumentPath ParseSyntax(ReadOnlySpan<byte> text) => text switch
     {
         [(byte)'$'] => Root,
         [(byte)'.'] => LegacyRoot,

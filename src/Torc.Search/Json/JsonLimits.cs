@@ -23,9 +23,6 @@ public sealed class JsonLimits(int stepsMax = JsonLimits.StepsMax)
 
     public long Spent => stepsMax + ((long)_values * StepsOfValue) - _steps;
 
-    /// <summary>The pattern that each comparison used last. It is paid for once, and kept from value to value.</summary>
-    internal Dictionary<PathFilter, (byte[] Source, TextPattern? Pattern)> Patterns => field ??= [];
-
     public static JsonRefusalException TooDeep => new($"ERR recursion limit exceeded: arrays and objects may be nested {DepthMax} deep");
 
     public static JsonRefusalException TooLong(int bytesMax) => new($"ERR the document would be over the limit of {bytesMax} bytes: spread it over several keys");

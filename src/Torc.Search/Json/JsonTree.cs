@@ -26,6 +26,8 @@ public sealed class JsonTree : IDisposable
 
     public JsonLimits Limits { get; }
 
+    internal FilterCache FilterCache => field ??= new FilterCache(Limits);
+
     public int Count { get; private set; }
 
     /// <summary>Arrays and objects around the innermost value.</summary>

@@ -1,14 +1,16 @@
-using System.Text;
+using Torc.Search.Json.Patterns;
 
 namespace Torc.Search.Json;
 
-/// <summary>The condition of <c>[?(…)]</c>. Immutable: the shards share the paths of an index.</summary>
+internal enum Relation { Equal, Less, LessOrEqual, Greater, GreaterOrEqual }
+
+/// <summary>The condition of <c>[?…]</c>. Immutable, because the shards share the paths of an index.</summary>
 public abstract class PathFilter
 {
     public abstract bool Accepts(JsonTree tree, int value);
 
     /// <summary>Conditions joined by <c>||</c>, or else by <c>&amp;&amp;</c>.</summary>
-    public sealed class Joined(List<PathFilter> parts, bool byOr) : PathFilter
+    internal sealed class Joined(List<PathFilter> parts, bool byOr) : PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
@@ -21,63 +23,131 @@ public abstract class PathFilter
         }
     }
 
-    public sealed class Not(PathFilter inner) : PathFilter
+    internal sealed class Not(PathFilter inner) : PathFilter
     {
         public override bool Accepts(JsonTree tree, int value) => !inner.Accepts(tree, value);
     }
 
-    public sealed class Exists(FilterTerm term) : PathFilter
-    {
-        public override bool Accepts(JsonTree tree, int value) => !term.Text(tree, value, out _).IsEmpty;
-    }
-
-    /// <summary>Values of different types, and what is missing, are only unequal.</summary>
-    public sealed class Comparison(FilterTerm left, string sign, FilterTerm right) : PathFilter
+    internal sealed class Exists(FilterTerm term) : PathFilter
     {
         public override bool Accepts(JsonTree tree, int value)
         {
-            ReadOnlySpan<byte> first = left.Text(tree, value, out int firstValue), second = right.Text(tree, value, out int secondValue);
-            if (first.IsEmpty || second.IsEmpty || JsonText.TypeOf(first) != JsonText.TypeOf(second))
-                return sign == "!=";
-            JsonType type = JsonText.TypeOf(first);
-            if (type >= JsonType.Array)
-                return sign is "==" or "!=" && tree.IsEqual(firstValue, tree, secondValue) == (sign == "==");
-            tree.Limits.SpendOn(first);
-            tree.Limits.SpendOn(second);
-            if (sign == "=~")
-                return type == JsonType.String && Matches(first, second, tree.Limits);
-            int order = type switch
-            {
-                JsonType.Number => JsonNumber.Compare(JsonNumber.Of(first), JsonNumber.Of(second)),
-                JsonType.String => JsonText.Unquote(first).SequenceCompareTo(JsonText.Unquote(second)),
-                _ => first.SequenceCompareTo(second),
-            };
-            return sign switch { "==" => order == 0, "!=" => order != 0, "<" => order < 0, "<=" => order <= 0, ">" => order > 0, _ => order >= 0 };
-        }
-
-        private bool Matches(ReadOnlySpan<byte> text, ReadOnlySpan<byte> source, JsonLimits limits)
-        {
-            if (!limits.Patterns.TryGetValue(this, out (byte[] Source, TextPattern? Pattern) last) || !source.SequenceEqual(last.Source))
-                limits.Patterns[this] = last = (source.ToArray(), TextPattern.Parse(Encoding.UTF8.GetString(JsonText.Unquote(source)), limits));
-            return last.Pattern?.IsIn(JsonText.Unquote(text), limits) ?? false;
+            tree.Limits.Spend();
+            return term.Evaluate(tree, value).Count > 0;
         }
     }
-}
 
-/// <summary>A side of a comparison: a constant as compact text, or a path from <c>@</c> or <c>$</c>.</summary>
-public sealed record FilterTerm(byte[]? Constant, PathStep[] Steps, bool IsFromRoot = false)
-{
-    /// <summary>Empty unless the path finds exactly one value.</summary>
-    public ReadOnlySpan<byte> Text(JsonTree tree, int current, out int value)
+    /// <summary>
+    /// As in RedisJSON, a comparison holds if it holds for any pair of values. Two paths without a value are therefore
+    /// unequal, and <c>!=</c>, which negates <c>==</c>, means that no pair is equal. Functions, which Redis 8.2 lacks,
+    /// follow RFC 9535: a missing result equals a missing value.
+    /// </summary>
+    internal sealed class Comparison(FilterTerm left, Relation relation, FilterTerm right) : PathFilter
     {
-        tree.Limits.Spend();
-        int from = IsFromRoot ? JsonTree.Root : current;
-        value = Constant is not null ? JsonTree.None : Steps switch
+        public override bool Accepts(JsonTree tree, int value)
         {
-            [] => from,
-            [{ Descends: false, Selectors: [Selector.Member member] }] => tree.Member(from, member.Name),
-            _ => PathStep.Follow(Steps, tree, from) is [int only] ? only : JsonTree.None,
-        };
-        return value == JsonTree.None ? Constant : tree.Text(value);
+            tree.Limits.Spend(2);
+            TermValues lefts = left.Evaluate(tree, value);
+            TermValues rights = right.Evaluate(tree, value);
+            if (lefts.Count == 0 && rights.Count == 0)
+                return (left.IsFunction || right.IsFunction) && relation is not (Relation.Less or Relation.Greater);
+            for (int first = 0; first < lefts.Count && rights.Count > 0; first++)
+            {
+                for (int second = 0; second < rights.Count; second++)
+                {
+                    if (Holds(tree, lefts, first, rights, second))
+                        return true;
+                }
+            }
+            return false;
+        }
+
+        private bool Holds(JsonTree tree, in TermValues lefts, int first, in TermValues rights, int second)
+        {
+            ReadOnlySpan<byte> one = lefts.Text(tree, first);
+            ReadOnlySpan<byte> other = rights.Text(tree, second);
+            JsonType type = JsonText.TypeOf(one);
+            tree.Limits.Spend();
+            if (type != JsonText.TypeOf(other))
+                return false;
+            if (type >= JsonType.Array)
+                return relation == Relation.Equal && tree.IsEqual(lefts.Node(first), tree, rights.Node(second));
+            if (type == JsonType.String && relation == Relation.Equal && one.Length != other.Length)
+                return false;
+            tree.Limits.SpendOn(one.Length > other.Length ? one : other);
+            int order = type switch
+            {
+                JsonType.Number => JsonNumber.Compare(JsonNumber.Of(one), JsonNumber.Of(other)),
+                JsonType.String => JsonText.Unquote(one).SequenceCompareTo(JsonText.Unquote(other)),
+                _ => one.SequenceCompareTo(other),
+            };
+            return relation switch
+            {
+                Relation.Equal => order == 0,
+                Relation.Less => order < 0,
+                Relation.LessOrEqual => order <= 0,
+                Relation.Greater => order > 0,
+                _ => order >= 0,
+            };
+        }
+    }
+
+    /// <summary>
+    /// Any of the strings matches any of the patterns. An invalid pattern is an error instead of a mismatch, because
+    /// its negation would otherwise select, and perhaps delete, every value.
+    /// </summary>
+    internal sealed class Matches(FilterTerm text, FilterTerm pattern, PatternUse use) : PathFilter
+    {
+        public override bool Accepts(JsonTree tree, int value)
+        {
+            TermValues texts = text.Evaluate(tree, value);
+            TermValues patterns = pattern.Evaluate(tree, value);
+            tree.Limits.Spend(2);
+            for (int index = 0; index < patterns.Count; index++)
+            {
+                tree.Limits.Spend();
+                if (MatchesAny(tree, texts, patterns.Text(tree, index)))
+                    return true;
+            }
+            return false;
+        }
+
+        private bool MatchesAny(JsonTree tree, in TermValues texts, ReadOnlySpan<byte> source)
+        {
+            for (int index = 0; index < texts.Count && JsonText.TypeOf(source) == JsonType.String; index++)
+            {
+                ReadOnlySpan<byte> quoted = texts.Text(tree, index);
+                if (JsonText.TypeOf(quoted) != JsonType.String)
+                {
+                    tree.Limits.Spend();
+                    continue;
+                }
+                tree.Limits.SpendOn(quoted);
+                if (tree.FilterCache.PatternOf(this, source, use).IsIn(JsonText.Unquote(quoted), tree.Limits))
+                    return true;
+            }
+            return false;
+        }
+    }
+
+    /// <summary>A condition that does not depend on <c>@</c>, and is therefore evaluated once per document.</summary>
+    internal sealed class Cached(PathFilter inner) : PathFilter
+    {
+        public override bool Accepts(JsonTree tree, int value)
+        {
+            tree.Limits.Spend();
+            if (!tree.FilterCache.Conditions.TryGetValue(this, out bool holds))
+            {
+                holds = inner.Accepts(tree, value);
+                tree.FilterCache.Conditions[this] = holds;
+            }
+            return holds;
+        }
+    }
+
+    /// <summary>The condition that a path's <see cref="DocumentPath.Refusal"/> is about.</summary>
+    internal sealed class Refused(string error) : PathFilter
+    {
+        public override bool Accepts(JsonTree tree, int value) => throw new JsonRefusalException(error);
     }
 }

@@ -1,173 +1,94 @@
-using System.Text;
 using Json.Path;
-using Torc.Base;
 
 namespace Torc.Search.Json;
 
 /// <summary>
-/// Reads RedisJSON's dialect of JSONPath. Names, indices and slices in brackets are those of RFC 9535, and JsonPath.Net reads them.
-/// The rest is read here. The library lacks <c>$.a-b</c>, <c>$.[0]</c> and <c>=~</c>, its filters throw on numbers like 1e300, and its work cannot be bounded.
+/// Reads the steps of a JSONPath: RFC 9535, with the additions of RedisJSON. JsonPath.Net reads the names, indices and
+/// slices in brackets. It cannot do the rest, because it lacks <c>$.a-b</c>, <c>$.[0]</c> and <c>=~</c>, its filters
+/// throw on numbers like 1e300, and its work cannot be bounded.
 /// </summary>
 internal sealed class PathParser
 {
-    private const int NestingMax = 32;
+    private static readonly Selector All = new Selector.Children(null);
 
-    private static readonly string[] Signs = ["==", "!=", "<=", ">=", "=~", "<", ">"];
-    private static readonly Selector[] All = [new Selector.Children(null)];
+    private readonly PathScanner _scanner;
+    private readonly FilterParser _filters;
 
-    private readonly string _text;
-    private readonly int _added;
-    private int _at = 1, _nesting;
-
-    private PathParser(string text, int added) => (_text, _added) = (text, added);
-
-    private char Next => _at < _text.Length ? _text[_at] : '\0';
-
-    /// <param name="text">Begins with <c>$</c>.</param>
-    /// <param name="added">Characters in front that the client did not write.</param>
-    public static PathStep[] Parse(string text, int added)
+    private PathParser(PathScanner scanner)
     {
-        var parser = new PathParser(text, added);
-        PathStep[] steps = parser.ReadSteps();
-        return parser._at == text.Length ? steps : throw parser.Expected("'.' or '['");
+        _scanner = scanner;
+        _filters = new FilterParser(scanner, ReadFilterSteps);
     }
 
-    private static bool IsOfName(char letter) => char.IsAsciiLetterOrDigit(letter) || letter > 0x7F || "-_`~+#%$^/:".Contains(letter);
+    /// <param name="text">Begins with <c>$</c>.</param>
+    /// <param name="added">The number of characters in front that the client did not write.</param>
+    /// <param name="refusal">See <see cref="DocumentPath.Refusal"/>.</param>
+    public static PathStep[] Parse(string text, int added, out string? refusal)
+    {
+        var parser = new PathParser(new PathScanner(text, added));
+        PathStep[] steps = parser.ReadSteps();
+        refusal = parser._filters.Refusal;
+        return parser._scanner.IsAtEnd ? steps : throw parser._scanner.Expected("'.' or '['");
+    }
 
     private static Selector Translate(ISelector selector) => selector switch
     {
         NameSelector name => new Selector.Member(JsonText.Quote(name.Name)),
         IndexSelector index => new Selector.Element(index.Index),
         SliceSelector slice => new Selector.Slice(slice.Start, slice.End, slice.Step ?? 1),
-        _ => All[0],
+        _ => All,
     };
+
+    /// <summary>In a filter, RedisJSON lets the first name follow <c>@</c> or <c>$</c> without a dot.</summary>
+    private PathStep[] ReadFilterSteps() =>
+        PathScanner.IsNameCharacter(_scanner.Next) ? [new PathStep([ReadName()]), .. ReadSteps()] : ReadSteps();
 
     private PathStep[] ReadSteps()
     {
         List<PathStep> steps = [];
         while (true)
         {
-            bool descends = Take(".."), hasDot = descends || Take(".");
-            if (Take("["))
-                steps.Add(new PathStep(ReadBracket(), descends));
-            else if (!hasDot)
-                return [.. steps];
+            bool descends = _scanner.Take("..");
+            bool hasDot = descends || _scanner.Take(".");
+            _scanner.TakeWhile(static letter => letter == ' '); // RedisJSON allows spaces after a dot.
+            if (_scanner.TakeAdjacent("["))
+                steps.Add(new PathStep(ReadSelectors(), descends));
+            else if (hasDot)
+                steps.Add(new PathStep([_scanner.TakeAdjacent("*") ? All : ReadName()], descends));
             else
-                steps.Add(new PathStep(Take("*") ? All : [ReadName()], descends));
+                return [.. steps];
         }
     }
 
-    private Selector.Member ReadName()
-    {
-        int start = _at;
-        while (IsOfName(Next))
-            _at++;
-        return _at > start ? new Selector.Member(JsonText.Quote(_text[start.._at])) : throw Expected("a name, '*' or '['");
-    }
-
-    private Selector[] ReadBracket()
-    {
-        Selector[] selectors = Take("?") ? [new Selector.Children(ReadFilter(byOr: true))] : ReadSelectors();
-        return Take("]") ? selectors : throw Expected("']'");
-    }
+    private Selector.Member ReadName() => _scanner.TakeWhile(PathScanner.IsNameCharacter) is { Length: > 0 } name
+        ? new Selector.Member(JsonText.Quote(name))
+        : throw _scanner.Expected("a name, '*' or '['");
 
     private Selector[] ReadSelectors()
     {
-        int start = _at;
-        while (Next is not (']' or '?' or '\0'))
-        {
-            if (Next is '"' or '\'')
-                ReadString();
-            else
-                _at++;
-        }
-        if (JsonPath.TryParse($"$[{_text[start.._at]}]", out JsonPath? parsed) && parsed.Segments is [{ } only])
-            return [.. only.Selectors.Select(Translate)];
-        _at = start;
-        throw Expected("quoted names, indices, a slice, '*' or '?'");
-    }
-
-    private PathFilter ReadFilter(bool byOr)
-    {
-        List<PathFilter> parts = [];
+        List<Selector> selectors = [];
         do
-            parts.Add(byOr ? ReadFilter(byOr: false) : ReadCondition());
-        while (Take(byOr ? "||" : "&&"));
-        return parts is [{ } only] ? only : new PathFilter.Joined(parts, byOr);
+            selectors.Add(_scanner.Take("?") ? _filters.ReadSelector() : ReadPlainSelector());
+        while (_scanner.Take(","));
+        return _scanner.Take("]") ? [.. selectors] : throw _scanner.Expected("']'");
     }
 
-    private PathFilter ReadCondition()
+    private Selector ReadPlainSelector()
     {
-        if (++_nesting > NestingMax)
-            throw new JsonRefusalException(
-                $"ERR the path is over the limit of {NestingMax} nested filters and parentheses");
-        PathFilter condition;
-        if (Take("!"))
+        int start = _scanner.Position;
+        while (_scanner.Next is not (']' or ',' or '?' or '\0'))
         {
-            condition = new PathFilter.Not(ReadCondition());
+            if (_scanner.Next is '"' or '\'')
+                _scanner.ReadString();
+            else
+                _scanner.Position++;
         }
-        else if (Take("("))
+        if (JsonPath.TryParse($"$[{_scanner.TextFrom(start)}]", out JsonPath? parsed)
+            && parsed.Segments is [{ Selectors: [{ } only] }])
         {
-            PathFilter inner = ReadFilter(byOr: true);
-            condition = Take(")") ? inner : throw Expected("a comparison, '&&', '||' or ')'");
+            return Translate(only);
         }
-        else
-        {
-            FilterTerm left = ReadTerm();
-            condition = Array.Find(Signs, Take) is { } sign ? new PathFilter.Comparison(left, sign, ReadTerm()) : new PathFilter.Exists(left);
-        }
-        _nesting--;
-        return condition;
+        _scanner.Position = start;
+        throw _scanner.Expected("quoted names, indices, a slice, '*' or '?'");
     }
-
-    private FilterTerm ReadTerm()
-    {
-        bool isFromRoot = Take("$");
-        if (isFromRoot || Take("@"))
-            return new FilterTerm(null, IsOfName(Next) ? [new PathStep([ReadName()]), .. ReadSteps()] : ReadSteps(), isFromRoot);
-        if (Next is '"' or '\'')
-            return new FilterTerm(JsonText.Quote(ReadString()), []);
-        int start = _at;
-        while (char.IsAsciiLetterOrDigit(Next) || Next is '-' or '+' or '.')
-            _at++;
-        using var constant = new ByteWriter();
-        try
-        {
-            JsonText.Compact(Encoding.ASCII.GetBytes(_text[start.._at]), constant);
-        }
-        catch (JsonRefusalException)
-        {
-            _at = start;
-            throw Expected("'@', '$', a number, a quoted string, true, false or null");
-        }
-        return new FilterTerm(constant.Written.ToArray(), []);
-    }
-
-    /// <summary>A backslash escapes the quote and itself. Any other stays, for patterns.</summary>
-    private string ReadString()
-    {
-        char quote = _text[_at++];
-        var text = new StringBuilder();
-        for (; _at < _text.Length && Next != quote; _at++)
-        {
-            if (Next == '\\' && _at + 1 < _text.Length && (_text[_at + 1] == quote || _text[_at + 1] == '\\'))
-                _at++;
-            text.Append(Next);
-        }
-        if (_at == _text.Length)
-            throw Expected("a closing quote");
-        _at++;
-        return text.ToString();
-    }
-
-    private bool Take(string token)
-    {
-        while (Next == ' ')
-            _at++;
-        bool isThere = _text.AsSpan(_at).StartsWith(token, StringComparison.Ordinal);
-        _at += isThere ? token.Length : 0;
-        return isThere;
-    }
-
-    private JsonRefusalException Expected(string what) => new($"ERR invalid path '{_text[_added..]}' at position {Math.Max(_at - _added, 0) + 1}: expected {what}");
 }

@@ -25,6 +25,8 @@ public sealed record PathStep(Selector[] Selectors, bool Descends = false)
         for (int end = Descends ? tree.Behind(value) : value + 1; value < end; value++)
         {
             tree.Limits.Spend(Selectors.Length);
+            if (Descends && tree.TypeOf(value) < JsonType.Array)
+                continue; // A filter has already tested this scalar as a child.
             foreach (Selector selector in Selectors)
                 selector.Select(tree, value, found);
         }
@@ -82,12 +84,16 @@ public abstract record Selector
         }
     }
 
-    /// <param name="Filter">Null: all of them. As in RedisJSON, a value that can have no children is itself put to a filter.</param>
-    public sealed record Children(PathFilter? Filter) : Selector
+    /// <param name="Filter">Null selects all children.</param>
+    /// <param name="TestsScalar">
+    /// Applied to a scalar, the filter tests the scalar itself, as in <c>$.stock[?(@ > 0)]</c>. RFC 9535 selects
+    /// nothing there, but programs for RedisJSON use this form for conditional updates.
+    /// </param>
+    public sealed record Children(PathFilter? Filter, bool TestsScalar = false) : Selector
     {
         public override void Select(JsonTree tree, int value, List<int> found)
         {
-            if (Filter is not null && tree.TypeOf(value) < JsonType.Array && Filter.Accepts(tree, value))
+            if (TestsScalar && tree.TypeOf(value) < JsonType.Array && Filter!.Accepts(tree, value))
                 found.Add(value);
             foreach (int child in tree.Children(value))
             {

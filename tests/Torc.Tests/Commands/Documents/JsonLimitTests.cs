@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Search.Json;
+using Torc.Search.Json.Patterns;
 using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.Documents;
@@ -65,6 +66,8 @@ public sealed class JsonLimitTests
     [InlineData("$", "[0,0,0,0]", 20, "", "ERR the command is over the limit")]
     [InlineData("$", "..[?(@", 8, ")]", "ERR the command is over the limit")]
     [InlineData("$", "[?(@", 40, ")]", "ERR the path is over the limit")]
+    [InlineData("$[?", "length(", 400, ")", "ERR the path is over the limit")]
+    [InlineData("$[?", "!", 4_000, "", "ERR the path is over the limit")]
     [InlineData("$", ".a", 3_000, "", "ERR the path is over the limit")]
     [InlineData("$..[?(@=~'((x{100}){100}){100}')]", "", 0, "", "ERR the regular expression is over the limit")]
     [InlineData("$..[?(@=~'(x?){2000}y')]", "", 0, "", "ERR the command is over the limit")]
@@ -84,7 +87,9 @@ public sealed class JsonLimitTests
         for (int round = 0; round < 4_000; round++)
         {
             string path = random.Pick("$", "$[", "$['", "$..[?(@", "a") + string.Concat(Enumerable.Range(0, random.Below(6)).Select(_ => random.Pick(
-                ".", "..", "a", "[", "]", "]", ")]", "*", "'", "\"", "\\", "\\u", "\\ud800", "00", "1", "-", ":", ",", "99999999999999999999", "==", "=~", "@", "$", " ", "\0", "é")));
+                ".", "..", "a", "[", "]", "]", ")]", "*", "'", "\"", "\\", "\\u", "\\ud800", "00", "1", "-", ":", ",", "9",
+                "99999999999999999999", "==", "=~", "@", "$", " ", "\0", "é",
+                "?", "\n", "length(", "count(@", "match(@,", ")")));
             try
             {
                 DocumentPath.Parse(Encoding.UTF8.GetBytes(path)).Find(tree).ShouldAllBe(value => value < tree.Count);
@@ -92,7 +97,7 @@ public sealed class JsonLimitTests
             }
             catch (JsonRefusalException refusal)
             {
-                refusal.Message.ShouldStartWith("ERR invalid path");
+                refusal.Message.ShouldMatch("^ERR invalid (path|regular expression) ");
             }
         }
         paths.ShouldBeGreaterThan(200);
@@ -105,13 +110,13 @@ public sealed class JsonLimitTests
         for (int round = 0; round < 400; round++)
         {
             string source = random.Pick("", "(?i)", "^") + Draw(2) + random.Pick("", "$");
-            TextPattern pattern = TextPattern.Parse(source, new JsonLimits()).ShouldNotBeNull(source);
+            var pattern = new TextPattern(source, PatternUse.Operator, new JsonLimits());
             var twin = new Regex(source);
             foreach (string text in Enumerable.Range(0, 8).Select(_ => string.Concat(Enumerable.Range(0, random.Below(6)).Select(_ => random.Pick("a", "b", "B", "1", " ", "é")))))
                 pattern.IsIn(Encoding.UTF8.GetBytes(text), new JsonLimits()).ShouldBe(twin.IsMatch(text), $"'{source}' in '{text}'");
         }
         foreach (string wrong in new[] { "(", "a)", "[a", "*a", "a{2", "a{3,1}", "[b-a]", "\\", "\\q", "(?=a)" })
-            TextPattern.Parse(wrong, new JsonLimits()).ShouldBeNull(wrong);
+            Should.Throw<JsonRefusalException>(() => PatternParser.Parse(wrong, PatternUse.Operator), wrong);
 
         string Draw(int depth) => string.Concat(Enumerable.Range(0, 1 + random.Below(3)).Select(_ =>
             (depth > 0 && random.Chance(0.3) ? $"({Draw(depth - 1)}|{Draw(depth - 1)})" : random.Pick("a", "b", ".", "É", "[a-b1]", "[^a]", @"\d", @"\W", @"(\bb)"))

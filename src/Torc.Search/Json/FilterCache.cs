@@ -1,0 +1,31 @@
+using System.Text;
+using Torc.Search.Json.Patterns;
+
+namespace Torc.Search.Json;
+
+/// <summary>
+/// The results that filters reuse from element to element of one document. They are not kept in the filters, because
+/// the shards share the paths of an index.
+/// </summary>
+internal sealed class FilterCache(JsonLimits limits)
+{
+    private readonly Dictionary<PathFilter, (byte[] Source, TextPattern Pattern)> _patterns = [];
+
+    public Dictionary<FilterTerm, TermValues> Terms => field ??= [];
+
+    public Dictionary<PathFilter, bool> Conditions => field ??= [];
+
+    /// <summary>Compiles a quoted pattern, unless it is the one that the filter used last.</summary>
+    public TextPattern PatternOf(PathFilter filter, ReadOnlySpan<byte> source, PatternUse use)
+    {
+        limits.SpendOn(source);
+        if (_patterns.TryGetValue(filter, out (byte[] Source, TextPattern Pattern) last)
+            && source.SequenceEqual(last.Source))
+        {
+            return last.Pattern;
+        }
+        var pattern = new TextPattern(Encoding.UTF8.GetString(JsonText.Unquote(source)), use, limits);
+        _patterns[filter] = (source.ToArray(), pattern);
+        return pattern;
+    }
+}

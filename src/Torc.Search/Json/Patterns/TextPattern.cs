@@ -1,0 +1,104 @@
+using System.Text;
+
+namespace Torc.Search.Json.Patterns;
+
+/// <summary>
+/// A compiled regular expression. All paths through it are followed at once (Thompson, 1968), and each state that is
+/// visited counts as work of the command. .NET's own regular expressions can be stopped only by a clock.
+/// </summary>
+internal sealed class TextPattern
+{
+    public const int StatesMax = 10_000;
+
+    /// <summary>Stands for the character before the start of the text, or after its end.</summary>
+    public const int NoRune = -1;
+
+    private const int Accepted = 0;
+
+    private readonly List<State> _states = [default];
+    private readonly int _start;
+
+    /// <exception cref="JsonRefusalException">The pattern is invalid, unsupported or too large.</exception>
+    public TextPattern(string source, PatternUse use, JsonLimits limits)
+    {
+        _start = Compile(PatternParser.Parse(source, use), Accepted);
+        limits.Spend(8 * (source.Length + _states.Count));
+    }
+
+    /// <summary>Whether the pattern matches anywhere in a UTF-8 text.</summary>
+    public bool IsIn(ReadOnlySpan<byte> text, JsonLimits limits)
+    {
+        limits.Spend(4 + (_states.Count / 8));
+        var seenAt = new int[_states.Count];
+        Stack<int> open = [], moved = [];
+        for (int round = 1, before = NoRune; ; round++)
+        {
+            Rune.DecodeFromUtf8(text, out Rune rune, out int length);
+            int here = text.IsEmpty ? NoRune : rune.Value;
+            open.Push(_start);
+            while (open.TryPop(out int number))
+            {
+                if (number == Accepted)
+                    return true;
+                if (seenAt[number] == round)
+                    continue;
+                seenAt[number] = round;
+                State state = _states[number];
+                limits.Spend(state.Takes?.Steps ?? 1);
+                if (state.Takes is null && state.Holds?.Invoke(before, here) != false)
+                    open.Push(state.Next);
+                else if (state.Takes is not null && here != NoRune && state.Takes.Contains(rune))
+                    moved.Push(state.Next);
+                if (state.Other is { } other)
+                    open.Push(other);
+            }
+            if (text.IsEmpty)
+                return false;
+            (open, moved) = (moved, open);
+            before = here;
+            text = text[length..];
+        }
+    }
+
+    /// <summary>
+    /// Adds the states of a node in front of a state, and returns the first. Every node adds at least one state, so
+    /// <see cref="StatesMax"/> also limits the work of repeating an empty group.
+    /// </summary>
+    private int Compile(PatternNode node, int next) => node switch
+    {
+        PatternNode.Character character => Add(new State(next, Takes: character)),
+        PatternNode.Assertion assertion => Add(new State(next, Holds: assertion.Holds)),
+        PatternNode.Sequence sequence => Add(new State(
+            Enumerable.Reverse(sequence.Parts).Aggregate(next, (behind, part) => Compile(part, behind)))),
+        PatternNode.Choice choice => choice.Branches
+            .Select(branch => Compile(branch, next))
+            .Aggregate((one, other) => Add(new State(one, other))),
+        _ => CompileRepeat((PatternNode.Repeat)node, next),
+    };
+
+    private int CompileRepeat(PatternNode.Repeat repeat, int next)
+    {
+        int first = next;
+        if (repeat.Most is null)
+        {
+            first = Add(default);
+            int body = Compile(repeat.Part, first);
+            _states[first] = new State(body, next);
+        }
+        for (int optional = repeat.Least; optional < repeat.Most; optional++)
+            first = Add(new State(Compile(repeat.Part, first), next));
+        for (int needed = 0; needed < repeat.Least; needed++)
+            first = Compile(repeat.Part, first);
+        return Add(new State(first));
+    }
+
+    private int Add(State state)
+    {
+        _states.Add(state);
+        return _states.Count <= StatesMax ? _states.Count - 1 : throw PatternScanner.TooLarge();
+    }
+
+    /// <summary>A state consumes a character, tests the position between two, or leads to one or two others.</summary>
+    private readonly record struct State(
+        int Next, int? Other = null, PatternNode.Character? Takes = null, Func<int, int, bool>? Holds = null);
+}
