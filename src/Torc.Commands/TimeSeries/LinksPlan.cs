@@ -43,7 +43,7 @@ internal abstract class LinksPlan : PartsPlan
         }
         Request request = context.NewRequest(RollUpCommands.Head);
         request.Arguments.Add(_asked[part]);
-        if (_phase == 0 && !context.Call.Spec.IsWrite)
+        if (_phase == 0 && part == 0)
             request.Arguments.Add("ALL"u8);
         context.Issue(request);
     }

@@ -31,6 +31,18 @@ internal static class RollUpCommands
         return new SeriesHead(answer.Bulk());
     }
 
+    /// <summary>Reads the time of the newest sample from a reply to <see cref="Head"/> with ALL.</summary>
+    public static long? NewestTimeIn(ReadOnlySpan<byte> reply)
+    {
+        var answer = new ReplyReader(reply);
+        answer.ArrayHeader();
+        answer.Bulk();
+        long samples = answer.Integer();
+        answer.Integer(); // bytes
+        answer.Integer(); // first time
+        return samples == 0 ? null : answer.Integer();
+    }
+
     public static void OnHead(in ReadContext context)
     {
         if (!context.HasSeries())

@@ -1,5 +1,6 @@
 using System.Text;
 using Torc.Commands.TimeSeries.Samples;
+using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -25,7 +26,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
 
     protected override void OnLinks(PlanContext context)
     {
-        if ((creates ? Tie(Links[0], Links[1]) : Untie(Links[0], Links[1])) is { } error)
+        if ((creates ? Tie(Links[0], Links[1], FindSince(context)) : Untie(Links[0], Links[1])) is { } error)
             Refuse(context, error);
         else
             Begin(context, Keys);
@@ -55,7 +56,12 @@ internal sealed class RulePlan(bool creates) : LinksPlan
         return null;
     }
 
-    private string? Tie(SeriesLinks source, SeriesLinks target)
+    private long FindSince(PlanContext context) =>
+        context.Session.View.Map!.Level >= ClusterLevel.RuleStarts && RollUpCommands.NewestTimeIn(FirstHead) is { } time
+            ? Math.Min(time, long.MaxValue - 1) + 1
+            : 0;
+
+    private string? Tie(SeriesLinks source, SeriesLinks target, long since)
     {
         if (source.Source is not null)
             return "the source key already has a source rule: roll up its source instead";
@@ -63,7 +69,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
             return $"the destination key already has a {(target.Source is null ? "dst" : "src")} rule";
         if (source.Rules.Count == SeriesLinks.RulesMax)
             return $"a series can have at most {SeriesLinks.RulesMax} rules; remove one with TS.DELETERULE";
-        source.Rules.Add(new RollUpRule(target.Own, _aggregation, lastNumber: 0));
+        source.Rules.Add(new RollUpRule(target.Own, _aggregation, lastNumber: 0) { Since = since });
         (target.Source, target.Taken) = (source.Own, 0);
         return null;
     }

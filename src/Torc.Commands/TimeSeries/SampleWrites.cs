@@ -146,7 +146,9 @@ internal static class SampleWrites
         if (!change.HasChanged)
             return;
         change.End();
-        SeriesAccess.Store(ref context, row, change.OwesMore ? SeriesAccess.HeadWith(row, change.Links!) : context.IsLive ? default : row.Head.Encode());
+        byte[]? head = change.HasChangedLinks ? SeriesAccess.HeadWith(row, change.Links!)
+            : context.IsLive ? null : row.Head.Encode();
+        SeriesAccess.Store(ref context, row, head);
     }
 
     private static void Answer(ByteWriter reply, scoped in SeriesChange change, long number, string? error)

@@ -81,7 +81,7 @@ internal static class SeriesListReply
         }
     }
 
-    /// <summary>One sample for each time that any of the series has. An empty bucket's NaN does not count.</summary>
+    /// <summary>One sample for each time that any of the series has. NaN counts only if all series have it.</summary>
     private static List<Sample> Reduced(IEnumerable<FoundSeries> group, Aggregator reducer, SampleQuery query)
     {
         Dictionary<long, int> places = [];
@@ -93,6 +93,12 @@ internal static class SeriesListReply
             if (!double.IsNaN(sample.Value))
                 CollectionsMarshal.AsSpan(values)[places[sample.Time]].Add(sample);
         }
-        return [.. places.OrderBy(place => query.IsBackwards ? -place.Key : place.Key).Take((int)Math.Min(query.Count, int.MaxValue)).Select(place => new Sample(place.Key, values[place.Value].Result()))];
+        return [.. places
+            .OrderBy(place => query.IsBackwards ? -place.Key : place.Key)
+            .Take((int)Math.Min(query.Count, int.MaxValue))
+            .Select(place => new Sample(place.Key, Result(values[place.Value])))];
+
+        double Result(Accumulator reduced) =>
+            reduced.IsEmpty && reducer != Aggregator.Count ? double.NaN : reduced.Result();
     }
 }

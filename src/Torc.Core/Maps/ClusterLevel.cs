@@ -104,6 +104,9 @@ public static class ClusterLevel
     /// <summary>From this level on nodes know the commands, options and data types added for Redis 8.</summary>
     public const byte Redis8 = 7;
 
+    /// <summary>From this level on a roll-up rule records which samples the series had before the rule.</summary>
+    public const byte RuleStarts = 7;
+
     /// <summary>From this level on a forwarded request says whether its client expects Valkey's behavior.</summary>
     public const byte Dialects = 7;
 

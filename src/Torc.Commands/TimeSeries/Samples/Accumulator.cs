@@ -8,6 +8,8 @@ internal struct Accumulator(Aggregator kind)
     private double _sum, _min, _max;
     private double _mean, _squares; // Welford's: a sum of squares loses all digits on values far from 0
 
+    public readonly bool IsEmpty => _count == 0;
+
     public void Add(Sample sample)
     {
         double value = sample.Value;

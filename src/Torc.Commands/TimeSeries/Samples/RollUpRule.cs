@@ -11,7 +11,8 @@ internal readonly record struct RollUpEntry(long Number, long From, long To, dou
 /// <summary>
 /// A series' rule for one roll-up, and what it owes to that. Numbers are varints.
 /// <code>
-///  key | aggregator u8 | bucket ms | alignment | last number | count | for each entry: number | from | to less from | has value u8 | value f64, if it has
+///  key | aggregator u8 | bucket ms | alignment | last number | since, if the aggregator has its top bit set | count |
+///  for each entry: number | from | to less from | has value u8 | value f64, if it has
 /// </code>
 /// </summary>
 internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long lastNumber)
@@ -19,11 +20,19 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     /// <summary>Beyond so many entries the series takes no change.</summary>
     public const int OwedMax = 10_000;
 
+    private const byte HasSince = 0x80;
+
     private long _lastNumber = lastNumber;
 
     public byte[] Target => target;
 
     public Aggregation Aggregation => aggregation;
+
+    /// <summary>
+    /// The time just after the series' newest sample when the rule was created, or 0. As in RedisTimeSeries, the
+    /// bucket that was open then leaves out its earlier samples, until it is recomputed (<see cref="CountWhole"/>).
+    /// </summary>
+    public long Since { get; set; }
 
     /// <summary>In order of number.</summary>
     public List<RollUpEntry> Owed { get; } = [];
@@ -31,21 +40,28 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
     /// <summary>Null: the bytes are no rule.</summary>
     public static RollUpRule? Read(ref ByteReader from)
     {
-        var rule = new RollUpRule(Varint.ReadBytes(ref from).ToArray(), new Aggregation((Aggregator)from.ReadByte(), Number(ref from), Number(ref from)), Number(ref from));
+        byte[] key = Varint.ReadBytes(ref from).ToArray();
+        byte kind = from.ReadByte();
+        var buckets = new Aggregation((Aggregator)(kind & ~HasSince), Number(ref from), Number(ref from));
+        var rule = new RollUpRule(key, buckets, Number(ref from)) { Since = kind >= HasSince ? Number(ref from) : 0 };
         for (long left = Number(ref from); left > 0 && !from.Failed; left--)
         {
             (long number, long first) = (Number(ref from), Number(ref from));
             rule.Owed.Add(new RollUpEntry(number, first, first + Number(ref from), from.ReadByte() == 0 ? null : BitConverter.UInt64BitsToDouble(from.ReadUInt64())));
         }
-        bool isRule = Enum.IsDefined(rule.Aggregation.Kind) && rule.Aggregation.BucketMs > 0 && rule._lastNumber < long.MaxValue / 2;
+        bool isRule = Enum.IsDefined(rule.Aggregation.Kind) && rule.Aggregation.BucketMs > 0
+            && rule._lastNumber < long.MaxValue / 2 && rule.Since >= 0;
         return !from.Failed && isRule && rule.Owed.TrueForAll(static entry => entry.To >= 0) ? rule : null;
     }
 
     public void Write(ByteWriter to)
     {
         ElementWriter.Bytes(to, target);
-        to.WriteByte((byte)aggregation.Kind);
-        Write(to, aggregation.BucketMs, aggregation.Alignment, _lastNumber, Owed.Count);
+        to.WriteByte((byte)((byte)aggregation.Kind | (Since > 0 ? HasSince : 0)));
+        Write(to, aggregation.BucketMs, aggregation.Alignment, _lastNumber);
+        if (Since > 0)
+            Write(to, Since);
+        Write(to, Owed.Count);
         foreach (RollUpEntry entry in Owed)
         {
             Write(to, entry.Number, entry.From, entry.To - entry.From);
@@ -55,14 +71,27 @@ internal sealed class RollUpRule(byte[] target, Aggregation aggregation, long la
         }
     }
 
-    /// <summary>The sample of the bucket that begins somewhere, from all that the series still stores; null when that is nothing.</summary>
+    /// <summary>Samples before this time do not count for the bucket that begins at <paramref name="start"/>.</summary>
+    public long FloorOf(long start) => aggregation.LastOf(start) >= Since - 1 ? Since : 0;
+
+    /// <summary>Notes a late write or a deletion in a time range. Returns whether that changed the rule.</summary>
+    public bool CountWhole(long from, long to)
+    {
+        long start = aggregation.StartOf(Since - 1);
+        if (Since == 0 || to < start || from > aggregation.LastOf(start))
+            return false;
+        Since = 0;
+        return true;
+    }
+
+    /// <summary>Aggregates the stored samples of the bucket that begins at a time. Null if it has none.</summary>
     public Sample? Compute(scoped in SeriesRow row, long start)
     {
         long last = aggregation.LastOf(start);
-        if (row.FindNumber(start, last) is null)
+        if (row.FindNumber(Math.Max(start, FloorOf(start)), last) is null)
             return null; // the query would search the rest of the series for a number
         var query = new SampleQuery(start, long.MaxValue) { Aggregation = aggregation, Count = 1 };
-        return query.Run(row, floor: 0) is [var bucket] && bucket.Time <= last ? bucket : null;
+        return query.Run(row, FloorOf(start)) is [var bucket] && bucket.Time <= last ? bucket : null;
     }
 
     /// <param name="from">Where a bucket begins.</param>

@@ -29,6 +29,7 @@ internal ref struct SeriesChange
     private readonly long _oldFloor;
     private readonly List<long>? _touched; // times whose buckets may have other values now
     private readonly List<long>? _changedNumbers; // the times at which a value other than NaN was added or removed
+    private bool _hasChangedRule;
 
     public SeriesChange(SeriesRow row, scoped ReadOnlySpan<byte> key, Instant now)
     {
@@ -46,6 +47,9 @@ internal ref struct SeriesChange
 
     /// <summary>This change has added to what <see cref="Links"/> owes.</summary>
     public bool OwesMore { get; private set; }
+
+    /// <summary><see cref="Links"/> must be stored again.</summary>
+    public readonly bool HasChangedLinks => OwesMore || _hasChangedRule;
 
     /// <summary>The roll-ups are to be given what they are owed.</summary>
     public readonly bool IsToBeRolledUp => OwesMore || (_touched is not null && IsOverdue(Links!, (_now.WallMs * Instant.MicrosPerMs) - OverdueMicros));
@@ -76,6 +80,8 @@ internal ref struct SeriesChange
         }
         if (sample.Time > newest?.Time)
             _touched?.Add(newest.Value.Time);
+        else
+            CountWhole(sample.Time, sample.Time);
         _touched?.Add(sample.Time);
         if (changesNumber)
             _changedNumbers?.Add(sample.Time);
@@ -98,6 +104,7 @@ internal ref struct SeriesChange
             return removed;
         foreach (RollUpRule rule in Links!.Rules)
             rule.Owe(rule.Aggregation.StartOf(takesNewest ? _row.Newest?.Time ?? first.Time : first.Time), rule.Aggregation.StartOf(last), null, _now);
+        CountWhole(first.Time, last);
         _touched.AddRange(first.Time, last);
         _changedNumbers?.AddRange(first.Time, last);
         OwesMore = true;
@@ -143,6 +150,12 @@ internal ref struct SeriesChange
         _ => given,
     };
 
+    private void CountWhole(long from, long to)
+    {
+        for (int next = 0; next < Links?.Rules.Count; next++)
+            _hasChangedRule |= Links.Rules[next].CountWhole(from, to);
+    }
+
     /// <summary>The floor may fall, and is not to uncover samples.</summary>
     private readonly void RemoveBefore(long time)
     {
@@ -162,7 +175,8 @@ internal ref struct SeriesChange
     {
         foreach (long start in FindClosedBuckets(rule.Aggregation) ?? Enumerable.Empty<long>())
         {
-            if (!(_row.Nearest(start, isBackwards: false)?.Time <= rule.Aggregation.LastOf(start)))
+            Sample? first = _row.Nearest(Math.Max(start, rule.FloorOf(start)), isBackwards: false);
+            if (!(first?.Time <= rule.Aggregation.LastOf(start)))
                 continue;
             // A bucket that holds only NaN has no aggregate, so its earlier one is removed.
             rule.Owe(start, start, rule.Compute(_row, start)?.Value, _now);

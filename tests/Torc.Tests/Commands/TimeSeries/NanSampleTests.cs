@@ -1,5 +1,7 @@
+using System.Globalization;
 using Torc.Base;
 using Torc.Server.Platform.Runtime;
+using Torc.Tests.Commands.Documents;
 using Torc.Tests.Node;
 
 namespace Torc.Tests.Commands.TimeSeries;
@@ -16,6 +18,20 @@ public sealed class NanSampleTests
         Run("TS.ADD s 1 5", "TS.ADD s 11 7", "TS.ADD s 21 1", "TS.ADD s 1 nan");
 
         _node.Samples("TS.RANGE rolled - +").ShouldBe([(10, 7)]);
+    }
+
+    [Theory]
+    [InlineData("sum", 4, double.NaN, 6)]
+    [InlineData("max", 4, double.NaN, 6)]
+    [InlineData("count", 1, 0, 1)]
+    public void A_bucket_that_is_empty_in_every_series_of_a_group_is_no_reading(
+        string reducer, double first, double gap, double last)
+    {
+        Run("TS.CREATE s LABELS r hall", "TS.MADD s 1 4 s 21 6");
+
+        _node.Ask($"TS.MRANGE 0 29 AGGREGATION max 10 EMPTY FILTER r=hall GROUPBY r REDUCE {reducer}".Split(' '))
+            .Items[0].Items[2].Items.Select(sample => double.Parse(sample.Items[1].Text, CultureInfo.InvariantCulture))
+            .ShouldBe([first, gap, last]);
     }
 
     [Fact]

@@ -32,6 +32,8 @@ public sealed class SampleBlockTests
         Convert.ToHexString(new SeriesHead { Settings = new(5, 48, DuplicatePolicy.Sum, true, 2, 0.5), Labels = [1, 97, 1, 98] }.Encode()).ShouldBe("0530040102000000000000E03F0401610162");
         var links = new SeriesLinks([97]) { Rules = { new RollUpRule([98], new Aggregation(Aggregator.Twa, 10, 3), 4) { Owed = { new RollUpEntry(4, 13, 23, null) } } } };
         Convert.ToHexString(links.Encode()).ShouldBe("01610001620C0A030401040D0A00");
+        links.Rules[0].Since = 7;
+        Convert.ToHexString(links.Encode()).ShouldBe("01610001628C0A03040701040D0A00");
         Convert.ToHexString(new SeriesLinks([98]) { Source = [97], Taken = 4 }.Encode()).ShouldBe("016201016104");
         Enum.GetNames<DuplicatePolicy>().ShouldBe(["Last", "First", "Min", "Max", "Sum", "Block"]);
         Enum.GetValues<Aggregator>().Select(Aggregation.NameOf).ShouldBe(PlainSeries.Aggregators);

@@ -54,9 +54,10 @@ public sealed class MultiKeyAtomicityTests
         var cluster = new LoopCluster(1, shards: 1);
         for (int key = 0; key < Series; key++)
         {
-            Ask($"TS.ADD s{key} 1 1").ShouldBe(":1");
+            Ask($"TS.CREATE s{key}").ShouldBe("+OK");
             Ask($"TS.CREATE r{key}").ShouldBe("+OK");
             Ask($"TS.CREATERULE s{key} r{key} AGGREGATION sum 10").ShouldBe("+OK");
+            Ask($"TS.ADD s{key} 1 1").ShouldBe(":1");
         }
         IEnumerable<string> samples = Enumerable.Range(0, Series).Select(static key => $"s{key} 11 1");
 
