@@ -98,6 +98,9 @@ public sealed record NodeOptions
     /// <summary>What HELLO and INFO report to clients; empty for none.</summary>
     public string AvailabilityZone { get; init; } = "";
 
+    /// <summary>INFO reports <c>cluster_enabled:1</c> to standalone clients too.</summary>
+    public bool ReportsClusterEnabled { get; init; } = true;
+
     /// <summary>The options of the command families; null for their defaults.</summary>
     public IFamilyOptions? Families { get; init; }
 

@@ -31,6 +31,7 @@ internal static class InfoSections
         new("repair", "Repair", Repair),
         new("search", "Search", Search),
         new("cpu", "CPU", Cpu),
+        new("modules", "Modules", static (_, text) => Modules.WriteInfo(text)),
         new("commandstats", "Commandstats", InfoCounts.Commands),
         new("errorstats", "Errorstats", InfoCounts.Errors),
         new("latencystats", "Latencystats", InfoCounts.Latencies),
@@ -221,7 +222,7 @@ internal static class InfoSections
     private static void Cluster(Session session, StringBuilder text)
     {
         ClusterView view = session.View;
-        Line(text, "cluster_enabled", 1);
+        Line(text, "cluster_enabled", session.IsClusterClient || session.Node.Options.ReportsClusterEnabled ? 1 : 0);
         Line(text, "torc_cluster_id", view.Map is { } map ? map.ClusterId.ToString("x16", CultureInfo.InvariantCulture) : "");
         Line(text, "torc_node", view.Self);
         Line(text, "torc_epoch", (long)(view.Map?.Epoch ?? 0));

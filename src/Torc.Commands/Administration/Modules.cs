@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Protocols.Resp;
 
 namespace Torc.Commands.Administration;
@@ -12,6 +13,14 @@ internal static class Modules
 
     /// <summary>The ACL category of a module's commands; null: there is no such module.</summary>
     public static string? CategoryOf(string name) => Array.Find(All, module => module.Name == name).Category;
+
+    /// <summary>Writes the lines of INFO modules.</summary>
+    public static void WriteInfo(StringBuilder text)
+    {
+        const string Rest = "api=1,filters=0,usedby=[],using=[],options=[]";
+        foreach ((string name, _) in All)
+            InfoSections.Line(text, "module", $"name={name},ver={Version},{Rest}");
+    }
 
     /// <summary>As MODULE LIST and HELLO have them.</summary>
     public static void Write(ByteWriter reply, RespProtocol protocol)

@@ -36,6 +36,7 @@ internal static class NodeConfiguration
         HotKeys = HotKeySettings.Options(settings),
         Dialect = ValkeySettings.DialectOf(settings),
         AvailabilityZone = settings.Get(ValkeySettings.AvailabilityZone),
+        ReportsClusterEnabled = settings.Get(SettingTable.InfoClusterEnabled) == SwitchChoice.On,
         SlowLogFromMicros = settings.Get(SettingTable.SlowLogSlowerThan),
         SlowLogLengthMax = settings.Get(SettingTable.SlowLogMaxLength),
         LargeRequestFromBytes = settings.Get(CommandLogSettings.RequestBytes),

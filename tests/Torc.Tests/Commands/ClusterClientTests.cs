@@ -212,6 +212,17 @@ public class ClusterClientTests
         cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");
     }
 
+    [Theory]
+    [InlineData(true, "cluster_enabled:1")]
+    [InlineData(false, "cluster_enabled:0")]
+    public void Only_the_ordinary_port_can_deny_being_a_cluster(bool reports, string line)
+    {
+        LoopNode node = new LoopCluster(1, options: new() { ReportsClusterEnabled = reports })[0];
+        node.Call("INFO", "cluster").ShouldContain(line);
+        node.Reconnect(isOfCluster: true);
+        node.Call("INFO", "cluster").ShouldContain("cluster_enabled:1");
+    }
+
     [Fact]
     public void The_port_for_cluster_clients_has_one_database_and_says_cluster()
     {

@@ -47,6 +47,13 @@ public static class SettingTable
     public static readonly Setting<int> ClusterPort = PortOrNone(Network, "cluster-port",
         "Port for Redis clients in cluster mode. auto is the client port plus 10000, or minus 10000 if that would be "
         + "too high. This is a second client port, not the bus port of Redis Cluster.");
+    public static readonly Setting<SwitchChoice> InfoClusterEnabled = Choice(Network, "info-cluster-enabled",
+        SwitchChoice.On,
+        "Whether INFO reports cluster_enabled:1 on the ordinary port too, which some cluster clients need in order to "
+        + "start there. Turn it off for a tool that should treat the node as a standalone server.",
+        ("on", SwitchChoice.On), ("off", SwitchChoice.Off))
+        with
+    { IsLive = true };
     public static readonly Setting<string> Bind = Words(Network, "bind", "127.0.0.1",
         $"1 to {BindAddress.CountMax} IP addresses, separated by spaces",
         "Addresses on which all ports listen. 0.0.0.0 or * means all IPv4 interfaces, and ::* all IPv6 interfaces. An "
@@ -330,7 +337,7 @@ public static class SettingTable
     public static IReadOnlyList<Setting> All { get; } =
     [
         Port, PeerPort, HttpPort, ClusterPort, MemcachedSettings.Port, SqlSettings.Port, Bind,
-        UnixSocketSettings.File, UnixSocketSettings.Permissions,
+        InfoClusterEnabled, UnixSocketSettings.File, UnixSocketSettings.Permissions,
         EventLoops, IoUring, Advertise, AdvertisePeerPort, AdvertiseHttpPort, AdvertiseClusterPort,
         .. SentinelSettings.All,
         FirstNodes, Seeds, ClusterName, ClusterSecret, PreviousClusterSecret, DataCentre, Rack, Weight, Partitions, ReplicationFactor, LevelMax, HeartbeatIntervalMs, PeerDownMs, ClockSkewMaxMs,
