@@ -89,8 +89,11 @@ internal sealed class NearestCollector : Collector
 
         // Of the nodes that a walk meets only the share that matches is kept, so it visits more the fewer match.
         bool walks = candidates * (double)candidates > (double)breadth * VisitsPerFound * graph.Count;
-        foreach (bool pause in walks ? CompareAll(graph.Unlinked, admits, matches) : [])
-            yield return pause;
+        for (int id = walks ? graph.Unlinked.Next(0) : Paging.End; id != Paging.End; id = graph.Unlinked.Next(id + 1))
+        {
+            foreach (bool _ in CompareCopies(graph, id, admits, matches))
+                yield return true;
+        }
         int found = 0;
         for (GraphWalk? walk = walks ? new(graph, _nearest.Target.Vector, breadth, 0, admits) : null; walk is { Level: >= 0 }; walk.Descend())
         {
@@ -101,13 +104,34 @@ internal sealed class NearestCollector : Collector
             }
             foreach ((_, int id) in walk.Level == 0 && walk.IsSettled ? walk.Found() : [])
             {
-                found++;
-                CompareOnce(id, matches);
-                yield return true;
+                foreach (bool isAdmitted in CompareCopies(graph, id, admits, matches))
+                {
+                    found += isAdmitted ? 1 : 0;
+                    yield return true;
+                }
             }
         }
         foreach (bool pause in found < _nearest.Count ? CompareAll(_allowed ?? _field.Present, admits, matches) : [])
             yield return pause;
+    }
+
+    /// <summary>
+    /// Compares the copies of a node until the identical ones alone would fill the result. Yields whether each matched.
+    /// </summary>
+    private IEnumerable<bool> CompareCopies(NeighbourGraph graph, int node, Func<int, bool> admits, Matches matches)
+    {
+        int identical = 0;
+        foreach (int id in graph.WithCopies(node).TakeWhile(_ => identical < _nearest.Count))
+        {
+            bool isAdmitted = admits(id);
+            if (isAdmitted)
+            {
+                identical += _field.Vectors[id].SequenceEqual(_field.Vectors[node]) ? 1 : 0;
+                CompareOnce(id, matches);
+            }
+            matches.Spend(4);
+            yield return isAdmitted;
+        }
     }
 
     private IEnumerable<bool> CompareAll(Bits ids, Func<int, bool> admits, Matches matches)

@@ -70,7 +70,7 @@ internal sealed class GraphWalk
         if (_found.Count >= Breadth && distance >= Horizon)
             return;
         _toExpand.Enqueue(id, distance);
-        if (Level == 0 && _admits?.Invoke(id) == false)
+        if (Level == 0 && _admits is not null && !_graph.MayAdmit(id, _admits))
             return;
         _found.Enqueue(id, -distance);
         if (_found.Count > Breadth)

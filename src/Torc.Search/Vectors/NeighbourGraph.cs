@@ -7,6 +7,8 @@ namespace Torc.Search.Vectors;
 /// HNSW (Malkov and Yashunin, 2016). A link costs a thousand times what a write does, so a write only notes the document;
 /// <see cref="Mend"/> links it later, and until then queries compare it exactly.
 /// The level of a node follows from its number. So an edge that still leads to a number that was given again is just a long edge.
+/// Copies of a vector share one node (<see cref="CopyGroups"/>). As separate nodes, they would use up each other's
+/// edges and fill the candidate list of every walk that meets them, which cuts off the rest of the graph.
 /// </summary>
 internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 {
@@ -18,6 +20,7 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
     private readonly List<(Bits Members, Column<Blob> Links)> _levels = [];
     private readonly BlobHeap _heap = new();
     private readonly Bits _changed = new();
+    private readonly CopyGroups _copies = new(vectors);
 
     public VectorStore Vectors { get; } = vectors;
 
@@ -26,9 +29,10 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 
     public bool HasWork => _changed.Count > 0;
 
-    public int Count => _levels.Count == 0 ? 0 : _levels[0].Members.Count;
+    /// <summary>The number of linked documents, including copies.</summary>
+    public int Count => (_levels.Count == 0 ? 0 : _levels[0].Members.Count) + _copies.Count;
 
-    public long Bytes => _heap.Bytes + Count * 24L;
+    public long Bytes => _heap.Bytes + Count * 24L + _copies.Bytes;
 
     /// <summary>A node of the highest level that has one; level -1 when the graph is empty.</summary>
     public (int Node, int Level) Entry
@@ -45,8 +49,20 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
     /// <summary>Some of them may have left the graph.</summary>
     public Span<int> Neighbours(int id, int level) => _heap.As<int>(_levels[level].Links[id]) is { IsEmpty: false } links ? links.Slice(1, links[0]) : default;
 
+    /// <inheritdoc cref="CopyGroups.MembersOf"/>
+    public IEnumerable<int> WithCopies(int id) => _copies.MembersOf(id);
+
+    /// <inheritdoc cref="CopyGroups.MayAdmit"/>
+    public bool MayAdmit(int id, Func<int, bool> admits) => _copies.MayAdmit(id, admits);
+
     public void Changed(int id)
     {
+        bool leadsGroup = IsLinked(id) || _changed.Contains(id);
+        if (_copies.Remove(id) is { } successor && leadsGroup)
+        {
+            _changed.Add(successor);
+            Unlinked.Add(successor);
+        }
         foreach ((Bits members, _) in _levels)
             members.Remove(id);
         _changed.Add(id);
@@ -102,15 +118,36 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
 
     private int Link(int id, int top)
     {
-        var walk = new GraphWalk(this, Vectors[id].ToArray(), Vectors.Options.BuildBreadth, top, null);
+        Unlinked.Remove(id);
+        if (_copies.TryJoinIdentical(id))
+            return 1;
+        var candidates = new (double Distance, int Id)[top + 1][];
+        int distances = FindCandidates(id, candidates);
+        if (candidates[0] is [var nearest, ..] && Vectors.IsRoundingError(id, nearest.Distance))
+        {
+            _copies.Join(id, nearest.Id);
+            return distances;
+        }
         while (_levels.Count <= top)
             _levels.Add((new Bits(), new Column<Blob>()));
         for (int level = 0; level <= top; level++)
         {
             _levels[level].Links.At(id) = _heap.Allocate((1 + LinksMax(level)) * 4);
             _heap.As<int>(_levels[level].Links[id])[0] = 0;
+            distances += Connect(id, level, candidates[level] ?? []);
         }
+        for (int level = 0; level <= top; level++)
+            _levels[level].Members.Add(id);
+        _copies.AddNode(id);
+        return distances;
+    }
+
+    /// <summary>Finds the nearest nodes on each level of a new node, and returns the number of distances.</summary>
+    private int FindCandidates(int id, (double Distance, int Id)[][] candidates)
+    {
+        int top = candidates.Length - 1;
         int distances = 0;
+        var walk = new GraphWalk(this, Vectors[id].ToArray(), Vectors.Options.BuildBreadth, top, null);
         for (; walk.Level >= 0; walk.Descend())
         {
             for (int work = 0; !walk.IsSettled && work < LinkWorkMax;)
@@ -119,11 +156,8 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
                 (distances, work) = (distances + compared, work + compared * Vectors.Work);
             }
             if (walk.Level <= top)
-                distances += Connect(id, walk.Level, walk.Found());
+                candidates[walk.Level] = walk.Found();
         }
-        for (int level = 0; level <= top; level++)
-            _levels[level].Members.Add(id);
-        Unlinked.Remove(id);
         return distances;
     }
 
@@ -140,6 +174,26 @@ internal sealed class NeighbourGraph(VectorStore vectors, ulong seed)
             for (int index = 1; index <= links[0] && !isCovered; index++, distances++)
                 isCovered = Vectors.Distance(Vectors[candidate], links[index]) < distance;
             if (isCovered)
+                continue;
+            links[++links[0]] = candidate;
+            distances += PointBack(candidate, id, level, distance);
+        }
+        return distances + FillLinks(id, level, candidates);
+    }
+
+    /// <summary>
+    /// Gives a node at least half of its edges. A vector in the middle of the data, such as a placeholder of zeros,
+    /// covers all other candidates, but it has no room for an edge back to every node.
+    /// </summary>
+    private int FillLinks(int id, int level, (double Distance, int Id)[] candidates)
+    {
+        Span<int> links = _heap.As<int>(_levels[level].Links[id]);
+        int distances = 0;
+        foreach ((double distance, int candidate) in candidates)
+        {
+            if (links[0] * 2 >= Vectors.Options.Links || distances * Vectors.Work > LinkWorkMax)
+                break;
+            if (links.Slice(1, links[0]).Contains(candidate))
                 continue;
             links[++links[0]] = candidate;
             distances += PointBack(candidate, id, level, distance);

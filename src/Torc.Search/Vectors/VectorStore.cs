@@ -10,6 +10,7 @@ internal sealed class VectorStore(VectorOptions options)
 {
     private readonly Column<Blob> _blobs = new();
     private readonly BlobHeap _heap = new();
+    private byte[]? _origin;
 
     public VectorOptions Options { get; } = options;
 
@@ -44,6 +45,17 @@ internal sealed class VectorStore(VectorOptions options)
         }
         return least;
     }
+
+    /// <summary>
+    /// Whether a vector at this distance from a document's is the same apart from rounding, as multiples of one vector
+    /// are for COSINE. An inner product does not tell.
+    /// </summary>
+    public bool IsRoundingError(int id, double distance) => Options.Metric switch
+    {
+        VectorMetric.L2 => distance <= 1e-12 * Distance(_origin ??= new byte[VectorBytes], id),
+        VectorMetric.Cosine => distance <= (Options.Element == VectorElement.Float64 ? 1e-15 : 5e-7),
+        _ => false,
+    };
 
     private T Between<T>(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
         where T : struct, INumber<T>
