@@ -14,15 +14,15 @@ class Reason:
     is_not_run: bool  # the tests would stall their unit; they count as not passed
 
 
-def read(suite: str, nodes: int) -> dict[tuple[str, str], Reason]:
+def read(suite: str, nodes: int, file: Path = FILE) -> dict[tuple[str, str], Reason]:
     """The reasons that apply to this suite and number of nodes, by unit and test."""
     found: dict[tuple[str, str], Reason] = {}
-    for paragraph in re.split(r"\n\s*\n", FILE.read_text()):
+    for paragraph in re.split(r"\n\s*\n", file.read_text()):
         lines = [line for line in paragraph.splitlines() if not line.startswith("#")]
         text = " ".join(line for line in lines if not line.startswith(" "))
         tests = [line.strip() for line in lines if line.startswith(" ")]
         if lines and not (text and tests):
-            sys.exit(f"{FILE.name}: a paragraph needs a reason and its tests: {lines[0]}")
+            sys.exit(f"{file.name}: a paragraph needs a reason and its tests: {lines[0]}")
         condition = text.partition(":")[0].lower()
         if ("three nodes" if nodes == 1 else "one node") in condition:
             continue
