@@ -30,6 +30,9 @@ public sealed class FieldPath
     /// <summary>The text as UTF-8.</summary>
     public byte[] Name { get; }
 
+    /// <inheritdoc cref="DocumentPath.Refusal"/>
+    public string? Refusal => _path?.Refusal;
+
     /// <exception cref="SearchException">The text is no JSONPath.</exception>
     public static FieldPath Parse(string text, bool isJson)
     {
@@ -40,9 +43,9 @@ public sealed class FieldPath
         try
         {
             FieldPath? fallback = text is ['$', not ('.' or '['), ..]
-                ? new FieldPath(text, DocumentPath.Parse(Encoding.UTF8.GetBytes("$." + text[1..])))
+                ? new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes("$." + text[1..])))
                 : null;
-            return new FieldPath(text, DocumentPath.Parse(Encoding.UTF8.GetBytes(text))) { Fallback = fallback };
+            return new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes(text))) { Fallback = fallback };
         }
         catch (JsonRefusalException refusal)
         {
