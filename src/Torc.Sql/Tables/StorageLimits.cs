@@ -9,11 +9,20 @@ namespace Torc.Sql.Tables;
 /// <summary>Refuses a value that its table cannot store without changing it.</summary>
 internal static class StorageLimits
 {
+    /// <summary>
+    /// An interval column from an earlier release is indexed as a number, so it stores 36 hours as the equal interval
+    /// of 1 day and 12 hours. Any other value is returned unchanged.
+    /// </summary>
+    public static object? Normalize(Table table, TableColumn column, object? value) =>
+        value is not null && column.Type.Family == Family.Interval && IsIndexedAsNumber(table, column)
+        && Interval.Of(value) is { Months: 0 } interval
+            ? Interval.OfMicros(interval.Length).Value
+            : value;
+
     public static void Check(Table table, TableColumn column, object value)
     {
         Family family = (column.Type.Element ?? column.Type).Family;
-        bool isIndexedNumber = table.Index is { } index && family is Family.Interval or Family.Numeric
-            && index.Fields.Any(field => field.Name == column.Name && field.Type == FieldType.Numeric);
+        bool isIndexedNumber = family is Family.Interval or Family.Numeric && IsIndexedAsNumber(table, column);
         bool mayBeRounded = table.Kind == DocumentKind.Json
             && family is Family.Numeric or Family.Timestamp or Family.Json;
         if (!isIndexedNumber && !mayBeRounded)
@@ -23,8 +32,8 @@ internal static class StorageLimits
         {
             throw SqlException.NotSupported(
                 $"storing the interval {SqlException.Quote(text)} in column {SqlException.Quote(column.Name)}",
-                hint: "An earlier release declared this column, which holds only days and a time of less than 24 "
-                    + "hours. Remove the declaration with FT.DROPINDEX, and run CREATE TABLE again.");
+                hint: "An earlier release declared this column, which cannot hold months or years. "
+                    + "Remove the declaration with FT.DROPINDEX, and run CREATE TABLE again.");
         }
         if (isIndexedNumber && family == Family.Numeric)
             Numbers.ParseReal(text, SqlType.Float8); // the index needs a double, and this throws if there is none
@@ -38,6 +47,9 @@ internal static class StorageLimits
             };
         }
     }
+
+    private static bool IsIndexedAsNumber(Table table, TableColumn column) =>
+        table.Index?.Fields.Any(field => field.Name == column.Name && field.Type == FieldType.Numeric) == true;
 
     private static IEnumerable<string> NumbersIn(JsonElement value) => value.ValueKind switch
     {

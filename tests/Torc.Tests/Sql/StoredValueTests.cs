@@ -114,5 +114,6 @@ public sealed class StoredValueTests
             .ShouldBe("1 day 12:00:00|Infinity|{0.00001,2}|ab   ");
         sql.Run("UPDATE t SET term = '1 year'").ShouldBe("0A000");
         sql.Run("UPDATE t SET term = '2 days'; SELECT term FROM t").ShouldBe("2 days");
+        sql.Run("UPDATE t SET term = '49 hours'; SELECT term FROM t").ShouldBe("2 days 01:00:00");
     }
 }
