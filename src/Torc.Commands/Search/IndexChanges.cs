@@ -158,7 +158,10 @@ internal sealed class RedefineIndex(Redefinition redefine) : ChangeOfIndex
     protected override bool TryPrepare(PlanContext context)
     {
         _command = [.. Enumerable.Range(0, context.Arguments.Count).Select(place => context.Arguments[place].ToArray())];
-        return base.TryPrepare(context);
+        if (!base.TryPrepare(context))
+            return false;
+        redefine(Named, context.Arguments, out IndexDefinition? after, out _); // Apply reports any error
+        return after?.Level7Option is not { } name || Redis8Options.Check(context.Call, name, context.Reply);
     }
 
     protected override IndexCatalog? Apply(IndexCatalog catalog, IndexEntry index, ulong epoch)

@@ -59,6 +59,8 @@ public sealed class IndexDefinition
         Filter = FilterText is null ? null : new IndexFilter(FilterText, this);
         FieldPath?[] paths = [.. _fields.Select(field => field.Path), LanguagePath, ScorePath, .. Filter?.Paths ?? []];
         _namesRead = new WordSet(paths.OfType<FieldPath>().Select(path => path.Name));
+        if (paths.Append(PayloadPath).FirstOrDefault(static path => path is { NeedsLevel7: true }) is { } newer)
+            Level7Option = $"the path '{newer.Text.ReplaceLineEndings(" ")}'";
     }
 
     public string Name { get; }

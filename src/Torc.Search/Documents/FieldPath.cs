@@ -33,6 +33,9 @@ public sealed class FieldPath
     /// <inheritdoc cref="DocumentPath.Refusal"/>
     public string? Refusal => _path?.Refusal;
 
+    /// <inheritdoc cref="DocumentPath.NeedsLevel7"/>
+    public bool NeedsLevel7 => _path is { NeedsLevel7: true };
+
     /// <exception cref="SearchException">The text is no JSONPath.</exception>
     public static FieldPath Parse(string text, bool isJson)
     {
@@ -42,7 +45,7 @@ public sealed class FieldPath
             throw new SearchException($"ERR A JSONPath in an index or a query is limited to {PathCharsMax} characters");
         try
         {
-            FieldPath? fallback = text is ['$', not ('.' or '['), ..]
+            FieldPath? fallback = text is ['$', char first, ..] && PathScanner.IsNameCharacter(first)
                 ? new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes("$." + text[1..])))
                 : null;
             return new FieldPath(text, DocumentPath.ParseSyntax(Encoding.UTF8.GetBytes(text))) { Fallback = fallback };

@@ -17,8 +17,9 @@ public sealed class DocumentPath
         IsLegacy = written is not "$"
             && !(written.StartsWith('$') && written.AsSpan(1).TrimStart(PathScanner.WhiteSpace) is ['.' or '[', ..]);
         Text = !IsLegacy ? written : written == "." ? "$" : written.StartsWith('.') ? "$" + written : "$." + written;
-        Steps = PathParser.Parse(Text, Text.Length - written.Length, out string? refusal);
+        Steps = PathParser.Parse(Text, Text.Length - written.Length, out string? refusal, out bool needsLevel7);
         Refusal = refusal;
+        NeedsLevel7 = needsLevel7;
     }
 
     /// <summary>What a command without a path goes by.</summary>
@@ -39,6 +40,12 @@ public sealed class DocumentPath
 
     /// <summary>The error for a filter that cannot be evaluated, such as an invalid pattern, or null.</summary>
     public string? Refusal { get; }
+
+    /// <summary>
+    /// Nodes below cluster level 7 cannot parse the path, because it has a function, a filter in a list of selectors,
+    /// or white space other than spaces.
+    /// </summary>
+    public bool NeedsLevel7 { get; }
 
     /// <exception cref="JsonRefusalException">The text is not a valid path.</exception>
     public static DocumentPath Parse(ReadOnlySpan<byte> text)

@@ -73,9 +73,9 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
             PathFilter inner = ReadJoined(byOr: true);
             return scanner.Take(")") ? inner : throw scanner.Expected("a comparison, '&&', '||' or ')'");
         }
-        if (scanner.Take("match("))
+        if (scanner.TakeFunction("match"))
             return ReadPatternFunction(PatternUse.Match);
-        return scanner.Take("search(") ? ReadPatternFunction(PatternUse.Search) : ReadTest();
+        return scanner.TakeFunction("search") ? ReadPatternFunction(PatternUse.Search) : ReadTest();
     }
 
     private PathFilter ReadTest()
@@ -143,11 +143,11 @@ internal sealed class FilterParser(PathScanner scanner, Func<PathStep[]> readSte
             _readsChildren |= steps.Length > 0;
             return new FilterTerm.Path(steps, isFromRoot: false);
         }
-        if (scanner.Take("length("))
+        if (scanner.TakeFunction("length"))
             return EndFunction(new FilterTerm.Length(Nested(ReadSingleValue)));
-        if (scanner.Take("count("))
+        if (scanner.TakeFunction("count"))
             return EndFunction(new FilterTerm.Count(Nested(ReadPath)));
-        if (scanner.Take("value("))
+        if (scanner.TakeFunction("value"))
             return EndFunction(new FilterTerm.OnlyValue(Nested(ReadPath)));
         return new FilterTerm.Literal(
             scanner.Next is '"' or '\'' ? JsonText.Quote(scanner.ReadString(isPattern)) : ReadUnquotedLiteral());

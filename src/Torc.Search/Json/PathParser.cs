@@ -23,11 +23,13 @@ internal sealed class PathParser
     /// <param name="text">Begins with <c>$</c>.</param>
     /// <param name="added">The number of characters in front that the client did not write.</param>
     /// <param name="refusal">See <see cref="DocumentPath.Refusal"/>.</param>
-    public static PathStep[] Parse(string text, int added, out string? refusal)
+    /// <param name="needsLevel7">See <see cref="DocumentPath.NeedsLevel7"/>.</param>
+    public static PathStep[] Parse(string text, int added, out string? refusal, out bool needsLevel7)
     {
         var parser = new PathParser(new PathScanner(text, added));
         PathStep[] steps = parser.ReadSteps();
         refusal = parser._filters.Refusal;
+        needsLevel7 = parser._scanner.NeedsLevel7;
         return parser._scanner.IsAtEnd ? steps : throw parser._scanner.Expected("'.' or '['");
     }
 
@@ -70,6 +72,8 @@ internal sealed class PathParser
         do
             selectors.Add(_scanner.Take("?") ? _filters.ReadSelector() : ReadPlainSelector());
         while (_scanner.Take(","));
+        _scanner.NeedsLevel7 |= selectors.Count > 1
+            && selectors.Exists(static selector => selector is Selector.Children && !ReferenceEquals(selector, All));
         return _scanner.Take("]") ? [.. selectors] : throw _scanner.Expected("']'");
     }
 

@@ -15,6 +15,9 @@ internal sealed class PathScanner(string text, int added)
 
     public int Position { get; set; } = 1;
 
+    /// <inheritdoc cref="DocumentPath.NeedsLevel7"/>
+    public bool NeedsLevel7 { get; set; }
+
     public bool IsAtEnd => Position == text.Length;
 
     public char Next => IsAtEnd ? '\0' : text[Position];
@@ -27,8 +30,8 @@ internal sealed class PathScanner(string text, int added)
 
     public void SkipWhiteSpace()
     {
-        while (WhiteSpace.Contains(Next))
-            Position++;
+        for (; WhiteSpace.Contains(Next); Position++)
+            NeedsLevel7 |= Next != ' ';
     }
 
     /// <summary>Skips white space, and then the token if it is next.</summary>
@@ -36,6 +39,14 @@ internal sealed class PathScanner(string text, int added)
     {
         SkipWhiteSpace();
         return TakeAdjacent(token);
+    }
+
+    /// <summary>Takes the name of a function and its opening parenthesis.</summary>
+    public bool TakeFunction(string name)
+    {
+        bool isThere = Take(name + "(");
+        NeedsLevel7 |= isThere;
+        return isThere;
     }
 
     public bool TakeAdjacent(string token)

@@ -23,4 +23,13 @@ public sealed class StoredPathTests
         static CommandBuffer Create(string path) =>
             SplitIndex.Command("FT.CREATE", "i", "ON", "JSON", "SCHEMA", path, "AS", "a", "TAG");
     }
+
+    [Theory]
+    [InlineData("$ ")]
+    [InlineData("$ .a")]
+    public void A_path_with_a_space_after_the_root_still_parses(string path)
+    {
+        using CommandBuffer create = SplitIndex.Command("FT.CREATE", "i", "ON", "JSON", "SCHEMA", path, "TAG");
+        IndexDefinition.TryParse(create, out _, out string? error).ShouldBeTrue(error);
+    }
 }

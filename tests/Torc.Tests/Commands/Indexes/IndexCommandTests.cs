@@ -65,10 +65,28 @@ public sealed class IndexCommandTests
     [Theory]
     [InlineData("FT.CREATE j LANGUAGE greek SCHEMA t TEXT")]
     [InlineData("FT.CREATE j INDEXALL ENABLE SCHEMA t TEXT")]
+    [InlineData("FT.CREATE j ON JSON SCHEMA $.a[?length(@)>1] AS a TAG")]
+    [InlineData("FT.CREATE j ON JSON SCHEMA $.a[?match(@,'x')] AS a TAG")]
+    [InlineData("FT.CREATE j ON JSON SCHEMA $.a[0,?@>1] AS a NUMERIC")]
+    [InlineData("FT.CREATE j ON JSON SCHEMA $.a\n.b AS a TAG")]
+    [InlineData("FT.CREATE j ON JSON PAYLOAD_FIELD $.a[?count(@.*)>1] SCHEMA $.b AS b TAG")]
     public void An_option_that_older_nodes_cannot_parse_needs_level_7(string command)
     {
         new IndexedCluster(1, levelMax: ClusterLevel.KeyspaceFences).Ask(0, command).ShouldContain("cluster level 7");
         _cluster.Ask(1, command).ShouldBe("+OK");
+    }
+
+    [Fact]
+    public void An_added_path_that_older_nodes_cannot_parse_needs_level_7()
+    {
+        const string Create = "FT.CREATE j ON JSON SCHEMA $.a[?(@.b>1)][0,*] AS a TAG";
+        const string Alter = "FT.ALTER j SCHEMA ADD $.c[?length(@)>1] AS c TAG";
+        var older = new IndexedCluster(1, levelMax: ClusterLevel.KeyspaceFences);
+        older.Ask(0, Create).ShouldBe("+OK");
+        older.Ask(0, Alter).ShouldContain("cluster level 7");
+        older.Ask(0, "FT.ALTER j SCHEMA ADD $.length AS c TAG").ShouldBe("+OK");
+        _cluster.Ask(1, Create).ShouldBe("+OK");
+        _cluster.Ask(1, Alter).ShouldBe("+OK");
     }
 
     [Fact]
