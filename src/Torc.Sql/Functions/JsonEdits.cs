@@ -13,7 +13,7 @@ internal static class JsonEdits
             Edited(Container(a), a.Items(1), a.Text(2), mayAdd: a.Count < 4 || a.Integer(3) != 0)),
         new("#-(jsonb, text[]) jsonb", static a => Edited(Container(a), a.Items(1), null, mayAdd: false)),
         new("-(jsonb, text) jsonb", static a => Without(Container(a), [a[1]])),
-        new("-(jsonb, text[]) jsonb", static a => Without(Container(a), a.Items(1))),
+        new("-(jsonb, text[]) jsonb", static a => Without(Container(a), [.. a.Items(1)])),
         new("-(jsonb, int4) jsonb", static a => Container(a) is { ValueKind: JsonValueKind.Array } items
             ? Edited(items, [a.Shown(1)], null, mayAdd: false)
             : throw Scalar.Refusal("cannot delete from an object using an integer index")),
@@ -25,7 +25,7 @@ internal static class JsonEdits
             : throw Scalar.Refusal("cannot change a part of a scalar JSON value");
 
     /// <summary>Removes the members with these names, or the items that are these strings.</summary>
-    private static string Without(JsonElement value, object?[] names) => value.ValueKind == JsonValueKind.Object
+    private static string Without(JsonElement value, HashSet<object?> names) => value.ValueKind == JsonValueKind.Object
         ? ObjectOf(MembersOf(value).Where(member => !names.Contains(member.Key)))
         : ArrayOf(value.EnumerateArray()
             .Where(item => item.ValueKind != JsonValueKind.String || !names.Contains(item.GetString()))

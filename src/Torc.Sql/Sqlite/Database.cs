@@ -20,7 +20,7 @@ internal sealed unsafe class Database : IDisposable
     public const int ValueBytesMax = 64 << 20;
 
     private const int ReadWriteInMemoryWithoutLocks = 0x2 | 0x80 | 0x8000, LimitOfLength = 0;
-    private const int StepsBetweenChecks = 10_000, NamesMax = 2_000;
+    private const int StepsBetweenChecks = 10_000, UncheckedCharsMax = 200, NamesMax = 2_000;
 
     private readonly Action _check;
     private readonly List<Func<object?[], object?>> _functions = [];
@@ -181,7 +181,7 @@ internal sealed unsafe class Database : IDisposable
             for (int place = 1; place < count; place++)
                 arguments[place - 1] = NativeValues.ObjectOf(values[place]);
             object? result = database._functions[(int)Native.sqlite3_value_int64(values[0])](arguments);
-            if (result is string { Length: > StepsBetweenChecks } || arguments is [string { Length: > StepsBetweenChecks }, ..])
+            if (IsLong(result) || Array.Exists(arguments, IsLong))
                 database._check();
             NativeValues.Answer(context, Casts.CellOf(result is double real ? Numbers.RefuseNaN(real) : result));
         }
@@ -190,6 +190,9 @@ internal sealed unsafe class Database : IDisposable
             Fail(context, failure);
         }
     }
+
+    /// <summary>One call on such a value can take a second, as the logarithm of a numeric does.</summary>
+    private static bool IsLong(object? value) => value is string { Length: > UncheckedCharsMax };
 
     private nint Prepare(string sql)
     {

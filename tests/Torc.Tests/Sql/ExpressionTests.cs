@@ -96,5 +96,22 @@ public sealed class ExpressionTests : IDisposable
         _sql.Error.Message.ShouldContain("user request");
     }
 
+    [Fact]
+    public void The_time_limit_is_checked_after_each_function_of_a_long_numeric()
+    {
+        // The test's clock advances by a microsecond each time that it is read.
+        _sql.Run("SET statement_timeout = 1");
+        _sql.Run("SELECT count(abs(g + 1e-3)) FROM generate_series(1, 2000) g").ShouldBe("2000");
+        _sql.Run("SELECT count(abs(g + 1e-300)) FROM generate_series(1, 2000) g").ShouldBe("57014");
+    }
+
+    [Fact]
+    public void Removing_many_names_from_a_large_jsonb_array_takes_linear_time()
+    {
+        const string Series = "FROM generate_series(1, 100000) g";
+        const string Rest = $"(SELECT jsonb_agg('a' || g) {Series}) - (SELECT array_agg('a' || (g + 7)) {Series})";
+        _sql.Run($"SELECT jsonb_array_length({Rest})").ShouldBe("7");
+    }
+
     public void Dispose() => _sql.Dispose();
 }
