@@ -52,10 +52,10 @@ internal static class SearchCommands
             "Groups, reduces and sorts the documents that match a query, at the connection's read level.", AggregateQuery.TryParse, hasQuery: true) with { MakePlan = static () => new AggregatePlan() },
         Ask("ft.profile", -5, "index <SEARCH | AGGREGATE> [LIMITED] QUERY query [option ...]",
             "Runs a search or aggregation and reports its cost along with the result.", Profiled, hasQuery: true),
-        Ask("ft.mget", -3, "index key [key ...]",
+        Ask("ft.mget", -3, "index doc-id [doc-id ...]",
             "Returns the fields of each key, or nil for a key that is not in the index.",
             LookupQuery.TryParse, hasQuery: true) with { Level = ClusterLevel.Redis8 },
-        Make("ft.del", -3, "index key [DD]",
+        Make("ft.del", -3, "index doc-id [DD]",
             "Deletes a key if it is a document of the index, with or without DD. The lookup and the deletion are "
                 + "separate steps.",
             static () => new DeleteDocumentPlan()) with

@@ -252,6 +252,8 @@ public sealed class IndexCommandTests
         _cluster[1].Node.Access.UseFile(new MemoryUserFile($"user default on nopass +@all {rule}")).ShouldBeNull();
         foreach (string command in (string[])["FT.SEARCH i *", "FT.AGGREGATE i *", "FT.INFO i", "FT.TAGVALS i t", "FT.ALIASADD a i", "FT.CREATE j PREFIX 1 d:x SCHEMA t TAG"])
             _cluster.Ask(1, command).StartsWith("-NOPERM", StringComparison.Ordinal).ShouldBe(!reads, command);
+        _cluster.Ask(1, "FT.MGET i d:1").StartsWith("-NOPERM", StringComparison.Ordinal).ShouldBe(!reads);
+        _cluster.Ask(1, "FT.DEL i d:1").ShouldStartWith(deletes ? ":1" : "-NOPERM");
         _cluster.Ask(1, "FT.CREATE all SCHEMA t TAG").StartsWith("-NOPERM", StringComparison.Ordinal).ShouldBe(rule != "~*");
         _cluster.Ask(1, "FT.DROPINDEX i DD").ShouldStartWith(deletes ? "+OK" : "-NOPERM");
     }
