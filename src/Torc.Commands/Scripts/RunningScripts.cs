@@ -69,7 +69,7 @@ internal sealed class RunningScripts
     private static string BusyError(RunningScript busy) =>
         $"BUSY Redis is busy running a script. You can only call {KillCommand(busy.IsFunction)} or SHUTDOWN NOSAVE.";
 
-    /// <summary>Repeats if another thread has changed the list meanwhile, so that no outdated error remains.</summary>
+    /// <summary>Retries after a concurrent change to the list, so that no outdated error remains.</summary>
     private void PublishBusyError(TorcNode node)
     {
         ImmutableList<RunningScript> busy;

@@ -70,7 +70,8 @@ internal sealed class CopyGroups(VectorStore vectors)
     }
 
     /// <summary>
-    /// Lists a document and its copies. If the group changes meanwhile, the list may skip or repeat some, but it ends.
+    /// Lists a document and its copies. If the group changes during the enumeration, members may be skipped or
+    /// repeated, but the enumeration always ends.
     /// </summary>
     public IEnumerable<int> MembersOf(int id)
     {

@@ -6,7 +6,7 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Tables;
 
-/// <summary>Refuses a value that its table cannot store without changing it.</summary>
+/// <summary>Converts a value to an equal one that its table can store, and refuses it if there is none.</summary>
 internal static class StorageLimits
 {
     /// <summary>

@@ -11,8 +11,8 @@ internal sealed class PageTree(RowKind kind)
     private Branch _root = new();
 
     /// <summary>
-    /// The page whose offset was determined last, until an earlier page may have changed. A command first finds its page
-    /// and then changes it by offset, and consecutive pushes all go to the same page.
+    /// The page whose offset was determined last, until an earlier page may have changed. A command first finds its
+    /// page and then changes it by offset, and consecutive pushes all go to the same page.
     /// </summary>
     private Page? _recent;
     private int _recentOffset;

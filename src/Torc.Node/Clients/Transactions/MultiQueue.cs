@@ -33,7 +33,7 @@ internal sealed class MultiQueue(Session session)
     /// <summary>Whether a command runs at once, although others are gathered.</summary>
     public static bool RunsAtOnce(CommandSpec spec) => spec.Has(CommandTraits.NotQueued);
 
-    /// <summary>Refuses MULTI or WATCH. In Redis, which has its own error for each, the transaction goes on.</summary>
+    /// <summary>Refuses MULTI or WATCH inside MULTI. Valkey then aborts the transaction, but Redis does not.</summary>
     public void RefuseNested(Request request, ReadOnlySpan<byte> redisError, ByteWriter reply)
     {
         if (request.Dialect.HasStrictTransactions)
