@@ -124,6 +124,21 @@ public static class RowChanges
             && !TryFind(olderChanges, first.Name, out _);
     }
 
+    /// <summary>Whether a newer row proves that an attempt, which an older row recorded, was never committed.</summary>
+    /// <remarks>
+    /// If the attempt is newer than the plain write that the row is built on, only read-modify-writes came after it.
+    /// Each of them read a quorum, so they would have found a committed attempt and kept its ID.
+    /// </remarks>
+    /// <param name="newer">A row that lacks the attempt's request ID.</param>
+    /// <param name="recorded">The attempt's <see cref="RecordedReply"/>.</param>
+    public static bool RulesOut(in RowView newer, ReadOnlySpan<byte> recorded)
+    {
+        ReadOnlySpan<byte> changes = newer.Changes;
+        return TryRead(ref changes, out RowChange first)
+            && first.Name.Node == RequestId.ByVersion
+            && RecordedReply.StampOf(recorded) > RecordedReply.StampOf(first.Answer);
+    }
+
     internal static bool IsValid(ReadOnlySpan<byte> changes)
     {
         while (TryRead(ref changes, out _))

@@ -92,7 +92,7 @@ public static class ClusterLevel
     /// <summary>From this level on any of three replicas can commit a read-modify-write in one round trip.</summary>
     public const byte OneRoundCommands = 7;
 
-    /// <summary>From this level on a row tells a request's attempts apart, even if their replies are equal.</summary>
+    /// <summary>From this level on a row records the version of a plain write, and of each retry of a request.</summary>
     public const byte AttemptTags = 7;
 
     /// <summary>From this level on a replica reports a plain write that its newer row was not built on.</summary>

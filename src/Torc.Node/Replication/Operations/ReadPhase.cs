@@ -518,7 +518,8 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         ReadOnlySpan<byte> older = _idsWithRequest is null ? View(_localVersion, _local).Changes : _idsWithRequest;
         return RowChanges.TryFind(older, _requestId, out recorded)
             && !RowChanges.TryFind(merged.Changes, _requestId, out _)
-            && RowChanges.FollowsPlainWrite(merged, older);
+            && RowChanges.FollowsPlainWrite(merged, older)
+            && !RowChanges.RulesOut(merged, recorded);
     }
 
     /// <summary>

@@ -585,9 +585,8 @@ internal sealed class LocalRows(
     [MethodImpl(MethodImplOptions.NoInlining)]
     private void RememberRequests(in RecordKey key, in RowView current, in RowView row, bool forgets)
     {
-        // This replica may have missed the plain write itself, and see only a row that was built on it.
-        if (current.NamesChanges && RowChanges.FollowsPlainWrite(row, current.Changes))
-            replaced.Add(key, current.Changes);
+        if (current.NamesChanges)
+            replaced.OnOverwritten(key, current.Changes, row);
         if (forgets)
             replaced.Add(key, row.Changes);
     }

@@ -28,19 +28,25 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
 
     public bool IsEmpty => _answers.Count == 0;
 
-    /// <summary>A row with these changes is not there any more.</summary>
+    /// <summary>Remembers the request IDs of a row that has been removed.</summary>
     public void Add(in RecordKey key, ReadOnlySpan<byte> changes)
     {
         while (RowChanges.TryRead(ref changes, out RowChange change))
+            Add(key, change);
+    }
+
+    /// <summary>
+    /// Remembers the request IDs of a row that a plain write has replaced. This replica may have missed the plain write
+    /// itself, and see only a newer row that was built on it.
+    /// </summary>
+    public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> changes, in RowView newer)
+    {
+        if (!RowChanges.FollowsPlainWrite(newer, changes))
+            return;
+        while (RowChanges.TryRead(ref changes, out RowChange change))
         {
-            ulong gate = Promises.GateOf(key);
-            if (_answers.TryGetValue((gate, change.Name), out Record known)
-                && change.Answer.SequenceEqual(known.Answer))
-                continue;
-            bool isByClient = change.Name.Node == RequestId.ByClient;
-            long untilMicros = _nowMicros + (isByClient ? clientsLifeMicros : lifeMicros);
-            _answers[(gate, change.Name)] = new Record(change.Answer.ToArray(), untilMicros);
-            (isByClient ? _byClients : _inOrder).Enqueue(new Entry(gate, change.Name, untilMicros));
+            if (!RowChanges.RulesOut(newer, change.Answer))
+                Add(key, change);
         }
     }
 
@@ -67,6 +73,17 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);
         Forget(_inOrder);
         Forget(_byClients);
+    }
+
+    private void Add(in RecordKey key, in RowChange change)
+    {
+        ulong gate = Promises.GateOf(key);
+        if (_answers.TryGetValue((gate, change.Name), out Record known) && change.Answer.SequenceEqual(known.Answer))
+            return;
+        bool isByClient = change.Name.Node == RequestId.ByClient;
+        long untilMicros = _nowMicros + (isByClient ? clientsLifeMicros : lifeMicros);
+        _answers[(gate, change.Name)] = new Record(change.Answer.ToArray(), untilMicros);
+        (isByClient ? _byClients : _inOrder).Enqueue(new Entry(gate, change.Name, untilMicros));
     }
 
     private void Forget(Queue<Entry> inOrder)

@@ -111,9 +111,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         if (applied.Outcome != ApplyOutcome.Applied || written.BaseVersion < _version)
             return;
         _wasOverwritten = true;
-        RowView proposed = ProposedRow();
-        if (RowChanges.FollowsPlainWrite(written, proposed.Changes))
-            Shard.ReplacedRequests.Add(RecordKey, proposed.Changes);
+        Shard.ReplacedRequests.OnOverwritten(RecordKey, ProposedRow().Changes, written);
     }
 
     public override void Prefetch()

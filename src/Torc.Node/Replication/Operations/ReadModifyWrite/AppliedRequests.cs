@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
@@ -76,8 +77,10 @@ internal static class AppliedRequests
     public static void WritePlainWrite(Shard shard, in RowView row, ByteWriter to)
     {
         bool isRecent = shard.Now.WallMs - row.MaxVersion.WallMs < shard.Options.UpdateLifetimeMs;
-        if (isRecent && row.Kind == RowKind.String && !row.NamesChanges)
-            RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8));
+        if (!isRecent || row.Kind != RowKind.String || row.NamesChanges)
+            return;
+        Version tag = shard.View.Map!.Level >= ClusterLevel.AttemptTags ? row.MaxVersion : Version.None;
+        RowChanges.Write(to, new RowChange(RequestId.OfWrite(row.BaseVersion), shard.Now.WallMs, "+OK\r\n"u8), tag);
     }
 
     public static void WriteOwn(
