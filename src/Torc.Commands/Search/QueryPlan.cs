@@ -81,7 +81,9 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
             context.Finish();
             return;
         }
-        if (!read(index.Definition, context.Arguments, options.Limits, out IndexQuery? question, out string? error))
+        SearchLimits limits = options.LimitsAt(context.Session.View.Map!.Level);
+        if (!read(index.Definition, context.Arguments, limits, out IndexQuery? question, out string? error)
+            || (options.HasStrictFields && !question.TryMakeStrict(out question, out error)))
         {
             Fail(context, error);
             return;

@@ -41,6 +41,11 @@ public sealed class AggregateQuery : IndexQuery
 
     public override Partial? Decode(ReadOnlySpan<byte> bytes) => AggregatePartial.Decode(this, bytes);
 
+    internal override IndexQuery WithStrictFields() => Pipeline.UnloadedField is { } name
+        ? throw new SearchException($"ERR Property `{name}` not loaded nor in pipeline: name it in LOAD or declare "
+            + "it SORTABLE, because search-strict-fields is set")
+        : this;
+
     protected internal override Collector NewCollector() => new AggregateCollector(this);
 
     private static AggregateQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
@@ -48,6 +53,7 @@ public sealed class AggregateQuery : IndexQuery
         var arguments = new ArgumentReader(command, Profile.QueryAt(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var clauses = new Clauses(arguments);
+        clauses.Options.HasLevel7Syntax = limits.HasLevel7Syntax;
         return new AggregateQuery(definition, Query.Parse(definition, text, clauses.Options), clauses, limits);
     }
 }

@@ -245,7 +245,7 @@ public sealed class IndexDefinition
 
     private void ReadLanguage(ArgumentReader reader)
     {
-        Language = reader.Choice<Language>("a language");
+        Language = LanguageNames.Read(reader);
         if (Language > Language.Turkish)
             Level7Option = $"LANGUAGE {Language.ToString().ToLowerInvariant()}";
     }
@@ -276,5 +276,7 @@ public sealed class IndexDefinition
         if (!_byName.TryAdd(field.Name, field))
             throw new SearchException($"ERR Duplicate field in schema - {field.Name}");
         _fields.Add(field);
+        if (field.Vector is { Algorithm: VectorAlgorithm.SvsVamana } vector)
+            Level7Option = vector.AlgorithmName;
     }
 }

@@ -4,6 +4,9 @@ public enum VectorAlgorithm
 {
     Flat,
     Hnsw,
+
+    /// <summary>Served by the same graph as HNSW, without compression. Needs cluster level 7.</summary>
+    SvsVamana,
 }
 
 public enum VectorElement
@@ -42,10 +45,12 @@ public sealed record VectorOptions(
         _ => 1,
     };
 
+    internal string AlgorithmName => NameOf(Algorithm);
+
     internal static VectorOptions Read(ArgumentReader arguments)
     {
-        var options = new VectorOptions(arguments.Choice<VectorAlgorithm>("the algorithm"), default, 0, default, 16, 200, 10);
-        bool hasType = false, hasMetric = false, isGraph = options.Algorithm == VectorAlgorithm.Hnsw;
+        var options = new VectorOptions(ReadAlgorithm(arguments), default, 0, default, 16, 200, 10);
+        bool hasType = false, hasMetric = false;
         int end = arguments.Count("the vector's attributes") + arguments.At;
         while (arguments.At < end)
         {
@@ -55,20 +60,75 @@ public sealed record VectorOptions(
                 (options, hasMetric) = (options with { Metric = arguments.Choice<VectorMetric>("DISTANCE_METRIC") }, true);
             else if (arguments.Take("DIM"))
                 options = options with { Dimensions = (int)arguments.Integer("DIM", 1, DimensionsMax) };
-            else if (isGraph && arguments.Take("M"))
-                options = options with { Links = (int)arguments.Integer("M", 2, LinksMax) };
-            else if (isGraph && arguments.Take("EF_CONSTRUCTION"))
-                options = options with { BuildBreadth = (int)arguments.Integer("EF_CONSTRUCTION", 1, BreadthMax) };
-            else if (isGraph && arguments.Take("EF_RUNTIME"))
-                options = options with { SearchBreadth = (int)arguments.Integer("EF_RUNTIME", 1, BreadthMax) };
             else if (arguments.Take("INITIAL_CAP") || arguments.Take("BLOCK_SIZE") || arguments.Take("EPSILON"))
                 arguments.Number("its value", 0, long.MaxValue); // memory grows by itself, and ranges are exact
             else
-                throw arguments.Unknown();
+                options = options.WithGraphOption(arguments) ?? throw arguments.Unknown();
         }
         if (arguments.At != end || !hasType || !hasMetric || options.Dimensions == 0)
             throw new SearchException(
                 "ERR A VECTOR field requires an argument count followed by TYPE, DIM and DISTANCE_METRIC");
         return options;
+    }
+
+    private static string NameOf(VectorAlgorithm algorithm) =>
+        algorithm == VectorAlgorithm.SvsVamana ? "SVS-VAMANA" : algorithm.ToString().ToUpperInvariant();
+
+    private static VectorAlgorithm ReadAlgorithm(ArgumentReader arguments)
+    {
+        foreach (VectorAlgorithm algorithm in Enum.GetValues<VectorAlgorithm>())
+        {
+            if (arguments.Take(NameOf(algorithm)))
+                return algorithm;
+        }
+        throw arguments.Expected("the algorithm: FLAT, HNSW, SVS-VAMANA");
+    }
+
+    private VectorOptions? WithGraphOption(ArgumentReader arguments) => Algorithm switch
+    {
+        VectorAlgorithm.Hnsw => WithHnswOption(arguments),
+        VectorAlgorithm.SvsVamana => WithVamanaOption(arguments),
+        _ => null,
+    };
+
+    private VectorOptions? WithHnswOption(ArgumentReader arguments)
+    {
+        if (arguments.Take("M"))
+            return this with { Links = (int)arguments.Integer("M", 2, LinksMax) };
+        if (arguments.Take("EF_CONSTRUCTION"))
+            return this with { BuildBreadth = (int)arguments.Integer("EF_CONSTRUCTION", 1, BreadthMax) };
+        if (arguments.Take("EF_RUNTIME"))
+            return this with { SearchBreadth = (int)arguments.Integer("EF_RUNTIME", 1, BreadthMax) };
+        return null;
+    }
+
+    /// <summary>Vamana's graph has one level, so its degree corresponds to HNSW's lowest level.</summary>
+    private VectorOptions? WithVamanaOption(ArgumentReader arguments)
+    {
+        if (arguments.Take("GRAPH_MAX_DEGREE"))
+            return this with { Links = ((int)arguments.Integer("GRAPH_MAX_DEGREE", 4, 2 * LinksMax) + 1) / 2 };
+        if (arguments.Take("CONSTRUCTION_WINDOW_SIZE"))
+            return this with { BuildBreadth = (int)arguments.Integer("CONSTRUCTION_WINDOW_SIZE", 1, BreadthMax) };
+        if (arguments.Take("SEARCH_WINDOW_SIZE"))
+            return this with { SearchBreadth = (int)arguments.Integer("SEARCH_WINDOW_SIZE", 1, BreadthMax) };
+
+        // The remaining options trade accuracy for memory in Redis. Torc keeps the vectors uncompressed.
+        if (arguments.Take("COMPRESSION"))
+            arguments.Choice<Compression>("COMPRESSION");
+        else if (arguments.Take("TRAINING_THRESHOLD") || arguments.Take("REDUCE"))
+            arguments.Integer("its value", 1, int.MaxValue);
+        else
+            return null;
+        return this;
+    }
+
+    private enum Compression
+    {
+        Lvq4,
+        Lvq8,
+        Lvq4x4,
+        Lvq4x8,
+        LeanVec4x8,
+        LeanVec8x8,
     }
 }

@@ -10,7 +10,7 @@ internal sealed class VectorField : FieldIndex
         : base(field)
     {
         Vectors = new VectorStore(field.Vector!);
-        Graph = field.Vector!.Algorithm == VectorAlgorithm.Hnsw ? new NeighbourGraph(Vectors, seed) : null;
+        Graph = field.Vector!.Algorithm != VectorAlgorithm.Flat ? new NeighbourGraph(Vectors, seed) : null;
     }
 
     public VectorStore Vectors { get; }

@@ -44,7 +44,12 @@ public sealed class QueryOptions
     internal bool AreSingleQuotesExact => _dialect > 1;
 
     /// <summary>Redis accepts parameters only with a DIALECT, so a query without one was written for Torc.</summary>
-    internal bool UnescapesTagParameters => _dialect is not null;
+    internal bool UnescapesTagParameters => _dialect is not null && HasLevel7Syntax;
+
+    internal bool HasDialect1Precedence => _dialect == 1 && HasLevel7Syntax;
+
+    /// <summary>See <see cref="Running.SearchLimits.HasLevel7Syntax"/>.</summary>
+    internal bool HasLevel7Syntax { get; set; } = true;
 
     /// <summary>Null when none was given; 0 asks for no limit.</summary>
     public long? TimeoutMs { get; private set; }
@@ -85,7 +90,7 @@ public sealed class QueryOptions
         else if (arguments.Take("SLOP"))
             Slop = arguments.Integer("SLOP", -1, int.MaxValue) is long slop and >= 0 ? (int)slop : null;
         else if (arguments.Take("LANGUAGE"))
-            Language = arguments.Choice<Language>("a language");
+            Language = LanguageNames.Read(arguments);
         else if (arguments.Take("SCORER"))
             Scorer = ReadScorer(arguments);
         else if (arguments.Take("EXPANDER"))

@@ -42,7 +42,7 @@ internal sealed class QueryParser
         _vectors = new VectorReader(_scanner);
     }
 
-    private bool IsDialect1 => _options.Dialect == 1;
+    private bool IsDialect1 => _options.HasDialect1Precedence;
 
     public Query Parse()
     {

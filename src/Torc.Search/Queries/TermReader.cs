@@ -12,6 +12,9 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
 
     private const int FuzzinessMax = 3;
 
+    /// <summary>Clients recognize this error by its first five words, which are those of Redis.</summary>
+    private const string EmptyValueHint = "Use `INDEXEMPTY` in field creation to search for empty values";
+
     private Stemmer? _stemmer;
     private (Field[]? Named, Field[]? Searched) _last;
     private int _clauses;
@@ -94,7 +97,7 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         if (TryAffix(fields, isOpenBefore, scanner.TakeHere("*"), text) is { } affix)
             return affix;
         if (scanner.At - start == 2 && text.Length == 0 && scanner.Since(start)[0] != '$' && !fields[0].IndexesEmpty)
-            throw scanner.Expected("a tag that is not empty, since the field was defined without INDEXEMPTY", start);
+            throw scanner.Expected($"a tag that is not empty. {EmptyValueHint}", start);
         Count(1);
         return new TermClause(fields, text);
     }
@@ -209,8 +212,10 @@ internal sealed class TermReader(IndexDefinition definition, QueryOptions option
         byte[] text = scanner.Quoted();
         if (scanner.TakeHere("*"))
             return TryAffix(fields, false, true, Letters.Lower(QueryScanner.Unescape(text)));
+        if (text.Length == 0 && !fields.Any(field => field.IndexesEmpty))
+            throw scanner.Expected($"words. {EmptyValueHint}", start);
         if (text.Length == 0)
-            return fields.Any(field => field.IndexesEmpty) ? Word(fields, text, false) : throw scanner.Expected("words, since the field was defined without INDEXEMPTY", start);
+            return Word(fields, text, false);
         if (!isExact)
             return AllWords(fields, text);
         Clause[] words = [.. Words(fields, text, false).SelectMany(word => (word as AndClause)?.Children ?? [word])];

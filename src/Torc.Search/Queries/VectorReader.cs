@@ -60,9 +60,19 @@ internal sealed class VectorReader(QueryScanner scanner)
             return nearest with { Target = nearest.Target with { Name = ReadName() } };
         if (isNext("ef_runtime"))
             return nearest with { Breadth = scanner.Integer("EF_RUNTIME", 1, VectorOptions.BreadthMax) };
+        bool isVamana = nearest.Target.Field.Vector!.Algorithm == VectorAlgorithm.SvsVamana;
+        if (isVamana && isNext("search_window_size"))
+            return nearest with { Breadth = scanner.Integer("SEARCH_WINDOW_SIZE", 1, VectorOptions.BreadthMax) };
+        if (isVamana && isNext("use_search_history"))
+        {
+            return ReadName().ToUpperInvariant() is "ON" or "OFF" or "AUTO"
+                ? nearest
+                : throw scanner.Expected("ON, OFF or AUTO before this");
+        }
         if (isNext("hybrid_policy"))
             return nearest with { IsExact = ReadName().Equals("ADHOC_BF", StringComparison.OrdinalIgnoreCase) };
-        if (!isNext("batch_size") && !isNext("epsilon") && !isNext("shard_k_ratio"))
+        if (!isNext("batch_size") && !isNext("epsilon") && !isNext("shard_k_ratio")
+            && !(isVamana && isNext("search_buffer_capacity")))
             return null;
         scanner.Number("a number", 0, double.PositiveInfinity); // they tune ways that are not taken here
         return nearest;

@@ -135,9 +135,18 @@ public sealed class InfoPartial(IndexDefinition definition) : Partial
         if (field.Type == FieldType.Tag)
             attribute.Add("SEPARATOR", field.Separator is byte separator ? new[] { separator } : []);
         if (field.Vector is { } vector)
-            attribute.AddRange([("algorithm", Upper(vector.Algorithm)), ("data_type", Upper(vector.Element)), ("dim", vector.Dimensions), ("distance_metric", Upper(vector.Metric))]);
+        {
+            attribute.AddRange([("algorithm", vector.AlgorithmName), ("data_type", Upper(vector.Element))]);
+            attribute.AddRange([("dim", vector.Dimensions), ("distance_metric", Upper(vector.Metric))]);
+        }
         if (field.Vector is { Algorithm: VectorAlgorithm.Hnsw } graph)
             attribute.AddRange([("M", graph.Links), ("ef_construction", graph.BuildBreadth)]);
+        if (field.Vector is { Algorithm: VectorAlgorithm.SvsVamana } vamana)
+        {
+            attribute.Add("graph_max_degree", 2 * vamana.Links);
+            attribute.Add("construction_window_size", vamana.BuildBreadth);
+            attribute.Add("compression", "NO_COMPRESSION");
+        }
         return attribute;
     }
 

@@ -3,6 +3,7 @@ using Torc.Search.Definitions;
 using Torc.Search.Documents;
 using Torc.Search.Indexing;
 using Torc.Search.Queries;
+using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
@@ -16,7 +17,7 @@ internal sealed class SearchOptions
     private const int ReturnedMax = 1024;
 
     private readonly IndexDefinition _definition;
-    private List<(string What, string Name)>? _returned;
+    private List<(string What, string Name, bool HasAtSign)>? _returned;
     private string? _sortName;
 
     public SearchOptions(IndexDefinition definition, ArgumentReader arguments)
@@ -62,6 +63,12 @@ internal sealed class SearchOptions
 
     /// <summary>The whole document follows.</summary>
     public bool ShowsAll => _returned is null;
+
+    /// <summary>The names in the reply that RETURN requests only as <c>@field</c>, which Redis ignores.</summary>
+    public WordSet NamesWithAtSign() => new((_returned ?? [])
+        .GroupBy(item => item.Name)
+        .Where(items => items.All(item => item.HasAtSign))
+        .Select(items => Encoding.UTF8.GetBytes(items.Key)));
 
     /// <summary>Finds the names that were given among the fields and the distances of the query.</summary>
     public void Resolve(Query query)
@@ -121,8 +128,10 @@ internal sealed class SearchOptions
         {
             if (_returned.Count == ReturnedMax)
                 throw arguments.Expected($"at most {ReturnedMax} fields to return");
-            string what = WithoutAt(arguments.Text("a field"));
-            _returned.Add((what, arguments.At + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : what));
+            string given = arguments.Text("a field");
+            string what = WithoutAt(given);
+            string name = arguments.At + 1 < end && arguments.Take("AS") ? arguments.Text("a name") : what;
+            _returned.Add((what, name, what != given));
         }
     }
 

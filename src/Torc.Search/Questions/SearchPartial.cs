@@ -159,15 +159,19 @@ internal sealed class SearchPartial(SearchQuery question) : Partial
             return;
         Label("extra_attributes"u8, to, protocol);
         int pairs = 0;
-        foreach (Document.Pair _ in Document.OfPairs(hit.Pairs))
-            pairs++;
+        foreach (Document.Pair pair in Document.OfPairs(hit.Pairs))
+            pairs += IsOmitted(pair.Name) ? 0 : 1;
         to.MapHeader(pairs, protocol);
         foreach (Document.Pair pair in Document.OfPairs(hit.Pairs))
         {
+            if (IsOmitted(pair.Name))
+                continue;
             to.Bulk(pair.Name);
             to.Bulk(pair.Value);
         }
     }
+
+    private bool IsOmitted(ReadOnlySpan<byte> name) => question.Omitted?.Contains(name) == true;
 
     private void WriteScore(Hit hit, ByteWriter to, RespProtocol protocol)
     {

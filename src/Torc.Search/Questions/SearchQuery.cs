@@ -3,6 +3,7 @@ using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
 using Torc.Search.Queries;
 using Torc.Search.Running;
+using Torc.Search.Words;
 
 namespace Torc.Search.Questions;
 
@@ -20,6 +21,9 @@ public sealed class SearchQuery : IndexQuery
 
     internal SearchOptions Options { get; }
 
+    /// <summary>The fields that the reply leaves out although the hits have them.</summary>
+    internal WordSet? Omitted { get; private init; }
+
     /// <summary>Reads a whole FT.SEARCH, or the FT.PROFILE of one.</summary>
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
@@ -34,10 +38,14 @@ public sealed class SearchQuery : IndexQuery
         var arguments = new ArgumentReader(command, Profile.QueryAt(command));
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
         var options = new SearchOptions(definition, arguments);
+        options.OfQuery.HasLevel7Syntax = limits.HasLevel7Syntax;
         var query = Query.Parse(definition, text, options.OfQuery);
         options.Resolve(query);
         return new SearchQuery(query, options, limits);
     }
+
+    internal override IndexQuery WithStrictFields() =>
+        new SearchQuery(Query, Options, Limits) { Omitted = Options.NamesWithAtSign() };
 
     protected internal override Collector NewCollector() => new SearchCollector(this);
 }

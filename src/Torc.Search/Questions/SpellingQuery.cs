@@ -26,7 +26,7 @@ public sealed class SpellingQuery : IndexQuery
 
     public static bool TryParse(
         IndexDefinition definition, CommandBuffer command, SearchLimits limits, [NotNullWhen(true)] out IndexQuery? question, [NotNullWhen(false)] out string? error) =>
-        SearchException.Try<IndexQuery>(() => Parse(definition, command), out question, out error);
+        SearchException.Try<IndexQuery>(() => Parse(definition, command, limits), out question, out error);
 
     public override Partial NewPartial() => new Suggestions(_words);
 
@@ -44,11 +44,11 @@ public sealed class SpellingQuery : IndexQuery
 
     protected internal override Collector NewCollector() => new Counter(new Suggestions(_words));
 
-    private static SpellingQuery Parse(IndexDefinition definition, CommandBuffer command)
+    private static SpellingQuery Parse(IndexDefinition definition, CommandBuffer command, SearchLimits limits)
     {
         var arguments = new ArgumentReader(command, 2);
         ReadOnlySpan<byte> text = arguments.Bytes("a query");
-        var options = new QueryOptions { IsVerbatim = true };
+        var options = new QueryOptions { IsVerbatim = true, HasLevel7Syntax = limits.HasLevel7Syntax };
         int distance = 1;
         while (!arguments.AtEnd)
         {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Torc.Base;
 using Torc.Protocols.Resp;
 using Torc.Search.Definitions;
@@ -23,6 +24,12 @@ public sealed record SearchLimits
     /// <summary>Of one GROUPBY (<c>search-groups-max</c>).</summary>
     public int GroupsMax { get; init; } = 1_000_000;
 
+    /// <summary>
+    /// False below cluster level 7. Older nodes group DIALECT 1 like dialect 2 and take tag parameters literally, and
+    /// all nodes must read a query alike, or their partials would answer different queries.
+    /// </summary>
+    public bool HasLevel7Syntax { get; init; } = true;
+
     internal SearchException TooManyResults() => new($"ERR The query asks for more than {ResultsMax} results (search-results-max): narrow it, or use FT.AGGREGATE WITHCURSOR");
 }
 
@@ -47,6 +54,13 @@ public abstract class IndexQuery(Query query)
     /// <summary>False for a question about all documents that KNN chooses from.</summary>
     internal virtual bool TakesNearest => true;
 
+    /// <summary>
+    /// Applies Redis's rules for naming fields (<c>search-strict-fields</c>). The partials stay the same, so only the
+    /// receiving node calls this, and replicas need not have the same setting.
+    /// </summary>
+    public bool TryMakeStrict([NotNullWhen(true)] out IndexQuery? strict, [NotNullWhen(false)] out string? error) =>
+        SearchException.Try(WithStrictFields, out strict, out error);
+
     public PartRun Start(IndexPart part, RunScope scope) => new(this, part, scope, true);
 
     /// <summary>A run that gives only digests. Its result is empty.</summary>
@@ -60,6 +74,8 @@ public abstract class IndexQuery(Query query)
 
     /// <summary>The ordered index by which only the first matches are wanted, if there is one.</summary>
     internal virtual OrderedIndex? OrderIn(PartContents contents) => null;
+
+    internal virtual IndexQuery WithStrictFields() => this;
 
     protected internal abstract Collector NewCollector();
 }

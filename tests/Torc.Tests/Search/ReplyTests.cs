@@ -23,6 +23,7 @@ public sealed class ReplyTests
     [InlineData("distances")]
     [InlineData("syntax")]
     [InlineData("languages")]
+    [InlineData("vamana")]
     public void Replies_are_as_they_were_read(string name)
     {
         string path = Path.Combine(Repository.Root, "tests", "Torc.Tests", "testdata", "search", name + ".txt");

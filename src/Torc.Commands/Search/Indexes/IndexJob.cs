@@ -52,7 +52,8 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         _index = Indexes.Find(CurrentTask.Subject);
         if (_index is null || CurrentTask.Purpose is TaskPurpose.Roots or TaskPurpose.Mend)
             return true;
-        if (!read(_index.Entry.Definition, Arguments, Limits, out IndexQuery? question, out string? error))
+        SearchLimits limits = Shard.Options.Search.LimitsAt(Shard.View.Map!.Level);
+        if (!read(_index.Entry.Definition, Arguments, limits, out IndexQuery? question, out string? error))
         {
             Fail(error);
             return false;

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Search.Running;
 
 namespace Torc.Commands.Search.Indexes;
@@ -29,4 +30,11 @@ public sealed record IndexOptions
 
     /// <summary>Flushing database 0 also drops all indexes, as in Redis.</summary>
     public bool FlushDropsIndexes { get; init; }
+
+    /// <summary>Queries must name and load their fields as Redis requires.</summary>
+    public bool HasStrictFields { get; init; }
+
+    /// <summary>The limits with which a query is parsed at this cluster level.</summary>
+    internal SearchLimits LimitsAt(int level) =>
+        level < ClusterLevel.Redis8 ? Limits with { HasLevel7Syntax = false } : Limits;
 }

@@ -36,4 +36,8 @@ internal sealed record Stretch(RowStep[] Steps, StoreMaker? NewStore)
 /// <param name="EarlyKeys">So many keys of the first store's order are among <paramref name="Early"/>.</param>
 /// <param name="Names">The columns of the result.</param>
 /// <param name="Outputs">Their slots; then, with <c>LOAD *</c>, that of the whole document.</param>
-internal sealed record Pipeline(int Width, Source[] Early, Source[] Late, int EarlyKeys, Stretch[] Stretches, byte[][] Names, int[] Outputs);
+internal sealed record Pipeline(int Width, Source[] Early, Source[] Late, int EarlyKeys, Stretch[] Stretches, byte[][] Names, int[] Outputs)
+{
+    /// <summary>The first field that an expression uses without the LOAD that Redis requires; otherwise null.</summary>
+    public string? UnloadedField { get; init; }
+}

@@ -30,6 +30,7 @@ internal sealed class Planner : IExpressionScope
     private SortKey[] _order;
     private int _everything = -1, _earlyKeys;
     private bool _isGrouped, _isArranged;
+    private string? _unloadedField;
 
     private Planner(IndexDefinition definition, QueryOptions options)
     {
@@ -55,8 +56,17 @@ internal sealed class Planner : IExpressionScope
 
     public byte[]? Parameter(string name) => _options.Parameters.GetValueOrDefault(name);
 
+    /// <summary>Redis loads fields implicitly for GROUPBY and SORTBY, but not for an expression.</summary>
+    int IExpressionScope.SlotOf(string name)
+    {
+        bool isLoaded = _columns.ContainsKey(name) || (_everything >= 0 && !_definition.IsJson);
+        if (!isLoaded && _definition.Find(name) is { IsSortable: false })
+            _unloadedField ??= name;
+        return SlotOf(name);
+    }
+
     /// <summary>A field of the index is loaded when it is first named, and so is any field of a hash after <c>LOAD *</c>.</summary>
-    public int SlotOf(string name)
+    private int SlotOf(string name)
     {
         if (!_columns.ContainsKey(name))
         {
@@ -119,7 +129,10 @@ internal sealed class Planner : IExpressionScope
             _earlyKeys,
             [.. _stretches],
             [.. _columns.Keys.Select(Encoding.UTF8.GetBytes)],
-            outputs);
+            outputs)
+        {
+            UnloadedField = _unloadedField,
+        };
     }
 
     private void Group(GroupClause group)

@@ -74,10 +74,19 @@ public static class SearchSettings
         with
     { IsLive = true };
 
+    public static readonly Setting<SwitchChoice> StrictFields = Choice(Group, "search-strict-fields",
+        SwitchChoice.Off,
+        "Whether queries follow Redis's rules for fields: APPLY and FILTER refuse a field that is neither loaded nor "
+        + "SORTABLE, and RETURN ignores a name that starts with @. Use it if your queries must also run on Redis. The "
+        + "setting of the node that receives the query applies.",
+        ("yes", SwitchChoice.On), ("no", SwitchChoice.Off))
+        with
+    { IsLive = true };
+
     public static IEnumerable<Setting> All =>
     [
         IndexMemoryMax, IndexRowsPerSecondMax, Timeout, DocumentsMax, MemoryMax, ResultsMax, GroupsMax, CursorsMax,
-        CursorIdleMax, FlushDropsIndexes,
+        CursorIdleMax, FlushDropsIndexes, StrictFields,
     ];
 
     internal static IndexOptions Options(SettingValues settings) => new()
@@ -91,5 +100,6 @@ public static class SearchSettings
         CursorsMax = settings.Get(CursorsMax),
         CursorIdleMsMax = settings.Get(CursorIdleMax),
         FlushDropsIndexes = settings.Get(FlushDropsIndexes) == SwitchChoice.On,
+        HasStrictFields = settings.Get(StrictFields) == SwitchChoice.On,
     };
 }

@@ -64,6 +64,7 @@ public sealed class IndexCommandTests
 
     [Theory]
     [InlineData("FT.CREATE j LANGUAGE greek SCHEMA t TEXT")]
+    [InlineData("FT.CREATE j SCHEMA v VECTOR SVS-VAMANA 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2")]
     [InlineData("FT.CREATE j INDEXALL ENABLE SCHEMA t TEXT")]
     [InlineData("FT.CREATE j ON JSON SCHEMA $.a[?length(@)>1] AS a TAG")]
     [InlineData("FT.CREATE j ON JSON SCHEMA $.a[?match(@,'x')] AS a TAG")]
@@ -74,6 +75,21 @@ public sealed class IndexCommandTests
     {
         new IndexedCluster(1, levelMax: ClusterLevel.KeyspaceFences).Ask(0, command).ShouldContain("cluster level 7");
         _cluster.Ask(1, command).ShouldBe("+OK");
+    }
+
+    [Theory]
+    [InlineData(ClusterLevel.KeyspaceFences, "*1 :1", "*1 :0")]
+    [InlineData(ClusterLevel.Newest, "*1 :3", "*1 :1")]
+    public void A_query_is_read_as_older_nodes_read_it_until_level_7(byte level, string negated, string escaped)
+    {
+        var cluster = new IndexedCluster(3, levelMax: level);
+        cluster.Ask(0, "FT.CREATE j SCHEMA t TEXT g TAG").ShouldBe("+OK");
+        cluster.Ask(0, "HSET a t red g a@b").ShouldBe(":2");
+        cluster.Ask(0, "HSET b t shoes").ShouldBe(":1");
+        cluster.Ask(0, "HSET c t hats").ShouldBe(":1");
+
+        cluster.Call(1, "FT.SEARCH", "j", "-red shoes", "LIMIT", "0", "0", "DIALECT", "1").ShouldBe(negated);
+        cluster.Ask(1, @"FT.SEARCH j @g:{$p} LIMIT 0 0 PARAMS 2 p a\@b DIALECT 2").ShouldBe(escaped);
     }
 
     [Fact]
