@@ -13,7 +13,8 @@ from collections.abc import Iterator
 from pathlib import Path
 
 TORC = Path(__file__).resolve().parents[2] / "src/Torc.Server/bin/Release/net10.0/torc.dll"
-PORTS_FIRST, PORTS_LAST = 20000, 29000  # three nodes take ports up to 10,000 above these
+# Three nodes take ports up to 10,000 above these.
+PORTS_FIRST, PORTS_LAST = map(int, os.environ.get("TORC_TEST_PORTS", "20000-29000").split("-"))
 START_SECONDS_MAX = 180
 STOP_SECONDS_MAX = 20
 

@@ -7,7 +7,7 @@ import json
 import math
 from collections.abc import Sequence
 
-from resp import encode
+from .resp import encode
 
 RELATIVE_TOLERANCE = 1e-5
 ABSOLUTE_TOLERANCE = 1e-6
