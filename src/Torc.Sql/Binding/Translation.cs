@@ -48,6 +48,12 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     /// <summary>Calls so far of functions whose result changes from call to call.</summary>
     public int VolatileCalls { get; private set; }
 
+    public bool ReadsCatalog => _sources > Readers.Count;
+
+    /// <summary>Whether a write to the table's keys can change the rows of this statement.</summary>
+    public bool Reads(Table table) =>
+        Readers.Exists(use => use.Reader.Given is null && use.Reader.Table.Overlaps(table));
+
     public string NewName() => $"r{_names++}";
 
     /// <summary>About the letters of SQL that were written.</summary>

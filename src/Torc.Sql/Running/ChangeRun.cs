@@ -45,7 +45,9 @@ internal sealed class ChangeRun(SqlSession session, Change change)
             changed.Given = _changed;
             (string Sql, ResultColumn[] Columns, IReadOnlyList<TableReader>)? returning = change.Returning is null ? null : Queries.Shown(translation, new ChangeBinder(translation, _table, change).Returning(change.Returning, changed));
             Make(translate, null);
-            return new Result(_ => $"{Verb} {(change is Insert ? "0 " : "")}{_changed.Count}", returning?.Columns, returning is null ? null : session.Database.Rows(returning.Value.Sql)) { Held = translation };
+            string tag = $"{Verb} {(change is Insert ? "0 " : "")}{_changed.Count}";
+            IEnumerable<object?[]>? rows = returning is null ? null : session.Database.Rows(returning.Value.Sql);
+            return new Result(_ => tag, returning?.Columns, rows) { Translation = translation };
         }
         catch
         {
@@ -58,6 +60,7 @@ internal sealed class ChangeRun(SqlSession session, Change change)
     public void Make(Func<Translation> translate, Action<Translation>? onPlanned)
     {
         session.RequireWritable(Verb);
+        session.Paused.ReadAhead(query => query.Reads(_table));
         try
         {
             Attempt(translate, onPlanned);

@@ -3,8 +3,8 @@ using Torc.Sql.Syntax;
 namespace Torc.Sql.Running;
 
 /// <summary>
-/// The open cursors of a session. A cursor is a query that is paused between two rows, so it holds no more memory than
-/// the running query would, and cannot go backward.
+/// The open cursors of a session. A cursor is a query that is paused between two rows (<see cref="PausedResults"/>), so
+/// it cannot go backward.
 /// </summary>
 internal sealed class Cursors
 {
@@ -21,7 +21,7 @@ internal sealed class Cursors
     /// <summary>Null if there is no such cursor.</summary>
     public ResultColumn[]? ColumnsOf(string name) => Find(name)?.Rows.Columns;
 
-    public void Open(DeclareCursor declare, Func<Result> run)
+    public Result Open(DeclareCursor declare, Func<Result> run)
     {
         if (Find(declare.Cursor) is not null)
             throw new SqlException(SqlState.DuplicatePortal,
@@ -32,6 +32,7 @@ internal sealed class Cursors
                 Hint = "Close the cursors that you no longer need.",
             };
         _open.Add(new Cursor(declare.Cursor, run(), declare.IsHeld, Declared++));
+        return _open[^1].Rows;
     }
 
     public Result Fetch(FetchRows fetch)
@@ -41,7 +42,7 @@ internal sealed class Cursors
         IEnumerable<object?[]> rows = Read(cursor, fetch.Count);
         return fetch.IsMove
             ? Result.Done($"MOVE {rows.LongCount()}")
-            : new Result(static count => $"FETCH {count}", cursor.Rows.Columns, rows);
+            : new Result(static count => $"FETCH {count}", cursor.Rows.Columns, rows) { OnResume = cursor.Rows.Resume };
     }
 
     /// <summary>Closes one cursor, or all if the name is null, and returns the command tag.</summary>
@@ -73,6 +74,8 @@ internal sealed class Cursors
     /// <summary>A cursor that fails is closed, because its query would otherwise seem to have no more rows.</summary>
     private object?[]? Next(Cursor cursor)
     {
+        if (!_open.Contains(cursor)) // a suspended portal is still fetching from it
+            throw new SqlException(SqlState.NoPortal, $"cursor {SqlException.Quote(cursor.Name)} has been closed");
         try
         {
             return cursor.Rows.Read();

@@ -8,8 +8,8 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Running;
 
 /// <summary>
-/// A table is declared as an index, whose fields carry the declarations of the columns. Inside BEGIN, TRUNCATE and DROP
-/// wait for the commit, because they delete data. CREATE and ALTER take effect immediately.
+/// A table is declared as an index, whose fields carry the declarations of the columns. Inside BEGIN, every change
+/// waits for the commit (<see cref="PendingTables"/>).
 /// </summary>
 internal sealed class Definitions(SqlSession session)
 {
@@ -20,6 +20,7 @@ internal sealed class Definitions(SqlSession session)
     {
         string tag = statement switch { CreateTable => "CREATE TABLE", AddColumn => "ALTER TABLE", CreateIndex => "CREATE INDEX", DropTables => "DROP TABLE", _ => "TRUNCATE TABLE" };
         session.RequireWritable(tag);
+        session.Paused.ReadAhead(static query => query.ReadsCatalog);
         if (statement is CreateTable create)
             Create(create);
         else if (statement is AddColumn addition)
@@ -30,8 +31,6 @@ internal sealed class Definitions(SqlSession session)
             Drop(drop);
         else
             Array.ForEach([.. ((Truncate)statement).Tables.Select(session.FindTable)], Empty);
-        if (session.Block.IsOpen && statement is CreateTable or AddColumn)
-            session.Tell("01000", $"{tag} takes effect immediately, and ROLLBACK does not undo it", "WARNING");
         return tag;
     }
 
@@ -76,11 +75,10 @@ internal sealed class Definitions(SqlSession session)
         if (create.Columns.GroupBy(static column => column.Name).SelectMany(static same => same.Skip(1)).FirstOrDefault() is { } twice)
             throw new SqlException(SqlState.DuplicateColumn, $"column {SqlException.Quote(twice.Name)} specified more than once", twice.At);
         string[] words = [create.Table.Name, "ON", $"{kind}", "PREFIX", "1", prefix, "SCHEMA", .. create.Columns.SelectMany(column => FieldOf(column, kind))];
-
-        // This transaction has dropped a table of that name. Its rows and its counter stay, in case of a rollback.
-        if (session.StoredTables.Any(table => table.Name == create.Table.Name))
-            session.Store.Call("FT.DROPINDEX", Store.Word(create.Table.Name));
-        session.Store.Call("FT.CREATE", words.Select(Store.Word));
+        if (session.Block.IsOpen)
+            session.Block.Tables.Create([.. words.Select(Store.Word)]);
+        else
+            session.Store.Call("FT.CREATE", words.Select(Store.Word));
     }
 
     private void Add(AddColumn addition)
@@ -94,7 +92,11 @@ internal sealed class Definitions(SqlSession session)
             throw SqlException.NotSupported(
                 "adding a column with PRIMARY KEY, NOT NULL or DEFAULT, or adding one to an FT.CREATE index,",
                 column.At, "Existing rows have no value for the column.");
-        session.Store.Call("FT.ALTER", ((string[])[table.Name, "SCHEMA", "ADD", .. FieldOf(column, table.Kind)]).Select(Store.Word));
+        string[] words = [table.Name, "SCHEMA", "ADD", .. FieldOf(column, table.Kind)];
+        if (session.Block.IsOpen)
+            session.Block.Tables.Alter(table, [.. words.Select(Store.Word)]);
+        else
+            session.Store.Call("FT.ALTER", words.Select(Store.Word));
     }
 
     /// <summary>A field that is a TEXT and not indexed costs no memory. The separator of a TAG is a letter that texts hardly have.</summary>
@@ -146,7 +148,7 @@ internal sealed class Definitions(SqlSession session)
         {
             Empty(table);
             if (session.Block.IsOpen)
-                session.Block.DropAtCommit(table);
+                session.Block.Tables.Drop(table);
             else
                 Undeclare(table);
         }
@@ -154,6 +156,7 @@ internal sealed class Definitions(SqlSession session)
 
     private void Empty(Table table)
     {
+        session.Paused.ReadAhead(query => query.Reads(table));
         if (session.Block.IsOpen)
         {
             DeleteAtCommit(table);

@@ -23,17 +23,20 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
     public IEnumerable<(PendingRow Row, Stored Found, bool IsRepeated)> Make(IEnumerable<object?[]> rows)
     {
         HashSet<byte[]> keys = new(BytesComparer.Instance);
-        int keyPlace = Array.IndexOf(columns, table.Key);
-        foreach (object?[][] some in rows.Chunk(KeysAtOnce))
+        foreach (PendingRow[] made in Batches(rows))
         {
-            session.Budget.Check();
-            int lacking = some.Count(values => keyPlace < 0 || values[keyPlace] is null);
-            long counted = lacking > 0 && table.Key.Declaration is { IsCounted: true } ? session.Store.Call("INCRBY", table.Counter, Store.Word($"{lacking}")).Integer - lacking : 0;
-            object? NewKey() => table.Key.Declaration is { IsCounted: true } ? Numbers.Fit(++counted, table.Key.Type) : table.Key.Declaration is null && keyPlace < 0 ? TextFunctions.NewId(session.Host) : null;
-            PendingRow[] made = [.. some.Select(values => Make((keyPlace < 0 ? null : values[keyPlace]) ?? NewKey(), values))];
-            foreach ((PendingRow row, Stored found) in made.Zip(session.Pending.Read(table.Kind, [.. made.Select(static row => row.Key)])))
+            Stored[] stored = session.Pending.Read(table.Kind, [.. made.Select(static row => row.Key)]);
+            foreach ((PendingRow row, Stored found) in made.Zip(stored))
                 yield return (row, found, !keys.Add(row.Key));
         }
+    }
+
+    /// <summary>Does not read the keys, for a caller whose write checks at once that they are free.</summary>
+    public PendingRow[] MakeUnchecked(IEnumerable<object?[]> rows)
+    {
+        HashSet<byte[]> keys = new(BytesComparer.Instance);
+        return [.. Batches(rows).SelectMany(static made => made)
+            .Select(row => keys.Add(row.Key) ? row : throw Duplicate(table, row.Key))];
     }
 
     public static byte[] KeyOf(Table table, object? value)
@@ -46,6 +49,28 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
                 $"the key {SqlException.Quote(Encoding.UTF8.GetString(key))} does not start with any prefix of "
                     + $"{SqlException.Quote(table.Name)}");
     }
+
+    private IEnumerable<PendingRow[]> Batches(IEnumerable<object?[]> rows)
+    {
+        int keyPlace = Array.IndexOf(columns, table.Key);
+        foreach (object?[][] some in rows.Chunk(KeysAtOnce))
+        {
+            session.Budget.Check();
+            int lacking = some.Count(values => keyPlace < 0 || values[keyPlace] is null);
+            bool isSerial = table.Key.Declaration is { IsCounted: true };
+            long counted = lacking > 0 && isSerial ? TakeSerials(lacking) : 0;
+            object? NewKey() => isSerial ? Numbers.Fit(++counted, table.Key.Type)
+                : table.Key.Declaration is null && keyPlace < 0 ? TextFunctions.NewId(session.Host)
+                : null;
+            yield return
+                [.. some.Select(values => Make((keyPlace < 0 ? null : values[keyPlace]) ?? NewKey(), values))];
+        }
+    }
+
+    /// <summary>Returns the number before the first one that was taken.</summary>
+    private long TakeSerials(int count) => table.IsUncommitted
+        ? session.Block.Tables.TakeSerials(table, count)
+        : session.Store.Call("INCRBY", table.Counter, Store.Word($"{count}")).Integer - count;
 
     private PendingRow Make(object? keyValue, object?[] values)
     {

@@ -30,7 +30,10 @@ internal static class Queries
         {
             (string sql, ResultColumn[] columns, IReadOnlyList<TableReader> locked) = Bind(translation, query);
             IEnumerable<object?[]> rows = session.Database.Rows(sql);
-            return new Result(count => $"{tag} {count}", columns, locked.Count == 0 ? rows : rows.Select(row => Watched(session, row, locked))) { Held = translation };
+            return new Result(TagOf(tag), columns, locked.Count == 0 ? rows : Watched(session, rows, locked))
+            {
+                Translation = translation,
+            };
         }
         catch
         {
@@ -39,6 +42,9 @@ internal static class Queries
         }
     }
 
+    /// <summary>Captures only the tag, so that a finished result does not keep its tables in memory.</summary>
+    private static Func<long, string> TagOf(string tag) => count => $"{tag} {count}";
+
     private static (long Table, int Column) OriginOf(BoundQuery query, int place) =>
         query.Origins.ElementAtOrDefault(place) is { Column: { IsHidden: false } column } origin
         && origin.Relation!.Reader!.Table is { Index: not null } table
@@ -46,13 +52,17 @@ internal static class Queries
             : default;
 
     /// <summary>FOR UPDATE takes no lock: the commit fails if such a row has changed.</summary>
-    private static object?[] Watched(SqlSession session, object?[] row, IReadOnlyList<TableReader> locked)
+    private static IEnumerable<object?[]> Watched(
+        SqlSession session, IEnumerable<object?[]> rows, IReadOnlyList<TableReader> locked)
     {
-        foreach ((TableReader reader, object? cell) in locked.Zip(row[^locked.Count..]))
+        foreach (object?[] row in rows)
         {
-            if (session.Block.IsOpen && cell is byte[] key && reader.Documents![key] is var document)
-                session.Block.Add([new PendingRow(key, reader.Table.Kind, document, document)]);
+            foreach ((TableReader reader, object? cell) in locked.Zip(row[^locked.Count..]))
+            {
+                if (session.Block.IsOpen && cell is byte[] key && reader.Documents![key] is var document)
+                    session.Block.Add([new PendingRow(key, reader.Table.Kind, document, document)]);
+            }
+            yield return row[..^locked.Count];
         }
-        return row[..^locked.Count];
     }
 }

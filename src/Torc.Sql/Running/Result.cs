@@ -1,3 +1,5 @@
+using System.Runtime.ExceptionServices;
+using Torc.Sql.Binding;
 using Torc.Sql.Syntax;
 using Torc.Sql.Values;
 
@@ -15,7 +17,12 @@ internal sealed record Notice(string Severity, string Code, string Message);
 /// <param name="tag">PostgreSQL's words for what was done, of the number of rows that were read.</param>
 internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = null, IEnumerable<object?[]>? rows = null) : IDisposable
 {
-    private readonly IEnumerator<object?[]> _rows = (rows ?? []).GetEnumerator();
+    private const int BytesOfRow = 48, BytesOfValue = 32;
+
+    private readonly Queue<object?[]> _readAhead = [];
+    private IEnumerator<object?[]>? _rows = rows?.GetEnumerator();
+    private ExceptionDispatchInfo? _failure; // is thrown after the rows that were read ahead
+    private long _readAheadBytes;
     private long _count;
 
     public ResultColumn[]? Columns => columns;
@@ -29,18 +36,56 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
 
     internal Action? OnResume { get; set; }
 
-    /// <summary>What its rows need.</summary>
-    internal IDisposable? Held { get; init; }
+    internal StatementContext? Context { get; set; }
+
+    /// <summary>The query that produces the rows. Null if there is none, or if it has ended.</summary>
+    internal Translation? Translation { get; set; }
+
+    /// <summary>The memory that it holds outside of SQLite.</summary>
+    internal long HeldBytes => _readAheadBytes + (Translation is null ? 0 : Context!.Budget.PausedBytes);
+
+    internal bool IsOver => _rows is null && _readAhead.Count == 0;
 
     public static Result Done(string tag) => new(_ => tag);
 
     /// <summary>Null at the end.</summary>
     public object?[]? Read()
     {
-        if (!_rows.MoveNext())
+        if (_readAhead.TryDequeue(out object?[]? row))
+            _readAheadBytes -= BytesOf(row);
+        else if ((row = Step()) is null)
             return null;
         _count++;
-        return _rows.Current;
+        return row;
+    }
+
+    /// <summary>
+    /// Runs the query to its end and keeps the rows. Returns false, and loses no row, if they exceed the limit.
+    /// An error of the query is kept until the client reaches it.
+    /// </summary>
+    public bool TryReadAhead(long bytesMax)
+    {
+        try
+        {
+            while (HeldBytes <= bytesMax && Step() is { } row)
+            {
+                _readAhead.Enqueue(row);
+                _readAheadBytes += BytesOf(row);
+            }
+        }
+        catch (Exception failure)
+        {
+            _failure = ExceptionDispatchInfo.Capture(failure);
+            EndQuery();
+        }
+        return _rows is null;
+    }
+
+    /// <summary>Discards the remaining rows, and makes the next read fail.</summary>
+    public void Abort(SqlException reason)
+    {
+        Dispose();
+        _failure = ExceptionDispatchInfo.Capture(reason);
     }
 
     /// <summary>After a wait for the client, in which other statements may have run. Its time begins anew.</summary>
@@ -48,7 +93,32 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
 
     public void Dispose()
     {
-        _rows.Dispose();
-        Held?.Dispose();
+        EndQuery();
+        _readAhead.Clear();
+        _readAheadBytes = 0;
+    }
+
+    private static long BytesOf(object?[] row) => BytesOfRow + row.Sum(static value => BytesOfValue + value switch
+    {
+        string text => (long)text.Length * sizeof(char),
+        byte[] bytes => bytes.Length,
+        _ => 0,
+    });
+
+    private object?[]? Step()
+    {
+        _failure?.Throw();
+        if (_rows?.MoveNext() == true)
+            return _rows.Current;
+        EndQuery();
+        return null;
+    }
+
+    private void EndQuery()
+    {
+        _rows?.Dispose();
+        _rows = null;
+        Translation?.Dispose();
+        Translation = null;
     }
 }

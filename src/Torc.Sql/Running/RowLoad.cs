@@ -22,6 +22,7 @@ internal sealed class RowLoad
         session.RequireWritable("COPY FROM");
         (_session, _table) = (session, session.FindTable(copy.Table!));
         _columns = ChangeBinder.ColumnsOf(_table, copy.Columns, copy.Table!.At);
+        session.Paused.ReadAhead(query => query.Reads(_table));
         using var translation = new Translation(session, [], []);
         _defaults = ChangeBinder.Defaults(translation, _table, _columns);
     }
@@ -52,8 +53,9 @@ internal sealed class RowLoad
         _session.Budget.Release();
         IEnumerable<object?[]> rows = _defaults.Columns.Length == 0 || _rows.Count == 0 ? _rows
             : _rows.Zip(_session.Database.Rows($"SELECT {_defaults.Sql} FROM json_each('{Arrays.Write(new object?[_rows.Count])}')"), static (given, rest) => (object?[])[.. given, .. rest]);
-        PendingRow[] made = [.. new NewRows(_session, _table, [.. _columns, .. _defaults.Columns]).Make(rows)
-            .Select(made => made.Found.Is(null) && !made.IsRepeated ? made.Row : throw NewRows.Duplicate(_table, made.Row.Key))];
+        var newRows = new NewRows(_session, _table, [.. _columns, .. _defaults.Columns]);
+        PendingRow[] made = !_session.Block.IsOpen ? newRows.MakeUnchecked(rows) : [.. newRows.Make(rows).Select(made =>
+            made.Found.Is(null) && !made.IsRepeated ? made.Row : throw NewRows.Duplicate(_table, made.Row.Key))];
         if (_session.Block.IsOpen)
             _session.Block.Add(made);
         while (!_session.Block.IsOpen && _session.Pending.TryWrite(made) is { } changed)

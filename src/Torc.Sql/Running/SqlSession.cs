@@ -14,15 +14,17 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 {
     private readonly SessionSettings _settings;
     private readonly Schema _schema;
+    private readonly List<Database> _worn = []; // connections that only paused results still use
     private Database? _database;
-    private long _statementMicros;
     private bool _isChanging;
 
     public SqlSession(ISqlHost host)
     {
-        (Host, Store, _settings, Budget) = (host, new Store(host), new SessionSettings(host.User), new Budget(host, host.Limits.TimeoutMs));
+        (Host, Store, _settings) = (host, new Store(host), new SessionSettings(host.User));
+        Context = new StatementContext(new Budget(host, host.Limits.TimeoutMs), NowMicros: 0);
         (_schema, Pending) = (new Schema(host, Store), new Transaction(Store));
         Block = new TransactionBlock(this);
+        Paused = new PausedResults(this);
     }
 
     public ISqlHost Host { get; }
@@ -35,16 +37,19 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     public Cursors Cursors { get; } = new();
 
-    public Budget Budget { get; private set; }
+    public PausedResults Paused { get; }
 
-    public Database Database => _database ??= new Database(() => Budget.Check());
+    public StatementContext Context { get; set; }
 
-    public long NowMicros => Block.BeganMicros ?? _statementMicros;
+    public Budget Budget => Context.Budget;
 
-    public IReadOnlyList<Table> Tables =>
-        Block.Dropped.IsEmpty ? _schema.Tables : [.. _schema.Tables.Where(table => !Block.HasDropped(table))];
+    public Database Database => Context.Database ??= _database ??= new Database(() => Budget.Check());
 
-    /// <summary>Includes the tables that the open transaction will drop when it commits.</summary>
+    public long NowMicros => Context.NowMicros;
+
+    public IReadOnlyList<Table> Tables => Block.Tables.Apply(_schema.Tables);
+
+    /// <summary>The tables as other sessions see them, without the changes of the open transaction.</summary>
     public IReadOnlyList<Table> StoredTables => _schema.Tables;
 
     public IEnumerable<(string Name, string Value)> Settings => _settings.Values;
@@ -166,11 +171,12 @@ internal sealed class SqlSession : IBindingSession, IDisposable
     public void Dispose()
     {
         Cursors.CloseAll();
+        _worn.ForEach(static database => database.Dispose());
         _database?.Dispose();
     }
 
     private Table? FindPublic(string name) =>
-        _schema.Find(name, Budget) is { } table && !Block.HasDropped(table) ? table : null;
+        Block.Tables.TryFind(name, out Table? changed) ? changed : _schema.Find(name, Budget);
 
     /// <summary>The store can only take back both levels, so the other one is set again.</summary>
     private void SetLevel(string side, string? level)
@@ -192,14 +198,28 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             throw new SqlException(SqlState.Aborted, "current transaction is aborted, commands ignored until end of transaction block");
         if (Status == 'I')
             _settings.EndTransaction();
-        if (_database is { IsWorn: true })
-        {
-            _database.Dispose();
-            _database = null;
-        }
+        RecycleDatabases();
         _schema.Refresh();
         _isChanging = statement is Change or Explain { Statement: Change };
-        (_statementMicros, Budget) = (Host.WallMicros, new Budget(Host, _settings.TimeoutMs is > 0 and long own ? Math.Min(own, Host.Limits.TimeoutMs) : Host.Limits.TimeoutMs));
+        long timeoutMs = Math.Min(_settings.TimeoutMs is > 0 and long own ? own : long.MaxValue, Host.Limits.TimeoutMs);
+        Context = new StatementContext(new Budget(Host, timeoutMs), Block.BeganMicros ?? Host.WallMicros);
+    }
+
+    /// <summary>SQLite cannot forget the names that statements register, so its connection is replaced.</summary>
+    private void RecycleDatabases()
+    {
+        if (_database is { IsWorn: true })
+        {
+            _worn.Add(_database);
+            _database = null;
+        }
+        for (int place = _worn.Count - 1; place >= 0; place--)
+        {
+            if (Paused.Use(_worn[place]))
+                continue;
+            _worn[place].Dispose();
+            _worn.RemoveAt(place);
+        }
     }
 
     private Result Execute(Statement? statement, SqlType[] types, object?[] values)
@@ -229,8 +249,13 @@ internal sealed class SqlSession : IBindingSession, IDisposable
 
     private Result Resumable(Result result)
     {
-        Budget budget = Budget;
-        result.OnResume = () => (Budget = budget).Resume();
+        StatementContext context = result.Context = Context;
+        result.OnResume ??= () =>
+        {
+            Context = context;
+            Budget.Resume();
+            Budget.ShareWith(Paused.BytesBeside(result));
+        };
         return result;
     }
 
@@ -241,7 +266,7 @@ internal sealed class SqlSession : IBindingSession, IDisposable
             {
                 Hint = "Send BEGIN first, or declare the cursor WITH HOLD.",
             };
-        Cursors.Open(declare, () => Resumable(Queries.Run(this, translate(), declare.Query, "SELECT")));
+        Paused.Add(Cursors.Open(declare, () => Resumable(Queries.Run(this, translate(), declare.Query, "SELECT"))));
         return Result.Done("DECLARE CURSOR");
     }
 

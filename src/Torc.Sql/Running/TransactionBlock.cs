@@ -9,10 +9,12 @@ internal sealed class TransactionBlock(SqlSession session)
 {
     private const int SavepointsMax = 1_000;
 
-    private sealed record Savepoint(string Name, PendingRow[] Rows, ImmutableList<Table> Dropped, long Cursors);
+    private sealed record Savepoint(
+        string Name, PendingRow[] Rows, ImmutableList<TableChange> Tables, long Cursors, long Paused);
 
     private readonly List<Savepoint> _savepoints = [];
     private long _cursorsAtBegin;
+    private long _pausedAtBegin;
     private bool _hasFailed;
 
     /// <summary>Null outside of one.</summary>
@@ -25,12 +27,7 @@ internal sealed class TransactionBlock(SqlSession session)
 
     public char Status => !IsOpen ? 'I' : _hasFailed ? 'E' : 'T';
 
-    /// <summary>The tables whose declarations the commit removes.</summary>
-    public ImmutableList<Table> Dropped { get; private set; } = [];
-
-    public bool HasDropped(Table table) => Dropped.Exists(dropped => dropped.Oid == table.Oid);
-
-    public void DropAtCommit(Table table) => Dropped = Dropped.Add(table);
+    public PendingTables Tables { get; } = new(session);
 
     public void Fail() => _hasFailed = IsOpen;
 
@@ -61,7 +58,7 @@ internal sealed class TransactionBlock(SqlSession session)
             if (IsOpen)
                 session.Tell("25001", "there is already a transaction in progress", "WARNING");
             else
-                _cursorsAtBegin = session.Cursors.Declared;
+                (_cursorsAtBegin, _pausedAtBegin) = (session.Cursors.Declared, session.Paused.Count);
             BeganMicros ??= session.NowMicros;
         }
         if (!IsOpen)
@@ -77,8 +74,11 @@ internal sealed class TransactionBlock(SqlSession session)
     {
         if (control.Step == TransactionStep.Savepoint)
         {
+            // A rollback to this savepoint must keep watching the rows of earlier FOR UPDATE cursors.
+            session.Paused.ReadAhead(static query => query.Readers.Exists(use => use.Reader.Documents is not null));
             _savepoints.Add(_savepoints.Count < SavepointsMax
-                ? new Savepoint(control.Savepoint, [.. session.Pending.Rows], Dropped, session.Cursors.Declared)
+                ? new Savepoint(control.Savepoint, [.. session.Pending.Rows], Tables.Changes,
+                    session.Cursors.Declared, session.Paused.Count)
                 : throw new SqlException(SqlState.LimitExceeded,
                     $"a transaction can have at most {SavepointsMax} savepoints"));
             return "SAVEPOINT";
@@ -91,7 +91,8 @@ internal sealed class TransactionBlock(SqlSession session)
             Savepoint target = _savepoints[place++];
             session.Pending.Restore(target.Rows);
             session.Cursors.CloseSince(target.Cursors);
-            Dropped = target.Dropped;
+            session.Paused.AbortSince(target.Paused);
+            Tables.Changes = target.Tables;
         }
         _savepoints.RemoveRange(place, _savepoints.Count - place);
         _hasFailed = false;
@@ -102,18 +103,40 @@ internal sealed class TransactionBlock(SqlSession session)
     {
         if (!IsOpen)
             session.Tell(SqlState.NoTransaction, "there is no transaction in progress", "WARNING");
-        PendingRow[] rows = [.. session.Pending.Rows];
-        Table[] dropped = commits && !Dropped.IsEmpty ? [.. session.StoredTables.Where(HasDropped)] : [];
-        if (IsOpen && !commits)
+        bool isCommitted = false;
+        try
+        {
+            if (commits)
+                Tables.Commit(WriteRows);
+            isCommitted = commits;
+        }
+        finally
+        {
+            Reset(isCommitted);
+        }
+        return commits ? "COMMIT" : "ROLLBACK";
+    }
+
+    private void WriteRows()
+    {
+        if (session.Pending.TryWrite(session.Pending.Rows) is not null)
+            throw new SqlException(SqlState.Conflict, "could not serialize access due to concurrent update")
+            {
+                Hint = "Nothing was written. Run the transaction again.",
+            };
+    }
+
+    private void Reset(bool isCommitted)
+    {
+        if (IsOpen && !isCommitted)
+        {
             session.Cursors.CloseSince(_cursorsAtBegin);
+            session.Paused.AbortSince(_pausedAtBegin);
+        }
         session.Cursors.CloseUnlessHeld();
         session.Pending.Restore([]);
-        Dropped = [];
+        Tables.Clear();
         _savepoints.Clear();
         (BeganMicros, IsReadOnly, _hasFailed) = (null, null, false);
-        if (commits && session.Pending.TryWrite(rows) is not null)
-            throw new SqlException(SqlState.Conflict, "could not serialize access due to concurrent update") { Hint = "Nothing was written. Run the transaction again." };
-        Array.ForEach(dropped, new Definitions(session).Undeclare);
-        return commits ? "COMMIT" : "ROLLBACK";
     }
 }

@@ -58,8 +58,8 @@ internal sealed unsafe class Database : IDisposable
 
     public nint Handle { get; private set; }
 
-    /// <summary>It has gathered many names, and nothing uses it.</summary>
-    public bool IsWorn => _functions.Count + _tables.Count > NamesMax && _statements.Count == 0 && _tables.TrueForAll(static table => table.Rows is null);
+    /// <summary>It has gathered so many names that new statements should use a new connection.</summary>
+    public bool IsWorn => _functions.Count + _tables.Count > NamesMax;
 
     /// <summary>A callback of the running step has failed.</summary>
     public bool HasFailed => _failure is not null;

@@ -6,6 +6,8 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
 {
     private long _startMicros = host.MonotonicMicros;
     private long _heldBytes;
+    private long _replyBytes;
+    private long _othersBytes;
 
     /// <summary>Another thread may look.</summary>
     public long RowsRead { get; private set; }
@@ -14,10 +16,16 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
 
     public long MsLeft => timeoutMs - (ElapsedMicros / 1_000);
 
-    public long BytesLeft => host.Limits.MemoryBytesMax - _heldBytes;
+    public long BytesLeft => host.Limits.MemoryBytesMax - _heldBytes - _othersBytes;
+
+    /// <summary>The memory that the statement holds while it waits for its client.</summary>
+    public long PausedBytes => _heldBytes + _replyBytes;
 
     /// <summary>It waited for its client, whose time does not count.</summary>
     public void Resume() => _startMicros = host.MonotonicMicros;
+
+    /// <summary>From now on, the statement shares its memory limit with the session's other paused results.</summary>
+    public void ShareWith(long othersBytes) => _othersBytes = othersBytes;
 
     public void Check()
     {
@@ -47,8 +55,30 @@ internal sealed class Budget(ISqlHost host, long timeoutMs)
             {
                 Hint = "Narrow the query with WHERE or LIMIT, or select fewer columns.",
             };
+        CheckShared();
+    }
+
+    /// <summary>
+    /// A scan holds one reply of the store at a time. Replies have a limit of their own, so they count only when
+    /// several paused results add up.
+    /// </summary>
+    public void HoldReply(long bytes)
+    {
+        _replyBytes = Math.Max(_replyBytes, bytes);
+        CheckShared();
     }
 
     /// <summary>All that it held was let go.</summary>
     public void Release() => _heldBytes = 0;
+
+    public void CheckShared()
+    {
+        if (_othersBytes > 0 && PausedBytes > 0 && _othersBytes + PausedBytes > host.Limits.MemoryBytesMax)
+            throw new SqlException(SqlState.OutOfMemory,
+                $"the open cursors of this connection hold more than {host.Limits.MemoryBytesMax} bytes of rows "
+                    + "(sql-memory-max)")
+            {
+                Hint = "Close some cursors, or narrow their queries.",
+            };
+    }
 }

@@ -20,7 +20,8 @@ internal static partial class RowEditor
     /// <param name="values">Those of the key are only checked.</param>
     public static byte[] Edit(Table table, byte[] key, byte[]? before, IReadOnlyList<(TableColumn Column, object? Value)> values)
     {
-        values = [.. values.Select(each => (each.Column, StorageLimits.Normalize(table, each.Column, each.Value)))];
+        if (table.HasIntervals)
+            values = [.. values.Select(each => (each.Column, StorageLimits.Normalize(table, each.Column, each.Value)))];
         foreach ((TableColumn column, object? value) in values)
             Check(table, column, value);
         (TableColumn Column, object? Value)[] fields = [.. values.Where(value => value.Column.Source.Origin == Origin.Field && (before ?? value.Value) is not null)];

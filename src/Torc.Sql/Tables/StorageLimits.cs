@@ -10,11 +10,11 @@ namespace Torc.Sql.Tables;
 internal static class StorageLimits
 {
     /// <summary>
-    /// An interval column from an earlier release is indexed as a number, so it stores 36 hours as the equal interval
-    /// of 1 day and 12 hours. Any other value is returned unchanged.
+    /// An earlier release reads an interval only as a number, and has indexed its interval columns as numbers. In both
+    /// cases 36 hours are stored as the equal interval of 1 day and 12 hours. Any other value is returned unchanged.
     /// </summary>
     public static object? Normalize(Table table, TableColumn column, object? value) =>
-        value is not null && column.Type.Family == Family.Interval && IsIndexedAsNumber(table, column)
+        value is not null && column.Type.Family == Family.Interval && (column.IsIndexedAsNumber || table.HasOldReaders)
         && Interval.Of(value) is { Months: 0 } interval
             ? Interval.OfMicros(interval.Length).Value
             : value;
@@ -22,7 +22,9 @@ internal static class StorageLimits
     public static void Check(Table table, TableColumn column, object value)
     {
         Family family = (column.Type.Element ?? column.Type).Family;
-        bool isIndexedNumber = family is Family.Interval or Family.Numeric && IsIndexedAsNumber(table, column);
+        if (family == Family.Interval && table.HasOldReaders)
+            CheckOldReaders(column, value);
+        bool isIndexedNumber = family is Family.Interval or Family.Numeric && column.IsIndexedAsNumber;
         bool mayBeRounded = table.Kind == DocumentKind.Json
             && family is Family.Numeric or Family.Timestamp or Family.Json;
         if (!isIndexedNumber && !mayBeRounded)
@@ -48,8 +50,15 @@ internal static class StorageLimits
         }
     }
 
-    private static bool IsIndexedAsNumber(Table table, TableColumn column) =>
-        table.Index?.Fields.Any(field => field.Name == column.Name && field.Type == FieldType.Numeric) == true;
+    /// <summary>A node of an earlier release would read an interval that is stored as text as a null.</summary>
+    private static void CheckOldReaders(TableColumn column, object value)
+    {
+        string text = RowEditor.TextOf(column, value, out bool isString);
+        if (isString || text.Contains('"', StringComparison.Ordinal))
+            throw SqlException.NotSupported(
+                $"storing the interval {SqlException.Quote(text)} below cluster level 7",
+                hint: "Upgrade all nodes first, or write the interval in days.");
+    }
 
     private static IEnumerable<string> NumbersIn(JsonElement value) => value.ValueKind switch
     {

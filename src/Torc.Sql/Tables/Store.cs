@@ -25,14 +25,17 @@ internal sealed class Store(ISqlHost host)
     private readonly ByteWriter _commands = new();
     private int _count;
 
-    /// <summary>All shards can read decimals. The schema sets this at the start of each statement.</summary>
-    public bool HasDecimals { get; set; }
+    /// <summary>All shards can read decimals and check types. The schema sets this for each statement.</summary>
+    public bool HasLevel7 { get; set; }
 
     public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
 
-    public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw new SqlException(
-        SqlState.OfStoreError(reply.Text) ?? (reply.Text.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed),
-        reply.Text.StartsWith("ERR ", StringComparison.Ordinal) ? reply.Text[4..] : reply.Text);
+    public static RespValue Checked(RespValue reply) => !reply.IsError ? reply : throw ErrorOf(reply.Text);
+
+    public static SqlException ErrorOf(string error) => new(
+        SqlState.OfStoreError(error)
+            ?? (error.Contains("-max)", StringComparison.Ordinal) ? SqlState.LimitExceeded : SqlState.StoreFailed),
+        error.StartsWith("ERR ", StringComparison.Ordinal) ? error[4..] : error);
 
     /// <param name="error">Starts with <see cref="Misfits.ErrorStart"/>.</param>
     public static SqlException Misfit(string error) => new(SqlState.BadText, error["ERR ".Length..])
@@ -85,7 +88,7 @@ internal sealed class Store(ISqlHost host)
     /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
-        if (!HasDecimals && DecimalFallback.IsNeeded(scan))
+        if (!HasLevel7 && DecimalFallback.IsNeeded(scan))
         {
             var fallback = new DecimalFallback(scan);
             return Scan(index, prefix, fallback.ShardScan, first, count, budget)?

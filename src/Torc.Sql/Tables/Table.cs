@@ -15,6 +15,9 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     /// <summary>Null: CREATE TABLE did not make it.</summary>
     public ColumnDeclaration? Declaration { get; init; }
 
+    /// <summary>Its index holds each value as a double.</summary>
+    public bool IsIndexedAsNumber { get; init; }
+
     public bool IsKey => Source.Origin == Origin.Key;
 
     public bool IsNotNull => IsKey || Declaration is { IsNotNull: true };
@@ -57,6 +60,7 @@ internal sealed class Table
     {
         (Name, Prefix, Kind) = (name, prefix, kind);
         IsDeclared = fields.Any(static column => column.Declaration is not null);
+        HasIntervals = fields.Any(static column => column.Type.Family == Family.Interval);
         List<TableColumn> columns = [.. fields];
         if (!columns.Exists(static column => column.IsKey))
             columns.Insert(0, TableColumn.Of(columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.Key) with { IsHidden = IsDeclared });
@@ -84,8 +88,19 @@ internal sealed class Table
 
     public bool IsDeclared { get; }
 
+    public bool HasIntervals { get; }
+
     /// <summary>Null: its columns come from a look at its documents.</summary>
     public IndexDefinition? Index { get; private init; }
+
+    /// <summary>The open transaction has created it, so the store does not have its index yet.</summary>
+    public bool IsUncommitted { get; private init; }
+
+    /// <summary>The cluster is below level 7, so nodes of an earlier release may read its rows.</summary>
+    public bool HasOldReaders { get; set; }
+
+    /// <summary>The index that scans use. Null: they read all keys of the prefix.</summary>
+    public IndexDefinition? StoredIndex => IsUncommitted ? null : Index;
 
     public long Oid { get; private init; }
 
@@ -93,12 +108,21 @@ internal sealed class Table
     public byte[] Counter => [.. Prefix, .. "#serial"u8];
 
     /// <param name="birth">No other index has had it.</param>
-    public static Table Of(IndexDefinition index, long birth) =>
-        new(index.Name, index.Prefixes is [var only] ? only : [], index.On, [.. index.Fields.Where(static field => field.Type != FieldType.Vector).Select(ColumnOf)])
+    public static Table Of(IndexDefinition index, long birth, bool isUncommitted = false) =>
+        new(index.Name, index.Prefixes is [var only] ? only : [], index.On, ColumnsOf(index))
         {
             Index = index,
             Oid = FirstOid + (birth * OidsOfTable),
+            IsUncommitted = isUncommitted,
         };
+
+    /// <summary>The same table with a definition that has more fields.</summary>
+    public Table Altered(IndexDefinition index)
+    {
+        Table altered = Of(index, (Oid - FirstOid) / OidsOfTable, IsUncommitted);
+        altered.HasOldReaders = HasOldReaders;
+        return altered;
+    }
 
     public static Table OfSeries(string name, byte[] prefix, SeriesScope series, IReadOnlyList<TableColumn> columns) => new(name, prefix, series, columns);
 
@@ -107,6 +131,9 @@ internal sealed class Table
 
     public bool Covers(ReadOnlySpan<byte> key) => Index?.Covers(key) ?? key.StartsWith(Prefix);
 
+    /// <summary>Whether a key can be a row of both tables.</summary>
+    public bool Overlaps(Table other) => Prefix.StartsWith(other.Prefix) || other.Prefix.StartsWith(Prefix);
+
     /// <summary>Of the row that has this value in its key column; null when no row can.</summary>
     public byte[]? KeyOf(in Cell value) => (value.Kind == CellKind.Real ? Cell.OfNumber(value.Real) : value) switch
     {
@@ -114,6 +141,12 @@ internal sealed class Table
         { Kind: CellKind.Text } text => [.. Prefix, .. text.Bytes],
         _ => null,
     };
+
+    private static TableColumn[] ColumnsOf(IndexDefinition index) =>
+    [
+        .. index.Fields.Where(static field => field.Type != FieldType.Vector)
+            .Select(static field => ColumnOf(field) with { IsIndexedAsNumber = field.Type == FieldType.Numeric }),
+    ];
 
     private static TableColumn ColumnOf(Field field)
     {

@@ -103,16 +103,20 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
 
     public string WayOf(List<Condition> conditions) => conditions.Exists(IsByKey) ? "by key"
         : table.Series != SeriesScope.None ? "a time range in each series selected by key and labels"
-        : table.Index is null ? $"all keys of the prefix {System.Text.Encoding.UTF8.GetString(table.Prefix)}"
-        : conditions.FindAll(IsIndexed) is { Count: > 0 } served ? $"index {table.Index.Name} on {string.Join(", ", served.Select(static condition => condition.Column.Name).Distinct())}"
-        : $"all rows of index {table.Index.Name}";
+        : table.StoredIndex is null ? $"all keys of the prefix {System.Text.Encoding.UTF8.GetString(table.Prefix)}"
+        : conditions.FindAll(IsIndexed) is { Count: > 0 } served
+            ? $"index {table.StoredIndex.Name} on "
+                + string.Join(", ", served.Select(static condition => condition.Column.Name).Distinct())
+        : $"all rows of index {table.StoredIndex.Name}";
 
     /// <summary>An index that leaves keys out has to be asked whether it has one.</summary>
     private bool IsKey(TableColumn column) => column == Table.WholeKey || (column.IsKey && table.Index is not { IsChoosy: true });
 
     private bool IsByKey(Condition condition) => condition.Comparison == Comparison.In && IsKey(condition.Column);
 
-    private bool IsIndexed(Condition condition) => table.Index is { } index && IndexedFilters.Serves(index, condition.Column.Source, RowFilter.Of(0, condition.Comparison, condition.Values));
+    private bool IsIndexed(Condition condition) => table.StoredIndex is { } index
+        && IndexedFilters.Serves(
+            index, condition.Column.Source, RowFilter.Of(0, condition.Comparison, condition.Values));
 
     private IEnumerable<byte[]>? KeysOf(List<Condition> conditions) => conditions.Where(IsByKey).MinBy(static condition => condition.Values.Count) is { } byKey
         ? byKey.Values.Select(value => byKey.Column.IsKey ? table.KeyOf(Cell.At(value)) : Cell.At(value).Bytes.ToArray()).OfType<byte[]>().Where(key => table.Covers(key)).Distinct(BytesComparer.Instance)
@@ -153,7 +157,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         return IsForChange ? checks | TypeChecks.ForChange | (isTarget ? 0 : TypeChecks.Deciding) : checks;
     }
 
-    private IEnumerable<ReadOnlyMemory<byte>> Scan(RowScan scan) => schema.Scan(table.Index, table.Prefix, scan, budget, read => RowsRead += read);
+    private IEnumerable<ReadOnlyMemory<byte>> Scan(RowScan scan) =>
+        schema.Scan(table.StoredIndex, table.Prefix, scan, budget, read => RowsRead += read);
 
     private IEnumerable<ReadOnlyMemory<byte>> Fetch(RowScan scan, IEnumerable<byte[]> keys)
     {
@@ -170,6 +175,7 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
             }
             RowsRead += found.Count;
             budget.CountRows(found.Count);
+            budget.HoldReply(found.Sum(static row => (long)row.Document.Length));
             yield return Sift(scan, found);
         }
     }
@@ -204,7 +210,8 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
             Sums = [new RowSum(Summing.Rows, 0)],
             Checks = TypeChecks.None,
         };
-        long counted = store.Scan(table.Index, table.Prefix, counting, 0, partitions, budget)?.Sum(static partial => Cell.At(partial.Rows.Span).Integer) ?? 0;
+        long counted = store.Scan(table.StoredIndex, table.Prefix, counting, 0, partitions, budget)?
+            .Sum(static partial => Cell.At(partial.Rows.Span).Integer) ?? 0;
         return Math.Min((counted + 0.5) * schema.Partitions / partitions, Limit);
     }
 }

@@ -348,6 +348,8 @@ public sealed class PostgresSession(ISqlHost host, IPostgresClient client) : IDi
             SendCopy(result, format);
         else
             portal.IsDone = SendRows(result, portal.Formats, rowsMax);
+        if (!portal.IsDone)
+            _session.Paused.Add(result);
         WriteNotices();
         _output.Message(portal.IsDone ? 'C' : 's', portal.IsDone ? [result.Tag] : []);
         _whole = _output.Length;

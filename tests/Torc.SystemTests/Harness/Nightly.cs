@@ -19,6 +19,6 @@ internal static class Nightly
     /// <summary>Tests of moving data and clients from Redis or Valkey, and back.</summary>
     internal const string Migration = "migration";
 
-    /// <summary>The long comparison of SQL expressions with PostgreSQL.</summary>
+    /// <summary>The long comparison of SQL expressions with PostgreSQL, and SQL during an upgrade.</summary>
     internal const string SqlValues = "sql-values";
 }

@@ -1,5 +1,7 @@
+using System.Text;
 using Torc.Tests.Commands.Indexes;
 using Torc.Tests.Node;
+using Torc.Tests.Sql.Wire;
 
 namespace Torc.Tests.Sql;
 
@@ -121,13 +123,18 @@ public sealed class ChangeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("COMMIT", "7|x")]
-    [InlineData("ROLLBACK", "1|a;2|b")]
-    public void A_table_can_be_replaced_in_a_transaction(string end, string rows)
+    [InlineData("SELECT 1", "7\tx\n1\ty\n")]
+    [InlineData("SELECT 1", "7\tx\n7\ty\n")]
+    [InlineData("SELECT 1", "7\tx\n9\ty\n")]
+    [InlineData("BEGIN", "7\tx\n1\ty\n")]
+    public void Copy_refuses_a_key_that_is_taken(string before, string lines)
     {
-        _sql.Run("BEGIN; DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, name text); INSERT INTO t VALUES (7, 'x')");
-        _sql.Run(end).ShouldBe(end, _sql.Error?.Message);
-        _other.Run("SELECT * FROM t ORDER BY id").ShouldBe(rows);
+        Redis.Call("SET", "t:9", "foreign");
+        using var talk = new PostgresTalk { Store = _sql };
+        talk.Query($"{before}; COPY t (id, name) FROM STDIN");
+        talk.Say(PostgresTalk.Message('d', Encoding.UTF8.GetBytes(lines)), PostgresTalk.Message('c'))
+            .ShouldStartWith("E(23505)");
+        _other.Run("SELECT id, name FROM t ORDER BY id").ShouldBe("1|a;2|b");
     }
 
     [Fact]

@@ -27,6 +27,9 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 
     public SqlLimits Limits { get; init; } = new();
 
+    /// <summary>Answers the commands instead of the empty store.</summary>
+    public ISqlHost? Store { get; init; }
+
     public string User => "ann";
 
     public long Id => 1;
@@ -59,6 +62,8 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 
     public RespValue[] Call(ReadOnlySpan<byte> commands, int count)
     {
+        if (Store is not null)
+            return Store.Call(commands, count);
         ReadOnlySpan<byte> noIndexes = "*1\r\n:1\r\n"u8;
         new RespReplyReader().Read(ref noIndexes, out RespValue? reply, out _);
         return [.. Enumerable.Repeat(reply!, count)];
