@@ -78,6 +78,9 @@ public sealed record NodeOptions
     /// <summary>Deletes older than this are forgotten once every replica has them; 0: never. How old is no matter of safety: it keeps floors away from writes under way.</summary>
     public long TombstoneAgeMs { get; init; } = 3_600_000;
 
+    /// <summary>How long a member must be down before self-healing may give it up. 0 turns self-healing off.</summary>
+    public long SelfHealAfterMs { get; init; }
+
     /// <summary>Which keys go when a shard's memory is full.</summary>
     public EvictionPolicy Eviction { get; init; } = EvictionPolicy.None;
 

@@ -76,10 +76,13 @@ internal sealed class LoadClients
         return taken;
     }
 
+    /// <summary>Sends no more requests.</summary>
+    public void Stop() => _isStopped = true;
+
     /// <summary>Ends the load and reads every key that was written. Tells the first reads, then or before, that missed an acknowledged write.</summary>
     public IReadOnlyList<string> StopAndCheck()
     {
-        _isStopped = true;
+        Stop();
         Check.That(_cluster.RunUntil(() => _underWay == 0 && _cluster.IsWhole && _balancer.IsConnected, PatienceMicros));
         foreach (string[] keys in _ledger.Keys.Chunk(50))
         {

@@ -67,10 +67,13 @@ public sealed class Autoscaler : IAutoscaler
             return null;
         (_seen, _nextMicros) = (map, now.MonotonicMicros + StepMicros);
         _controller ??= new ScalingController(view.Self, Provisioner);
-        ClusterMap? next = _controller.Step(new ClusterSnapshot(map, [.. view.Peers.Select(peer => See(view, peer))], view.Candidates, now));
+        ClusterMap? next = _controller.Step(Observe(view, now));
         _ownReason = _controller.Reason;
         return next;
     }
+
+    public ClusterSnapshot Observe(ClusterView view, Instant now) =>
+        new(view.Map!, [.. view.Peers.Select(peer => See(view, peer))], view.Candidates, now);
 
     private MemberSnapshot See(ClusterView view, PeerState peer)
     {
@@ -79,6 +82,9 @@ public sealed class Autoscaler : IAutoscaler
         for (int partition = 0; partition < view.Map!.PartitionCount && isWhole; partition++)
             isWhole = (isSelf ? _node.IsCompleteHere(partition) : peer.IsComplete(partition)) || !view.Map.IsReplica(partition, id);
         bool hasProvisioner = isSelf ? Provisioner is not null : Loads.ToldBy(id) is { Provisioner.Length: > 0 };
-        return new MemberSnapshot(id, peer.IsStopping ? null : Loads.Of(id), view.IsAlive(id), isWhole, hasProvisioner);
+        return new MemberSnapshot(id, peer.IsStopping ? null : Loads.Of(id), view.IsAlive(id), isWhole, hasProvisioner)
+        {
+            IsFull = peer.HasFullDisk,
+        };
     }
 }

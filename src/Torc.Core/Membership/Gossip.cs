@@ -8,7 +8,7 @@
 // SWIM (Das, Gupta, Motivala 2002).
 //
 // Opinions are never sent: a node that hears nothing of a peer asks it, and then lets others ask it, before it takes it to be
-// down, and what it hears from others are signs of life only. Nothing is ever removed by a silence; a map decides who is a member.
+// down, and what it hears from others are signs of life only. Silence alone removes no node; a map decides who is a member.
 //
 // A counter starts at the wall clock's seconds, so that a restarted node's is above that of its last run; a node that hears a greater
 // counter of its own (its clock went back) goes above it. Nothing but opinions hangs on that.

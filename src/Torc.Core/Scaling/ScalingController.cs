@@ -18,7 +18,11 @@ namespace Torc.Core.Scaling;
 /// <param name="Load">Null while it is down or has not told.</param>
 /// <param name="IsAlive">As far as anybody can find out.</param>
 /// <param name="IsWhole">All of its copies count.</param>
-public sealed record MemberSnapshot(ushort Id, NodeLoad? Load, bool IsAlive, bool IsWhole, bool HasProvisioner);
+public sealed record MemberSnapshot(ushort Id, NodeLoad? Load, bool IsAlive, bool IsWhole, bool HasProvisioner)
+{
+    /// <summary>It is out of memory or disk space.</summary>
+    public bool IsFull { get; init; }
+}
 
 /// <summary>What the controller goes by at one moment.</summary>
 /// <param name="Members">Those of the map.</param>

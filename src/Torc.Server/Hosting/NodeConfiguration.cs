@@ -30,6 +30,7 @@ internal static class NodeConfiguration
         HintLifetimeMs = settings.Get(SettingTable.HintLifetimeMinutes) * 60_000L,
         RepairBytesPerSecondMax = settings.Get(SettingTable.RepairBytesPerSecondMax),
         TombstoneAgeMs = settings.Get(SettingTable.TombstoneAgeMinutes) * 60_000L,
+        SelfHealAfterMs = settings.Get(HealingSettings.AfterSeconds) * 1_000L,
         Eviction = settings.Get(CacheSettings.Policy),
         ProcessBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Process),
         DataBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Data),

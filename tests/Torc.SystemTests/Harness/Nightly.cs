@@ -19,6 +19,15 @@ internal static class Nightly
     /// <summary>Tests of moving data and clients from Redis or Valkey, and back.</summary>
     internal const string Migration = "migration";
 
+    /// <summary>Tests of self-healing, and of backups in a real object store.</summary>
+    internal const string Operations = "operations";
+
+    /// <summary>Tests against a real Kubernetes API server and controller manager.</summary>
+    internal const string Kubernetes = "kubernetes";
+
+    /// <summary>The test that runs a cluster under load for an hour.</summary>
+    internal const string Soak = "soak";
+
     /// <summary>The long comparison of SQL expressions with PostgreSQL.</summary>
     internal const string SqlValues = "sql-values";
 }

@@ -32,6 +32,7 @@ public sealed class LayerTests
         ["Changes"] = ["Maps", "Placement", "Replication"],
         ["Membership"] = ["Changes", "Maps", "Placement"],
         ["Scaling"] = ["Changes", "Maps", "Placement"],
+        ["Healing"] = ["Changes", "Maps", "Placement", "Scaling"],
         ["Consensus"] = ["Clocks", "Maps"],
         ["Repair"] = ["Cells", "Clocks", "Maps", "Replication"],
     };

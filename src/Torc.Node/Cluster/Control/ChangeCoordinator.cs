@@ -11,7 +11,7 @@ namespace Torc.Node.Cluster.Control;
 /// <remarks>
 /// Operators' requests come first, in order. Next comes a correction of this node's address, if the map has a different
 /// one. Then, if this node is the driver, comes the next step of the change in progress (<see cref="ChangeDriver"/>).
-/// The autoscaler's proposals come last.
+/// The proposals of self-healing and of the autoscaler come last.
 /// </remarks>
 public sealed class ChangeCoordinator
 {
@@ -32,7 +32,7 @@ public sealed class ChangeCoordinator
     private readonly ChangeDriver.IReports _reports;
     private readonly int _movesPerNodeMax;
     private readonly Func<ClusterMap, ClusterMap?> _correct;
-    private readonly Func<ClusterMap, Instant, ClusterMap?> _scale;
+    private readonly Func<ClusterMap, Instant, ClusterMap?> _automate;
     private readonly Queue<ClusterRequest> _waiting = new();
     private readonly AbandonedFences _fences = new();
     private ClusterRequest? _proposed;
@@ -45,16 +45,16 @@ public sealed class ChangeCoordinator
     /// <param name="reports">What the nodes told.</param>
     /// <param name="copiesPerNodeMax">Partitions that one node takes at a time.</param>
     /// <param name="correct">The next map when the present one is wrong about this node, or null (<see cref="Torc.Core.Membership.AddressCorrection"/>).</param>
-    /// <param name="scale">A step of the controller: the next map that it wants, or null.</param>
+    /// <param name="automate">The next map that self-healing or the autoscaler wants, or null.</param>
     internal ChangeCoordinator(
-        ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax, Func<ClusterMap, ClusterMap?> correct, Func<ClusterMap, Instant, ClusterMap?> scale)
+        ushort self, MapRegister register, ChangeDriver.IReports reports, int copiesPerNodeMax, Func<ClusterMap, ClusterMap?> correct, Func<ClusterMap, Instant, ClusterMap?> automate)
     {
         _self = self;
         _register = register;
         _reports = reports;
         _movesPerNodeMax = copiesPerNodeMax;
         _correct = correct;
-        _scale = scale;
+        _automate = automate;
     }
 
     /// <summary>What became of the last requests, in the order in which they were made. Replaced, never changed: readable from anywhere.</summary>
@@ -101,12 +101,12 @@ public sealed class ChangeCoordinator
         bool mayPutOff = now.MonotonicMicros - _stuckSinceMicros >= PostponeAfterMs * Instant.MicrosPerMs;
         if (_proposed is not null)
             Settle(_proposed, map);
-        ClusterMap? scaled = _scale(map, now), unfenced = _fences.Next(map, now);
+        ClusterMap? automatic = _automate(map, now), unfenced = _fences.Next(map, now);
         if (!_register.CanPropose)
             return;
         while (_register.CanPropose && _waiting.TryDequeue(out ClusterRequest? request))
             Propose(request, map, now);
-        if (_register.CanPropose && (_correct(map) ?? Drive(map, unfenced, mayPutOff) ?? scaled) is { } next)
+        if (_register.CanPropose && (_correct(map) ?? Drive(map, unfenced, mayPutOff) ?? automatic) is { } next)
             _register.Propose(next, now);
     }
 

@@ -52,6 +52,7 @@ public sealed class ControlPlane
         _options = node.Options;
         _settings = settings;
         Stalls = new StallDetector(_options);
+        Healing = new SelfHealing(node);
         _targets = new LinkTargets(settings, of => _reports!.AddressOf(of));
         _reports = new PeerReports(node, settings.LevelMax, of => _gossip!.IsLive(of));
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
@@ -69,6 +70,8 @@ public sealed class ControlPlane
     public NodeInfo Self => _self;
 
     public PauseRecovery PauseRecovery { get; } = new();
+
+    public SelfHealing Healing { get; }
 
     internal StallDetector Stalls { get; }
 
@@ -244,6 +247,8 @@ public sealed class ControlPlane
                     SendGreeting(node, outbox);
             }
         }
+        if (wasPaused)
+            Healing.OnResumed();
         Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
         _gossip.Tick(now, FramesIn(outbox));
@@ -370,7 +375,14 @@ public sealed class ControlPlane
         _register = new MapRegister(
             new Voter(self.Id, self.Birth), _node.Actor, new SeededRandom(incarnation).Fork($"proposals of node {self.Id}"), _node.Identity.Vote);
         _changes = new ChangeCoordinator(self.Id, _register, _reports, _options.MovesPerNodeMax, map => AddressCorrection.Correct(map, self, _settings, _reports.AddressOf),
-            (map, now) => _node.Scaling?.Step(map, now));
+            ProposeAutomatically);
+    }
+
+    /// <summary>Both steps always run, because they also keep track of time.</summary>
+    private ClusterMap? ProposeAutomatically(ClusterMap map, Instant now)
+    {
+        ClusterMap? scaled = _node.Scaling?.Step(map, now);
+        return Healing.Step(map, _reports, now) ?? scaled;
     }
 
     /// <summary>The id that a map gives this node becomes its own; its links know it by none and are opened anew.</summary>

@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Core.Scaling;
 
 namespace Torc.Node.Cluster.Control;
 
@@ -15,6 +16,9 @@ internal interface IAutoscaler
     bool TryTakeLoad(ushort from, ReadOnlySpan<byte> body);
 
     void OnLinkDown(ushort from);
+
+    /// <summary>The members of a formed cluster with their loads.</summary>
+    ClusterSnapshot Observe(ClusterView view, Instant now);
 
     /// <summary>Returns the map that should follow the one in use, or null.</summary>
     ClusterMap? Step(ClusterMap map, Instant now);

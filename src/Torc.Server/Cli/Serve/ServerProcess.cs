@@ -13,6 +13,7 @@ using Torc.Server.Platform.Settings;
 using Torc.Server.Platform.Sockets;
 using Torc.Server.Platform.Tls;
 using Torc.Server.Services.Backups;
+using Torc.Server.Services.Healing;
 using Torc.Server.Services.Health;
 using Torc.Server.Services.Http;
 using Torc.Server.Services.Migration;
@@ -116,11 +117,13 @@ internal static class ServerProcess
         return transport;
     }
 
-    /// <summary>Runs the health monitor and the autoscaler's measurements on the node's timer.</summary>
+    /// <summary>Sets up the health monitor, the autoscaler's measurements and the check for self-healing.</summary>
     private static NodeMonitor StartMonitoring(NodeHost host, NodeStorage home, ILoggerFactory loggers)
     {
         var monitor = new NodeMonitor(host.Parts.Node, home.DataPath);
-        var scaling = new ScalingHost(host.Parts.Node, host.Settings, loggers.CreateLogger<NodeHost>(), host.Stopping);
+        ILogger log = loggers.CreateLogger<NodeHost>();
+        var scaling = new ScalingHost(host.Parts.Node, host.Settings, log, host.Stopping);
+        host.Parts.Node.Control.Healing.Check = MachineCheck.Of(host.Settings.Now, log, host.Stopping);
         host.Ticked += monitor.Tick;
         host.Housekeeping += () =>
         {

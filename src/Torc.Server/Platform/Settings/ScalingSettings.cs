@@ -15,11 +15,11 @@ public static class ScalingSettings
 
     public static readonly Setting<string> StatefulSet = Words(Group, "autoscale-stateful-set", "", "a name",
         "Kubernetes StatefulSet that this node's pod belongs to. 'torc autoscale' changes its replica count.",
-        static text => text.All(static letter =>
-        char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter is '-' or '.'));
+        IsKubernetesName);
 
     public static readonly Setting<string> Kubeconfig = Words(Group, "autoscale-kubeconfig", "", "a file",
-        "Kubeconfig file with the API server address, credentials and namespace. Empty uses the pod's service account.",
+        "Kubeconfig file with the API server address, credentials and namespace, for autoscaling and self-healing. "
+        + "Empty uses the pod's service account.",
         IsPlain)
         with
     { IsPath = true };
@@ -38,6 +38,9 @@ public static class ScalingSettings
     { IsLive = true };
 
     public static IReadOnlyList<Setting> All { get; } = [Command, StatefulSet, Kubeconfig, Socket, ProcessorBudget];
+
+    internal static bool IsKubernetesName(string text) =>
+        text.All(static letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter is '-' or '.');
 
     private static bool IsPlain(string text) => !text.Contains('\0', StringComparison.Ordinal);
 }

@@ -13,7 +13,19 @@ internal sealed record SettingConflict(Setting Setting, string Problem, params S
 internal static class SettingConflicts
 {
     internal static IEnumerable<SettingConflict> Find(SettingValues values) =>
-        [.. InCluster(values), .. InSecrets(values), .. InPorts(values), .. InLimits(values)];
+        [.. InCluster(values), .. InSecrets(values), .. InPorts(values), .. InLimits(values), .. InHealing(values)];
+
+    private static IEnumerable<SettingConflict> InHealing(SettingValues values)
+    {
+        (Setting<string> command, Setting<string> set) = (HealingSettings.Command, HealingSettings.StatefulSet);
+        bool hasCommand = values.Get(command).Length > 0, hasSet = values.Get(set).Length > 0;
+        if (hasCommand && hasSet)
+            yield return new(command, $"{set.Name} selects a check for self-healing too. Set only one of them", set);
+        if (values.Get(HealingSettings.AfterSeconds) > 0 && !hasCommand && !hasSet)
+            yield return new(HealingSettings.AfterSeconds,
+                "a node that is cut off is as silent as a dead one, so self-healing needs a check of its machine. "
+                + $"Set {command.Option} or {set.Option}", command, set);
+    }
 
     private static IEnumerable<SettingConflict> InCluster(SettingValues values)
     {

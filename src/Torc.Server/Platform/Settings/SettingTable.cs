@@ -359,6 +359,7 @@ public static class SettingTable
         ProcessorPolicy, LogLevel, KeyEvents, SlowLogSlowerThan, SlowLogMaxLength, LatencyMonitorThreshold, EnableDebugCommand,
         .. BackupSettings.All,
         .. ScalingSettings.All,
+        .. HealingSettings.All,
         .. TlsSettings.All,
         .. TelemetrySettings.All,
         .. CommandLogSettings.All,

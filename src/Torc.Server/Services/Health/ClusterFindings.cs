@@ -45,7 +45,7 @@ internal static class ClusterFindings
         if (DownOf(cluster, outlook) is not { Length: > 0 } down)
             return null;
         bool isOne = down.Length == 1, isShort = outlook.PartitionsShort > 0;
-        string detail = CostOfWaiting(cluster, outlook);
+        string detail = WaitingCost.Describe(cluster, outlook);
         string advice = isOne
             ? "Restart it with the same command and data directory, and it will catch up."
             : "Restart them with the same commands and data directories, and they will catch up.";
@@ -62,22 +62,6 @@ internal static class ClusterFindings
                 + $"remove or replace {(isOne ? "it" : "them")}.",
             Change = ["remove", .. down.Select(static id => id.ToString(CultureInfo.InvariantCulture))],
         };
-    }
-
-    private static string CostOfWaiting(ClusterStatus cluster, ClusterSummary outlook)
-    {
-        string ShareOf(int partitions) => HealthText.Percent(partitions, cluster.Partitions);
-        string risk = outlook switch
-        {
-            { PartitionsShort: > 0 } =>
-                $"Requests for {ShareOf(outlook.PartitionsShort)} of the keys fail with UNAVAILABLE.",
-            { PartitionsAtRisk: > 0 } => "If another replica fails, requests for up to "
-                + $"{ShareOf(outlook.PartitionsAtRisk)} of the keys fail with UNAVAILABLE.",
-            _ => "The default consistency levels tolerate the failure of another node.",
-        };
-        return $"{outlook.PartitionsDegraded} of {cluster.Partitions} partitions are missing a replica, "
-            + $"which is not replaced automatically. {risk} "
-            + "Tombstones are not collected, so deleted and expired keys keep using memory or disk space.";
     }
 
     private static Finding? Short(ClusterStatus cluster, ClusterSummary outlook) => outlook.PartitionsShort == 0 || DownOf(cluster, outlook).Length > 0 ? null : new Finding(

@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Commands;
 using Torc.Commands.Administration;
+using Torc.Core.Healing;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
@@ -68,6 +69,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     internal NodeVitals Vitals(StorageTotals totals, BackupState? backup, int seconds)
     {
         (long free, long size) = DiskRoom();
+        HealingStatus healing = node.Control.Healing.Status;
         return new NodeVitals
         {
             Load = _load.Recent,
@@ -82,6 +84,9 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             ClockErrorMs = node.View.Clock.ErrorMsOf(HostClock.Now),
             DamagedSegments = totals.Sum(static shard => shard.SegmentsDamaged),
             HintBytes = totals.HintBytes.Values.Sum(),
+            Tombstones = totals.Tombstones,
+            PeerDownSeconds = healing.DownSeconds,
+            HealingPlan = healing.Plan,
             IndexPartsGivenUp = node.Indexes.Figures.GivenUp,
             Backup = backup is null ? null : new BackupVitals(backup.Policy.EveryMs, backup.UnderWay.Length > 0, backup.LastCompleteMs, backup.ArchivedUntilMs, backup.Problem),
             Work = Work.All,

@@ -59,6 +59,15 @@ public sealed record NodeVitals
     /// <summary>Of writes that it keeps for replicas that are down.</summary>
     public long HintBytes { get; init; }
 
+    /// <summary>Tombstones that have not been collected yet.</summary>
+    public long Tombstones { get; init; }
+
+    /// <summary>For how long the member that has been down longest has been down, as far as this node knows.</summary>
+    public long PeerDownSeconds { get; init; }
+
+    /// <summary>What self-healing does or waits for. Empty unless a member is down and this node runs it.</summary>
+    public string HealingPlan { get; init => field = value ?? ""; } = "";
+
     public long IndexPartsGivenUp { get; init; }
 
     /// <summary>Null from a node without a <c>backup-place</c>.</summary>

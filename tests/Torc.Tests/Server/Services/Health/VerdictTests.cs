@@ -55,6 +55,25 @@ public sealed class VerdictTests
     ]);
 
     [Fact]
+    public void A_long_outage_shows_its_backlog_and_the_plan_of_self_healing()
+    {
+        var vitals = new NodeVitals { PeerDownSeconds = 4_000, Tombstones = 600_000, HintBytes = 1 << 20 };
+        ClusterStatus cluster = Cluster(3, down: [2]);
+        NodeStatus[] nodes =
+        [
+            cluster.Nodes[0] with { Vitals = vitals with { PeerDownSeconds = 30 } },
+            cluster.Nodes[1] with { Vitals = vitals with { HealingPlan = "Self-healing is checking." } },
+            cluster.Nodes[2],
+        ];
+
+        string detail = Verdict.Of(cluster with { Nodes = nodes }).Findings.ShouldHaveSingleItem().Detail;
+
+        detail.ShouldStartWith("64 of 64 partitions are missing a replica. If another");
+        detail.ShouldEndWith(
+            "After 1 h 6 min, the other nodes hold 1,200,000 tombstones and 2.0 MiB of hints. Self-healing is checking.");
+    }
+
+    [Fact]
     public void Deleting_keys_is_not_advised_for_full_memory_while_a_node_is_down()
     {
         ClusterStatus cluster = With(

@@ -1,0 +1,92 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Placement;
+using Torc.Core.Scaling;
+
+namespace Torc.Core.Healing;
+
+/// <summary>How to give up a dead node, or why that is not safe.</summary>
+internal abstract record HealingPlan
+{
+    /// <param name="Why">Completes the sentence "Self-healing cannot act, because".</param>
+    public sealed record Blocked(string Why) : HealingPlan;
+
+    /// <param name="Action">Completes the sentence "Self-healing will".</param>
+    /// <param name="First">The first map of the change, or null if the node is rebuilt in place.</param>
+    public sealed record Ready(string Action, ClusterMap? First) : HealingPlan;
+}
+
+/// <summary>Decides from one snapshot of the cluster whether a dead node can be given up safely, and how.</summary>
+internal static class HealingRules
+{
+    /// <summary>The share of its memory or disk that a node may be expected to use after a removal.</summary>
+    private const double FillMax = 0.9;
+
+    public static HealingPlan Plan(ClusterSnapshot cluster, ushort dead, bool rebuildsInPlace)
+    {
+        if (FindRisk(cluster, dead) is { } risk)
+            return new HealingPlan.Blocked(risk);
+        if (rebuildsInPlace)
+            return new HealingPlan.Ready($"rebuild node {dead} on an empty volume", null);
+        return Replacement(cluster, dead) ?? Removal(cluster, dead);
+    }
+
+    private static string? FindRisk(ClusterSnapshot cluster, ushort dead)
+    {
+        ClusterMap map = cluster.Map;
+        if (map.IsChanging || ScalingState.Of(map).Task != ScalingTask.None)
+            return "another cluster change is in progress";
+        if (map.Level < ClusterLevel.Scaling)
+            return $"it requires cluster level {ClusterLevel.Scaling}";
+        if (map.Voters.Count(voter => voter != dead) <= map.Voters.Count / 2)
+            return "the remaining voters are not a majority";
+        foreach (MemberSnapshot member in cluster.Members.Where(member => member.Id != dead))
+        {
+            if (!member.IsAlive || member.Load is null)
+                return $"node {member.Id} is unreachable too, which may be a network partition";
+            if (!member.IsWhole)
+                return $"node {member.Id} has replicas that are not in sync";
+        }
+        bool hasOnlyReplica = Enumerable.Range(0, map.PartitionCount)
+            .Any(partition => map.ReplicasOf(partition).Length == 1 && map.IsReplica(partition, dead));
+        return hasOnlyReplica ? $"node {dead} has the only replica of some keys" : null;
+    }
+
+    /// <summary>A node that waits to join is a spare. It must be in the same data center, and preferably rack.</summary>
+    private static HealingPlan.Ready? Replacement(ClusterSnapshot cluster, ushort dead)
+    {
+        NodeInfo old = cluster.Map.NodeOf(dead)!;
+        IEnumerable<NodeInfo> spares = cluster.Candidates
+            .Where(spare => spare.DataCentre == old.DataCentre)
+            .OrderBy(spare => spare.Rack != old.Rack);
+        foreach (NodeInfo spare in spares)
+        {
+            var request = new ChangeRequest.Replace(dead, spare, IsGone: true);
+            if (ChangePlanner.Plan(cluster.Map, request).First is { } first)
+                return new HealingPlan.Ready($"replace node {dead} with {spare.PeerAddress}", first);
+        }
+        return null;
+    }
+
+    private static HealingPlan Removal(ClusterSnapshot cluster, ushort dead)
+    {
+        PlacementPlan plan = ChangePlanner.Plan(cluster.Map, new ChangeRequest.Remove([dead]));
+        const string Advice = "; start a spare node with --seeds";
+        if (plan.First is null || plan.Moves.Any(static move => move.Added.Count < move.Dropped.Count))
+            return new HealingPlan.Blocked($"too few nodes would remain for the replication factor{Advice}");
+        // A full node already refuses writes, perhaps because of tombstones that only the removal can free.
+        if (!cluster.Members.Any(static member => member.IsFull) && FindOverfilled(cluster, plan) is { } member)
+            return new HealingPlan.Blocked($"node {member.Id} has too little space for more replicas{Advice}");
+        return new HealingPlan.Ready($"remove node {dead}", plan.First);
+    }
+
+    private static MemberSnapshot? FindOverfilled(ClusterSnapshot cluster, PlacementPlan plan) =>
+        cluster.Members.FirstOrDefault(member =>
+        {
+            int added = plan.Moves.Count(move => move.Added.Contains(member.Id));
+            int held = Enumerable.Range(0, cluster.Map.PartitionCount)
+                .Count(partition => cluster.Map.IsReplica(partition, member.Id));
+            return added > 0 && held > 0 && member.Load is { } load
+                && Math.Max(load.MemoryFill, load.DiskFill) * (held + added) / held > FillMax;
+        });
+}

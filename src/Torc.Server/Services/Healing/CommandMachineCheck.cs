@@ -1,0 +1,29 @@
+using System.Globalization;
+using Torc.Core.Maps;
+using Torc.Server.Platform.Settings;
+using Torc.Server.Services.Scaling;
+
+namespace Torc.Server.Services.Healing;
+
+/// <summary>
+/// Asks the operator's command. The exit status alone does not confirm a loss, because a script with a mistake in it
+/// often succeeds.
+/// </summary>
+internal sealed class CommandMachineCheck(string command, ILogger log, CancellationToken stopping)
+    : MachineCheck(log, stopping)
+{
+    private const string Confirmation = "gone";
+
+    public override bool RebuildsInPlace => false;
+
+    protected override async Task<MachineFinding> Examine(NodeInfo node, CancellationToken cancelled)
+    {
+        if (!HostAndPort.TryParse(node.PeerAddress, out HostAndPort address))
+            return new MachineFinding(false, $"its address '{node.PeerAddress}' is not host:port.");
+        string name = HealingSettings.Command.Name;
+        string[] arguments = [address.Host, address.Port.ToString(CultureInfo.InvariantCulture)];
+        return await OperatorCommand.Run(name, command, arguments, cancelled) is [.., Confirmation]
+            ? new MachineFinding(true, $"{name} confirmed it.")
+            : new MachineFinding(false, $"{name} did not print '{Confirmation}'.");
+    }
+}

@@ -1,0 +1,82 @@
+using Torc.Core.Healing;
+using Torc.Core.Maps;
+using Torc.Server.Platform.Settings;
+using Torc.Server.Services.Scaling;
+
+namespace Torc.Server.Services.Healing;
+
+/// <summary>What a check found out about a machine.</summary>
+/// <param name="IsGone">The machine will never run again.</param>
+/// <param name="Evidence">Why, for the log.</param>
+internal readonly record struct MachineFinding(bool IsGone, string Evidence);
+
+/// <summary>
+/// Answers inquiries on the thread pool, each within a bounded time, and logs the answers. A check that fails has not
+/// confirmed anything.
+/// </summary>
+internal abstract partial class MachineCheck(ILogger log, CancellationToken stopping) : IMachineCheck
+{
+    private const int EvidenceLengthMax = 300;
+
+    private string _logged = "";
+
+    public abstract bool RebuildsInPlace { get; }
+
+    internal TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>The check that the settings select, or null.</summary>
+    /// <exception cref="SettingException">The check cannot work.</exception>
+    internal static MachineCheck? Of(SettingValues settings, ILogger log, CancellationToken stopping)
+    {
+        string command = settings.Get(HealingSettings.Command), set = settings.Get(HealingSettings.StatefulSet);
+        if (command.Length > 0)
+            return new CommandMachineCheck(command, log, stopping);
+        if (set.Length == 0)
+            return null;
+        var api = KubernetesApi.Open(HealingSettings.StatefulSet, settings.Get(ScalingSettings.Kubeconfig));
+        return new KubernetesMachineCheck(new StatefulSetPods(set), api, log, stopping);
+    }
+
+    public void Begin(MachineInquiry inquiry) => _ = Task.Run(() => Answer(inquiry));
+
+    internal async Task<MachineFinding> Answer(MachineInquiry inquiry)
+    {
+        MachineFinding finding = await TryExamine(inquiry.Node);
+        string evidence = finding.Evidence.ReplaceLineEndings(" ");
+        evidence = evidence[..Math.Min(evidence.Length, EvidenceLengthMax)];
+        string entry = $"{inquiry.Node.Id} {evidence}";
+        bool isNews = Interlocked.Exchange(ref _logged, entry) != entry;
+        if (finding.IsGone)
+            LogGone(log, inquiry.Node.Id, evidence);
+        else if (isNews)
+            LogNotConfirmed(log, inquiry.Node.Id, evidence);
+        inquiry.Answer(finding.IsGone);
+        return finding;
+    }
+
+    protected abstract Task<MachineFinding> Examine(NodeInfo node, CancellationToken cancelled);
+
+    private async Task<MachineFinding> TryExamine(NodeInfo node)
+    {
+        try
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            timeout.CancelAfter(Timeout);
+            return await Examine(node, timeout.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            return new MachineFinding(false, "the check timed out.");
+        }
+        catch (Exception error)
+        {
+            return new MachineFinding(false, error.Message);
+        }
+    }
+
+    [LoggerMessage(740, LogLevel.Warning, "self-healing: the machine of node {Node} is gone: {Evidence}")]
+    private static partial void LogGone(ILogger log, ushort node, string evidence);
+
+    [LoggerMessage(741, LogLevel.Warning, "self-healing: the machine of node {Node} may still exist: {Evidence}")]
+    private static partial void LogNotConfirmed(ILogger log, ushort node, string evidence);
+}
