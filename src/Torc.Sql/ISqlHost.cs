@@ -40,4 +40,7 @@ public interface ISqlHost
 
     /// <summary>With bytes that nobody can guess.</summary>
     void FillRandom(Span<byte> bytes);
+
+    /// <summary>Returns the TZif file of a zone such as Europe/London, or null if there is none.</summary>
+    byte[]? ReadTimeZone(string name);
 }

@@ -13,6 +13,7 @@ public static class SqlState
     public const string DuplicateStatement = "42P05", DuplicateTable = "42P07", BadReference = "42P10", BadDefinition = "42P16", Windowing = "42P20";
     public const string DiskFull = "53100", OutOfMemory = "53200", TooManyConnections = "53300", LimitExceeded = "54000", TooComplex = "54001";
     public const string Cancelled = "57014", Unavailable = "57P03", StoreFailed = "58000", Internal = "XX000";
+    public const string IndeterminateType = "42P18";
     public const string DuplicatePortal = "42P03", WrongState = "55000", Terminated = "57P01";
 
     /// <summary>Null unless the error begins with a word of the store by which clients decide what to do.</summary>

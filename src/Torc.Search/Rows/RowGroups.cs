@@ -63,7 +63,7 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
         }
     }
 
-    /// <summary>An integer sum that would overflow, and an infinite decimal, leave as a group of their own.</summary>
+    /// <summary>Where a term cannot be added, part of the sum leaves as a group of its own.</summary>
     private void AddTerm(ref Total total, in Cell term, ReadOnlySpan<byte> group, int place, ByteWriter lone)
     {
         if (term.Kind == CellKind.Decimal)
@@ -74,8 +74,9 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
         }
         else if (!total.TryAdd(term))
         {
-            WritePartSum(group, place, Cell.Of(total.Whole), lone);
-            total.Whole = term.Integer;
+            WritePartSum(group, place, total.Sum, lone);
+            total = new Total { Count = total.Count };
+            total.TryAdd(term);
         }
     }
 
@@ -120,7 +121,7 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
             : _hasRest ? Cell.Of(_rest + (double.IsFinite(_lost) ? _lost : 0) + Whole)
             : Cell.Of(Whole);
 
-        /// <summary>Returns false, and adds nothing, if the sum of the integers would overflow.</summary>
+        /// <summary>Returns false, and adds nothing, if the sum would overflow or be NaN.</summary>
         public bool TryAdd(in Cell cell)
         {
             if (cell.Kind == CellKind.Integer)
@@ -131,6 +132,8 @@ internal sealed class RowGroups(IReadOnlyList<RowSum> sums)
                 return fits;
             }
             double added = cell.Real, rest = _rest + added;
+            if (double.IsNaN(rest) || (double.IsInfinity(rest) && double.IsFinite(_rest) && double.IsFinite(added)))
+                return false;
             _lost += Math.Abs(_rest) >= Math.Abs(added) ? _rest - rest + added : added - rest + _rest;
             (_rest, _hasRest) = (rest, true);
             return true;

@@ -19,15 +19,21 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     public static bool IsAggregate(string name) => Aggregates.Contains(name);
 
     /// <summary>
-    /// The SQLite aggregate for values of a type. Its own sum is exact only while it fits in 64 bits.
+    /// The SQLite aggregate for a part of a result. Its own sum is exact only for integers that fit in 64 bits.
     /// </summary>
-    public static string FunctionOf(Summing summing, SqlType? type) => (summing, type?.Family) switch
+    public static string FunctionOf(Summing summing, SqlType result, bool isWindow = false) => summing switch
     {
-        (Summing.Rows or Summing.Count, _) => "count",
-        (Summing.Min, _) => "min",
-        (Summing.Max, _) => "max",
-        (_, Family.Interval) => ExactArithmetic.SumOfIntervals,
-        _ => ResultOf("sum", type!) == SqlType.Numeric ? ExactArithmetic.SumOfNumerics : "sum",
+        Summing.Rows or Summing.Count => "count",
+        Summing.Min => "min",
+        Summing.Max => "max",
+        _ => result.Family switch
+        {
+            Family.Interval => ExactArithmetic.SumOfIntervals,
+            Family.Numeric => ExactArithmetic.SumOfNumerics,
+            Family.Real => (result == SqlType.Float4 ? ExactArithmetic.SumOfSingles : ExactArithmetic.SumOfDoubles)
+                + (isWindow ? ExactArithmetic.InFrame : ""),
+            _ => "sum",
+        },
     };
 
     public Typed Bind(Call call)
@@ -56,7 +62,7 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     {
         ("count", _) => SqlType.Int8,
         ("min" or "max", not (Family.Json or Family.Boolean)) =>
-            type.IsPadded ? type : type.Family == Family.Text ? SqlType.Text : type.Bare,
+            type.IsPadded || type.MayBeText ? type : type.Family == Family.Text ? SqlType.Text : type.Bare,
         ("sum", Family.Integer) => type.Size < 8 ? SqlType.Int8 : SqlType.Numeric,
         ("sum", Family.Numeric or Family.Real or Family.Interval) => type.Bare,
         ("avg", Family.Integer or Family.Numeric) => SqlType.Numeric,
@@ -66,17 +72,16 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     };
 
     /// <summary>Builds count, sum, avg, min or max from the parts that a shard can compute.</summary>
-    private Typed Combined(string name, SqlType type, Func<Summing, string> part)
+    private Typed Combined(string name, SqlType input, SqlType type, Func<Summing, SqlType, string> part)
     {
         if (name == "avg")
         {
-            var sum = new Typed(part(Summing.Sum), type);
-            return new Operators(translation).Apply("/", sum, new Typed(part(Summing.Count), SqlType.Int8), -1);
+            SqlType summed = input.Family == Family.Integer ? ResultOf("sum", input)! : type;
+            var sum = new Typed(part(Summing.Sum, summed), summed);
+            var count = new Typed(part(Summing.Count, SqlType.Int8), SqlType.Int8);
+            return new Operators(translation).Apply("/", translation.Convert(sum, type), count, -1);
         }
-        var value = new Typed(part(Enum.Parse<Summing>(name, ignoreCase: true)), type);
-        return name == "sum" && type == SqlType.Float4
-            ? translation.Convert(value with { Type = SqlType.Float8 }, type)
-            : value;
+        return new Typed(part(Enum.Parse<Summing>(name, ignoreCase: true), type), type);
     }
 
     private Typed? Partly(Call call)
@@ -89,13 +94,16 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
             : call.Name != "count")
             return null;
         SqlType type = ResultOf(call.Name, argument?.Type ?? SqlType.Int8) ?? throw CallBinder.Missing(call, [new Typed("", argument!.Type)]);
-        return Combined(call.Name, type, part =>
+        return Combined(call.Name, argument?.Type ?? type, type, (part, result) =>
         {
             Summing summing = argument is null ? Summing.Rows : part;
             PartlyAggregate? same = scope.PartlyAggregates.Find(other =>
-                other.Summing == summing && other.Argument == argument);
+                other.Summing == summing && other.Argument == argument && other.Result == result);
             if (same is null)
-                scope.PartlyAggregates.Add(same = new PartlyAggregate($"[{translation.NewName()}]", summing, argument));
+            {
+                same = new PartlyAggregate($"[{translation.NewName()}]", summing, argument, result);
+                scope.PartlyAggregates.Add(same);
+            }
 
             // The SQL that replaces the mark has the argument's collation, which enclosing expressions must see.
             return new Typed(same.Mark, argument?.Type ?? type).Collated;
@@ -109,16 +117,20 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
         string order = QueryBinder.OrderBy(keys.Select(static key => key.Collated), call.Order);
         string behind = (call.Filter is null ? "" : $" FILTER (WHERE {expressions.Condition(call.Filter, "FILTER")})")
             + (call.Over is null ? "" : $" OVER ({new WindowBinder(translation, scope, expressions).Bind(call.Over)})");
-        string Of(string function, params Typed[] values) =>
-            $"{function}({(call.IsDistinct ? "DISTINCT " : "")}{Typed.CollatedList(values)}{order}){behind}";
+        string Of(string function, params Typed[] values) => call.IsDistinct
+            ? $"{function}(DISTINCT {Typed.CollatedList(values.Select(static value => value.AsKey))}{order}){behind}"
+            : $"{function}({Typed.CollatedList(values)}{order}){behind}";
         if (!IsAggregate(call.Name))
             return OfWindow(call, arguments, Of) ?? throw CallBinder.Missing(call, arguments);
         arguments = [.. arguments.Select((argument, place) => call.IsWithinGroup ? translation.Coerce(argument, SqlType.Float8, call.Name) : translation.Settled(argument))];
+        if (call.Name == "string_agg")
+            arguments = [.. arguments.Select(translation.Unpadded)];
         Typed? bound = (call.Name, arguments) switch
         {
             ("count", []) => new Typed(Of("count"), SqlType.Int8),
             (_, [var value]) when ResultOf(call.Name, value.Type) is { } type =>
-                Combined(call.Name, type, part => Of(FunctionOf(part, value.Type), value)),
+                Combined(call.Name, value.Type, type, (part, result) =>
+                    Of(FunctionOf(part, result, isWindow: call.Over is not null), value)),
             ("bool_and" or "every" or "bool_or", [{ Type.Family: Family.Boolean } truth]) => new Typed(Of(call.Name == "bool_or" ? "max" : "min", truth), SqlType.Boolean),
             ("string_agg", [{ Type.Family: Family.Text } text, { Type.Family: Family.Text } separator]) => !call.IsDistinct ? new Typed(Of("group_concat", text, separator), SqlType.Text)
                 : Gathered("joined", SqlType.Text, static (items, given) => items.Any(static item => item is not null) ? TextFunctions.Joined((string?)given[1] ?? "", items.Cast<string?>()) : null, Of("json_group_array", text), separator.Sql),
@@ -136,12 +148,20 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
     private Typed? OfAll(Call call, SqlType type, string array) => call.Name switch
     {
         "array_agg" => new Typed($"nullif({array}, '[]')", ExpressionBinder.ArrayTypeOf(type, call.At)),
-        "json_agg" or "jsonb_agg" => Gathered($"json {Translation.KeyOf(type)}", SqlType.Named(call.Name[..^4]), (items, _) => items.Length == 0 ? null : $"[{string.Join(", ", items.Select(item => JsonValues.Of(item, type)))}]", array),
+        "json_agg" or "jsonb_agg" when JsonSeparator(call, type) is var separator => Gathered(
+            $"json {separator.Length} {Translation.KeyOf(type)}", SqlType.Named(call.Name[..^4]),
+            (items, _) => items.Length == 0 ? null : $"[{string.Concat(items.Select((item, place) =>
+                (place == 0 ? "" : item is null ? ", " : separator) + JsonValues.Of(item, type)))}]",
+            array),
         ['v', ..] or ['s', 't', 'd', ..] when type.IsNumber && call.Name is var name => Gathered(
             $"{name} {type.Family}", type.Family == Family.Real ? SqlType.Float8 : SqlType.Numeric,
             (items, _) => Statistics.Spread(name, items, type), array),
         _ => null,
     };
+
+    /// <summary>PostgreSQL starts a new line before each row or array.</summary>
+    private string JsonSeparator(Call call, SqlType type) =>
+        type.Family == Family.Array || (call.Arguments is [ColumnName name] && !scope.Has(name)) ? ", \n " : ", ";
 
     private Typed Gathered(string key, SqlType type, Func<object?[], object?[], object?> finish, params string[] arguments) =>
         new(translation.Call(key, given => finish(Arrays.Read((string)given[0]!), given), arguments), type);

@@ -23,14 +23,16 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     public static bool ReturnsPairs(Call call) => Scalars[call.Name].Any(static function => function.ReturnsPairs);
 
     /// <summary>
-    /// Calls the first of the functions with this name that convert the fewest arguments to another family of types.
-    /// Returns null if none of them takes these arguments.
+    /// Calls the first of the functions with this name that convert the fewest arguments to another family of types,
+    /// or between json and jsonb. Returns null if none of them takes these arguments.
     /// </summary>
     public static Typed? TryCall(Translation translation, string name, Typed[] arguments)
     {
         SqlType[] given = [.. arguments.Select(static argument => argument.Type)];
         int Conversions(SqlType[] types) => given.Zip(types).Count(static pair =>
-            pair.First.Family != Family.Unknown && pair.First.Family != pair.Second.Family);
+            pair.First.Family == Family.Json
+                ? pair.First.Oid != pair.Second.Oid
+                : pair.First.Family != Family.Unknown && pair.First.Family != pair.Second.Family);
         (Scalar? function, SqlType[]? types) = Scalars[name]
             .Select(function => (Function: function, Types: function.Match(given)))
             .Where(static match => match.Types is not null)
@@ -111,6 +113,8 @@ internal sealed class CallBinder(Translation translation, Scope scope, Expressio
     private Typed NullIf(Typed first, Typed second, int at)
     {
         Typed[] sides = new Operators(translation).Comparable("=", [first, second], at);
+        if (Operators.IgnoresPadding(first.Type, second.Type))
+            sides = [translation.Convert(first, SqlType.Character), translation.Convert(second, SqlType.Character)];
         var value = new Typed($"nullif({sides[0].Collated}, {sides[1].Collated})", sides[0].Type);
         return value.Type.Family == Family.Text && !value.Type.IsPadded ? value with { Type = SqlType.Text }
             : value.Type.Family == Family.Integer && sides[1].Type.Family == Family.Real

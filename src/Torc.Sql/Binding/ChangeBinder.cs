@@ -81,7 +81,9 @@ internal sealed class ChangeBinder(Translation translation, Table table, Change 
 
     /// <summary>A text that is too long is refused when it is written, and not cut as by a cast.</summary>
     private static Typed Assigned(Translation translation, Typed value, TableColumn column) => Casts.IsAssignable(value.Type, column.Type)
-        ? translation.Convert(value, column.Type.Family == Family.Text ? column.Type with { Length = 0 } : column.Type)
+        ? translation.Convert(value, (column.Type.Element ?? column.Type).Family == Family.Text
+            ? column.Type.Bare
+            : column.Type)
         : throw new SqlException(SqlState.TypeMismatch, $"column {SqlException.Quote(column.Name)} is of type {column.Type.Title} but expression is of type {value.Type.Title}", value.At) { Hint = "You will need to rewrite or cast the expression." };
 
     private BoundChange Changing(Assignment[] assignments, Source? from, Expression? where, TableReader? excluded)

@@ -182,7 +182,8 @@ internal sealed class ExpressionBinder
     {
         if (array.Type.Family == Family.Unknown)
             array = _translation.Convert(array,
-                (compared.Family == Family.Unknown ? SqlType.Text : compared.Bare).Array);
+                (compared.Family == Family.Unknown ? SqlType.Text : compared.MayBeText ? compared : compared.Bare)
+                    .Array);
         if (array.Type.Element is not { } element)
             throw new SqlException("42809", "op ANY/ALL (array) requires array on right side", array.At);
         return (new BoundQuery($"SELECT value AS c0 FROM json_each({array.Sql})", [("", new Typed("", element))]), array is { IsKnown: true, Value: not null } ? null : array.Sql);

@@ -63,10 +63,16 @@ internal sealed class FromBinder(Translation translation, Scope scope, Expressio
         JoinedRows rows = translation.Join(reader);
         translation.Readers.Add((name.Name, reader, rows));
         return (Lent(rows, relation.Alias, isKept), Register(relation, name, at, reader.Table.Columns.OrderBy(static column => column.IsHidden)
-            .Select(column => new Attribute(column.Name, column.Type, () => SqlOf(column))
+            .Select(column => new Attribute(column.Name, TypeOf(column), () => SqlOf(column))
             { IsHidden = column.IsHidden, Relation = relation, Column = column })));
 
         string SqlOf(TableColumn column) => translation.ValueOf(column, relation.SqlOf(column));
+
+        // A query trusts a fixed format to mean numbers, but a change never rests on that guess.
+        SqlType TypeOf(TableColumn column) =>
+            column.IsGuessedFromText && (reader.IsForChange || !column.HasFixedFormat)
+                ? SqlType.GuessedNumeric
+                : column.Type;
     }
 
     private (Func<string>, List<Attribute>) Of(CatalogTable catalog, Alias? name, string alias, int at, bool isKept)

@@ -13,6 +13,13 @@ internal sealed class Operators(Translation translation)
 
     public static string SignOf(string comparison) => comparison == Same ? "IS" : comparison;
 
+    /// <summary>Whether values of these types are compared as <c>char(n)</c>, and not as text.</summary>
+    public static bool IgnoresPadding(params SqlType[] types) =>
+        types.Any(static type => type.IsPadded) && types.All(static type => type.Oid != SqlType.Text.Oid);
+
+    /// <summary>Nobody has said that the value, or each of its items, is a number and not a text.</summary>
+    public static bool IsSpelled(SqlType type) => type.Family == Family.Unknown || (type.Element ?? type).MayBeText;
+
     public Typed Apply(string sign, Typed operand, int at)
     {
         if (sign == "is null")
@@ -63,15 +70,21 @@ internal sealed class Operators(Translation translation)
         bool IsMismatch(SqlType type) => types[0].Family == Family.Unknown || Casts.Common([types[0], type]) is null;
         SqlType common = Casts.Common(types)?.Bare
             ?? throw Missing($"{types[0].Title} {sign} {types.Skip(1).Last(IsMismatch).Title}", at);
-        if (types.Any(static type => type.IsPadded) && types.All(static type => type.Oid != SqlType.Text.Oid))
-            common = SqlType.Character;
+        if (IgnoresPadding(types))
+            return [.. all.Select(value => translation.Unpadded(translation.Convert(value, SqlType.Character)))];
+        if (sign is "=" or "<>" or Same && common.Family == Family.Numeric
+            && IsSpelled(types[0]) && types.Skip(1).Any(IsSpelled))
+        {
+            return [.. all.Select(value => translation.Convert(value, SqlType.GuessedNumeric).AsKey)];
+        }
         SqlType real = isList && all.Length > 2 ? common : SqlType.Float8;
         return [.. all.Select(value => (value.Type.Family, common.Family) switch
         {
             (Family.Integer, Family.Real) when value.Type.Size < 8 && real.Size == 8 => value, // exact as it is
             (Family.Integer or Family.Numeric, Family.Real) => translation.Convert(value, real),
-            (Family.Unknown, _) or (_, Family.Numeric or Family.Array) => translation.Convert(value, common),
-            _ => common.IsPadded ? translation.Convert(value, common) : value,
+            (Family.Unknown, _) => translation.Convert(value, common.IsPadded ? SqlType.Text : common),
+            (_, Family.Numeric or Family.Array) => translation.Convert(value, common),
+            _ => translation.Unpadded(value),
         })];
     }
 
@@ -96,9 +109,7 @@ internal sealed class Operators(Translation translation)
         });
 
     /// <summary>Patterns see the trailing spaces of <c>char(n)</c>.</summary>
-    private Typed Padded(Typed text) => text.Type is { IsPadded: true, Length: > 0 } type
-        ? translation.Strict($"pad {type.Length}", SqlType.Text, value => TextForm.Format(value, type), text)
-        : text;
+    private static Typed Padded(Typed text) => text.Type.IsPadded ? text with { Type = SqlType.Text } : text;
 
     private Typed? Concatenated(Typed left, Typed right) =>
         left.Type.Family is Family.Text or Family.Unknown || right.Type.Family is Family.Text or Family.Unknown
@@ -111,7 +122,7 @@ internal sealed class Operators(Translation translation)
     {
         if (!left.Type.IsNumber || !right.Type.IsNumber)
             return OfTimes(sign, left, right) ?? (sign is "+" or "*" ? OfTimes(sign, right, left) : null);
-        SqlType type = Casts.Common([left.Type, right.Type])!;
+        SqlType type = Casts.Common([left.Type, right.Type])!.Bare;
         if (type.Family == Family.Real && left.Type != right.Type)
             type = SqlType.Float8;
         string plain = $"({left.Sql} {sign} {right.Sql})";

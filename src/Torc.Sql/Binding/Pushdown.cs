@@ -41,13 +41,13 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         }
         if (grouped is not null && scope.PartlyAggregates.Count == 0)
             Sum(Summing.Rows, null);
-        foreach ((string mark, Summing summing, Attribute? argument) in scope.PartlyAggregates)
+        foreach ((string mark, Summing summing, Attribute? argument, SqlType result) in scope.PartlyAggregates)
         {
             string? input = grouped is null ? argument?.Sql() : Sum(summing, argument);
             string operand = argument is null ? "" : new Typed(input!, argument.Type).Collated;
             sql = sql.Replace(mark, grouped is not null && summing <= Summing.Count
                 ? $"coalesce(sum({input}), 0)"
-                : $"{AggregateBinder.FunctionOf(summing, argument?.Type)}({operand})", StringComparison.Ordinal);
+                : $"{AggregateBinder.FunctionOf(summing, result)}({operand})", StringComparison.Ordinal);
         }
         return sql;
     }
@@ -117,11 +117,17 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
         {
             return false;
         }
+        // The shards compare only the numbers, so SQLite has to see the equal rows to compare their spelling.
+        bool comparesSpelling = scope.FindHere(name)!.Type.MayBeText && comparison is Comparison.In or Comparison.NotIn
+            && constants.Any(constant => Operators.IsSpelled(expressions.Bind(constant).Type));
+        if (comparesSpelling && comparison == Comparison.NotIn)
+            return false;
+
         // A comparison with a null is never true.
         bool isNever = comparison != Comparison.In && values.Contains(null);
         relation.Reader!.Conditions.Add(
             new Condition(column, isNever ? Comparison.In : comparison.Value, isNever ? [] : cells));
-        return true;
+        return !comparesSpelling;
     }
 
     /// <summary>Returns null if the shards cannot compare the column's cells with these values exactly.</summary>
@@ -182,7 +188,7 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
             if (array.Type.Element is not { } element || Casts.Common([type, element]) is null)
                 return null;
             object?[] items = translation.Evaluate(array) is string json ? Arrays.Read(json) : [];
-            if (element.Family == type.Family && !type.IsPadded)
+            if (element.Family == type.Family && !type.IsPadded && !element.IsPadded)
                 return items;
             items = element.Family != Family.Real ? items
                 : [.. items.Select(static item => item is null ? null : (object)Numbers.Real(item))];

@@ -111,8 +111,9 @@ internal sealed class QueryBinder(Translation translation)
         Typed[][] pairs = [.. left.Columns.Select((_, place) => translation.Unify([left.Column(place), right.Column(place)], operation.Operator.ToUpperInvariant()))];
         string names = string.Join(", ", pairs.Select(static (_, place) => $"c{place}"));
         bool isNumbered = operation.IsAll && operation.Operator != "union";
+        string Column(Typed value) => (operation.IsAll && !isNumbered ? value : value.AsKey).Collated;
         string Side(BoundQuery query, int side) =>
-            $"SELECT {BoundQuery.List(pairs.Select(pair => pair[side].Collated))} FROM ({query.Sql})" is var sql
+            $"SELECT {BoundQuery.List(pairs.Select(pair => Column(pair[side])))} FROM ({query.Sql})" is var sql
                 && isNumbered
             ? $"SELECT *, row_number() OVER (PARTITION BY {names}) FROM ({sql})"
             : sql;

@@ -37,7 +37,7 @@ internal sealed class Relation(string name, string alias, TableReader? reader = 
 
 /// <summary>An aggregate of which the shards could do a part. Until that is decided its SQL is a mark.</summary>
 /// <param name="Argument">Null: count(*).</param>
-internal sealed record PartlyAggregate(string Mark, Summing Summing, Attribute? Argument);
+internal sealed record PartlyAggregate(string Mark, Summing Summing, Attribute? Argument, SqlType Result);
 
 /// <summary>A table of WITH.</summary>
 /// <param name="Alias">Its name in SQLite's SQL.</param>

@@ -57,16 +57,20 @@ internal sealed class SelectBinder
         string? having = select.Having is null ? null : Expressions.Condition(select.Having, "HAVING");
         Typed[] order = [.. query.Order.Select(by => OutputKey(by.Key, items))];
         string[] keys = [.. order.Select(static key => key.Collated)];
-        string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).Collated)];
+        string[] distinct = [.. select.DistinctOn.Select(key => OutputKey(key, items).AsKey.Collated)];
         bool isAggregate = Scope.HasAggregates || select.GroupBy is not null || having is not null, isSteady = _translation.VolatileCalls == volatileCalls && Scope.Rows is null;
         Check(select, query, isAggregate, order.Select(key => Array.Exists(items, item => item.Sql == key.Sql)));
         TableReader[] locked = query.Locks ? Locked(isAggregate || select.IsDistinct || distinct.Length > 0, query.At) : [];
-        string[] columns = [.. items.Select(static item => item.Collated), .. Scope.Relations.Where(relation =>
-            locked.Contains(relation.Reader)).Select(static relation => relation.SqlOf(Table.WholeKey))];
+        string[] columns =
+        [
+            .. items.Select(item => (select.IsDistinct ? item.AsKey : item).Collated),
+            .. Scope.Relations.Where(relation => locked.Contains(relation.Reader))
+                .Select(static relation => relation.SqlOf(Table.WholeKey)),
+        ];
 
         string[] all = distinct.Length == 0 ? columns : [.. columns, .. keys.Concat(distinct).Except(columns)];
         string head = $"SELECT {(select.IsDistinct ? "DISTINCT " : "")}{BoundQuery.List(all)}";
-        string grouping = string.Join(", ", groups.Select(static group => ExpressionBinder.Key(group.Collated)));
+        string grouping = string.Join(", ", groups.Select(static group => ExpressionBinder.Key(group.AsKey.Collated)));
         string tail = (groups.Length == 0 ? "" : $" GROUP BY {grouping}")
             + (having is null ? "" : $" HAVING {having}")
             + (distinct.Length == 0 ? QueryBinder.OrderBy(keys, query.Order) : "");
@@ -152,7 +156,8 @@ internal sealed class SelectBinder
         foreach ((Attribute attribute, int at) in isAggregate ? Scope.Loose : [])
         {
             // The other columns of a row follow from its key.
-            if (attribute.Relation is not { Reader: { } reader } relation || !reader.Shown.Contains(reader.Table.Key) || !Scope.Grouped.Contains(relation.SqlOf(reader.Table.Key)))
+            if (attribute.Relation is not { Reader: { } reader } relation || !reader.Shown.Contains(reader.Table.Key)
+                || !Scope.Grouped.Contains(_translation.ValueOf(reader.Table.Key, relation.SqlOf(reader.Table.Key))))
                 throw new SqlException(SqlState.Grouping, $"column {SqlException.Quote(attribute.Name)} must appear in the GROUP BY clause or be used in an aggregate function", at);
         }
     }

@@ -35,6 +35,10 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     private const int WorkOfNode = 100;
 
     private readonly List<VirtualTable> _lent = [];
+
+    /// <summary>For the SQL of each <c>char(n)</c> key, its cell, which a join needs to look rows up by key.</summary>
+    private readonly Dictionary<string, string> _unpaddedKeys = [];
+
     private int _names;
     private int _sources;
 
@@ -135,22 +139,33 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     public string ValueOf(TableColumn column, string cell)
     {
         SqlType type = column.Type;
-        if (StoredForm.Differs(type) && !column.IsKey)
-            return Strict($"stored {KeyOf(type)}", type, stored =>
+        if (StoredForm.Differs(type))
+        {
+            string value = Strict($"stored {KeyOf(type)}", type, stored =>
                 StoredForm.Read((string)stored, type), new Typed(cell, type)).Sql;
+            if (column.IsKey)
+                _unpaddedKeys[value] = cell;
+            return value;
+        }
 
         // The + keeps SQLite from joining through the table's own lookup, which compares bytes.
         return type.Family is Family.Json or Family.Array ? $"(+{cell})" : cell;
     }
 
-    public static string KeyOf(params IEnumerable<SqlType> types) => string.Join(' ', types.Select(static type => $"{type.Oid}/{type.Length}/{type.Scale}/{type.Element?.Scale}"));
+    public static string KeyOf(params IEnumerable<SqlType> types) => string.Join(' ', types.Select(static type =>
+        $"{type.Oid}/{type.Length}/{type.Scale}/{type.Element?.Length}/{type.Element?.Scale}"));
+
+    /// <summary>Converts a <c>char(n)</c> to text, and leaves other values unchanged.</summary>
+    public Typed Unpadded(Typed value) => !value.Type.IsPadded ? value
+        : _unpaddedKeys.TryGetValue(value.Sql, out string? cell) ? new Typed(cell, SqlType.Text, value.At)
+        : Convert(value, SqlType.Text);
 
     /// <summary>The caller has seen that it can become the type.</summary>
     public Typed Convert(Typed value, SqlType to)
     {
         SqlType from = value.Type;
         if (value.Parameter > 0)
-            parameters[value.Parameter - 1] ??= to.IsReference ? SqlType.Text : to.Bare;
+            parameters[value.Parameter - 1] ??= InferredType(to);
         if (from == to)
             return value;
         ISessionFacts facts = session;
@@ -189,11 +204,16 @@ internal sealed class Translation(IBindingSession session, List<SqlType?> parame
     {
         SqlType common = Casts.Common(all.Select(static value => value.Type)) ?? throw Mismatch(all, place);
         if (all.Any(static value => value is { Type.Family: Family.Unknown } and not { IsKnown: true, Value: null }))
-            common = common.Bare;
+            common = common.MayBeText ? common : common.Bare;
         return [.. all.Select(value => Convert(value, common))];
     }
 
     public void Dispose() => _lent.ForEach(static table => table.Rows = null);
+
+    private static SqlType InferredType(SqlType wanted) => wanted.IsReference ? SqlType.Text
+        : wanted.Family == Family.Numeric ? SqlType.GuessedNumeric
+        : wanted.Element?.Family == Family.Numeric ? SqlType.GuessedNumeric.Array
+        : wanted.Bare;
 
     private static SqlException Mismatch(IReadOnlyList<Typed> all, string place) =>
         new(SqlState.TypeMismatch, $"{place} types {string.Join(" and ", all.Where(static value => value.Type.Family != Family.Unknown).Select(static value => value.Type.Title).Distinct())} cannot be matched", all[^1].At);

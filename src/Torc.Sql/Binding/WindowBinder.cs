@@ -25,7 +25,7 @@ internal sealed class WindowBinder(Translation translation, Scope scope, Express
         Typed[] keys = [.. window.Order.Select(by => expressions.Settled(by.Key))];
         string frame = window.Frame is null ? "" : FrameOf(window.Frame, keys);
         string[] partition =
-            [.. window.Partition.Select(key => ExpressionBinder.Key(expressions.Settled(key).Collated))];
+            [.. window.Partition.Select(key => ExpressionBinder.Key(expressions.Settled(key).AsKey.Collated))];
         return (partition.Length == 0 ? "" : "PARTITION BY " + string.Join(", ", partition))
             + QueryBinder.OrderBy(keys.Select(static key => key.Collated), window.Order) + frame;
     }

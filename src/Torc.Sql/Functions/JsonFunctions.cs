@@ -3,56 +3,65 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>Of json and jsonb alike.</summary>
+/// <summary>The parts of a json value keep their exact text, and those of a jsonb value are normalized.</summary>
 internal static class JsonFunctions
 {
     public static IEnumerable<Scalar> All =>
     [
-        new("->(jsonb, text) jsonb", static a => Normal(At(a, [a[1]]))),
-        new("->(jsonb, int4) jsonb", static a => Normal(At(a, [a[1]]))),
-        new("->>(jsonb, text) text", static a => AsText(At(a, [a[1]]))),
-        new("->>(jsonb, int4) text", static a => AsText(At(a, [a[1]]))),
-        new("#>(jsonb, text[]) jsonb", static a => Normal(At(a, a.Items(1), isPath: true))),
-        new("#>>(jsonb, text[]) text", static a => AsText(At(a, a.Items(1), isPath: true))),
-        new("json_extract_path jsonb_extract_path(jsonb, text...) jsonb", static a => Normal(At(a, a.Values[1..], isPath: true))),
-        new("json_extract_path_text jsonb_extract_path_text(jsonb, text...) text", static a => AsText(At(a, a.Values[1..], isPath: true))),
+        .. Accessors("jsonb", JsonValues.Normal, JsonValues.Members),
+        .. Accessors("json", static value => value.GetRawText(), static value => value.EnumerateObject()),
         new("? jsonb_exists(jsonb, text) bool", static a => Has(Root(a), a.Text(1))),
         new("@>(jsonb, jsonb) bool", static a => Contains(Root(a), JsonValues.Parse(a.Text(1)), a.Session, isRoot: true)),
         new("<@(jsonb, jsonb) bool", static a => Contains(JsonValues.Parse(a.Text(1)), Root(a), a.Session, isRoot: true)),
         new("||(jsonb, jsonb) jsonb", static a => Merged(Root(a), JsonValues.Parse(a.Text(1)))),
-        new("json_typeof jsonb_typeof(jsonb) text", static a => Root(a).ValueKind is var kind && kind is JsonValueKind.True or JsonValueKind.False ? "boolean" : kind.ToString().ToLowerInvariant()),
-        new("json_array_length jsonb_array_length(jsonb) int4", static a => Of(Root(a), JsonValueKind.Array).GetArrayLength()),
-        new("json_array_elements jsonb_array_elements(jsonb) jsonb[]", static a => Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(JsonValues.Normal))) { ReturnsRows = true },
-        new("json_array_elements_text jsonb_array_elements_text(jsonb) text[]", static a => Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(JsonValues.AsText))) { ReturnsRows = true },
-        new("json_object_keys jsonb_object_keys(jsonb) text[]", static a => Arrays.Write(JsonValues.Members(Of(Root(a), JsonValueKind.Object)).Select(static member => member.Name))) { ReturnsRows = true },
         new("to_json array_to_json row_to_json(any) json", static a => JsonValues.Of(a[0], a.Types[0])),
         new("to_jsonb(any) jsonb", static a => JsonValues.Of(a[0], a.Types[0])),
         new("json_build_array(any...) json", static a => BuildArray(a)) { TakesNulls = true },
         new("jsonb_build_array(any...) jsonb", static a => BuildArray(a)) { TakesNulls = true },
         new("json_build_object(any...) json", static a => BuildObject(a)) { TakesNulls = true },
         new("jsonb_build_object(any...) jsonb", static a => BuildObject(a)) { TakesNulls = true },
-        new("json_each jsonb_each(jsonb) jsonb[]", static a => Members(Root(a), JsonValues.Normal))
-        {
-            ReturnsRows = true,
-            ReturnsPairs = true,
-        },
-        new("json_each_text jsonb_each_text(jsonb) text[]", static a => Members(Root(a), JsonValues.AsText))
-        {
-            ReturnsRows = true,
-            ReturnsPairs = true,
-        },
         .. JsonEdits.All,
     ];
 
     private static JsonElement Root(in Arguments a) => JsonValues.Parse(a.Text(0));
 
-    private static string Members(JsonElement value, Func<JsonElement, string?> textOf) =>
-        Arrays.Write(JsonValues.Members(Of(value, JsonValueKind.Object))
-            .Select(member => Arrays.Write([member.Name, textOf(member.Value)])));
+    private static Scalar[] Accessors(
+        string type, Func<JsonElement, string> jsonOf, Func<JsonElement, IEnumerable<JsonProperty>> membersOf)
+    {
+        string? Json(JsonElement? value) => value is { } found ? jsonOf(found) : null;
+        string? Text(JsonElement? value) =>
+            value is { ValueKind: JsonValueKind.String or JsonValueKind.Null } plain
+                ? JsonValues.AsText(plain)
+                : Json(value);
+        IEnumerable<JsonProperty> Members(Arguments a) => membersOf(Of(Root(a), JsonValueKind.Object));
+        string Items(Arguments a, Func<JsonElement?, string?> show) =>
+            Arrays.Write(Of(Root(a), JsonValueKind.Array).EnumerateArray().Select(item => show(item)));
+        string Pairs(Arguments a, Func<JsonElement?, string?> show) =>
+            Arrays.Write(Members(a).Select(member => Arrays.Write([member.Name, show(member.Value)])));
+        return
+        [
+            new($"->({type}, text) {type}", a => Json(At(a, [a[1]]))),
+            new($"->({type}, int4) {type}", a => Json(At(a, [a[1]]))),
+            new($"->>({type}, text) text", a => Text(At(a, [a[1]]))),
+            new($"->>({type}, int4) text", a => Text(At(a, [a[1]]))),
+            new($"#>({type}, text[]) {type}", a => Json(At(a, a.Items(1), isPath: true))),
+            new($"#>>({type}, text[]) text", a => Text(At(a, a.Items(1), isPath: true))),
+            new($"{type}_extract_path({type}, text...) {type}", a => Json(At(a, a.Values[1..], isPath: true))),
+            new($"{type}_extract_path_text({type}, text...) text", a => Text(At(a, a.Values[1..], isPath: true))),
+            new($"{type}_typeof({type}) text", static a => KindOf(Root(a))),
+            new($"{type}_array_length({type}) int4", static a => Of(Root(a), JsonValueKind.Array).GetArrayLength()),
+            new($"{type}_array_elements({type}) {type}[]", a => Items(a, Json)) { ReturnsRows = true },
+            new($"{type}_array_elements_text({type}) text[]", a => Items(a, Text)) { ReturnsRows = true },
+            new($"{type}_object_keys({type}) text[]", a =>
+                Arrays.Write(Members(a).Select(static member => member.Name))) { ReturnsRows = true },
+            new($"{type}_each({type}) {type}[]", a => Pairs(a, Json)) { ReturnsRows = true, ReturnsPairs = true },
+            new($"{type}_each_text({type}) text[]", a => Pairs(a, Text)) { ReturnsRows = true, ReturnsPairs = true },
+        ];
+    }
 
-    private static string? Normal(JsonElement? value) => value is { } found ? JsonValues.Normal(found) : null;
-
-    private static string? AsText(JsonElement? value) => value is { } found ? JsonValues.AsText(found) : null;
+    private static string KindOf(JsonElement value) => value.ValueKind is JsonValueKind.True or JsonValueKind.False
+        ? "boolean"
+        : value.ValueKind.ToString().ToLowerInvariant();
 
     private static JsonElement Of(JsonElement value, JsonValueKind kind) => value.ValueKind == kind
         ? value
@@ -62,7 +71,8 @@ internal static class JsonFunctions
     private static JsonElement? At(in Arguments a, object?[] steps, bool isPath = false)
     {
         JsonElement value = Root(a);
-        if (steps is [0L or -1L] && value.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object))
+        if (steps is [0L or -1L] && a.Types[0] == SqlType.Jsonb
+            && value.ValueKind is not (JsonValueKind.Array or JsonValueKind.Object))
             return value; // jsonb keeps a scalar as an array of one item
         foreach (object? step in steps)
         {

@@ -5,77 +5,68 @@ using Torc.Sql.Values;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>LIKE, and regular expressions in an engine that never backtracks.</summary>
+/// <summary>LIKE, and the functions and operators of regular expressions.</summary>
 internal static partial class Patterns
 {
-    /// <summary>Nothing interrupts the compiling of an expression, whose time grows quickly with both.</summary>
-    private const int PatternLengthMax = 2_000, DifferentLettersMax = 200;
-
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
-
-    /// <summary>Most statements have one, and use it for each row.</summary>
-    private static Compiled? _last;
-
     public static IEnumerable<Scalar> All =>
     [
         new("~~(text, text) bool", static a => IsLike(a.Text(0), a.Text(1), a.Session.Budget)),
         new("~~*(text, text) bool", static a => IsLike(a.Text(0).ToLowerInvariant(), a.Text(1).ToLowerInvariant(), a.Session.Budget)),
         new("like_escape(text, text) text", static a => WithBackslashes(a.Text(0), a.Text(1))),
-        new("~ regexp_like(text, text, text?) bool", static a => Of(a.Text(1), a.Count > 2 ? a.Text(2) : "").IsMatch(a.Text(0))),
-        new("~*(text, text) bool", static a => Of(a.Text(1), "i").IsMatch(a.Text(0))),
-        new("regexp_replace(text, text, text, text?) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2), a.Count > 3 ? a.Text(3) : "")),
-        new("regexp_match(text, text, text?) text[]", static a =>
-            Of(a.Text(1), a.Count > 2 ? a.Text(2) : "").Match(a.Text(0)) is { Success: true } found
-                ? Groups(found)
-                : null),
+        new("~ regexp_like(text, text, text?) bool", static a =>
+            CompiledPattern.Of(a.Text(1), FlagsOfOneMatch(a)).IsMatch(a.Text(0))),
+        new("~*(text, text) bool", static a => CompiledPattern.Of(a.Text(1), "i").IsMatch(a.Text(0))),
+        new("substring(text, text) text", static a =>
+            Matches(a, "").Select(found => Groups(a.Text(0), found).First()).FirstOrDefault()),
+        new("regexp_replace(text, text, text, text?) text", static a => Replace(a, a.Count > 3 ? a.Text(3) : "")),
+        new("regexp_match(text, text, text?) text[]", static a => Captures(a, FlagsOfOneMatch(a)).FirstOrDefault()),
         new("regexp_matches(text, text, text?) text[][]", static a =>
-            Matches(a.Text(0), a.Text(1), a.Count > 2 ? a.Text(2) : ""))
+            Arrays.Write(Captures(a, a.Count > 2 ? a.Text(2) : "")))
         {
             ReturnsRows = true,
         },
     ];
 
-    public static Regex Of(string pattern, string flags)
+    private static string FlagsOfOneMatch(in Arguments a) => a.Count < 3 ? ""
+        : !a.Text(2).Contains('g', StringComparison.Ordinal) ? a.Text(2)
+        : throw Scalar.Refusal("this function does not support the flag g: use regexp_matches");
+
+    /// <summary>The first two arguments are the text and the pattern.</summary>
+    private static IEnumerable<Range?[]> Matches(in Arguments a, string flags) =>
+        CompiledPattern.Of(a.Text(1), flags).Matches(a.Text(0), a.Session.Budget)
+            .Take(flags.Contains('g', StringComparison.Ordinal) ? int.MaxValue : 1);
+
+    /// <summary>Returns the whole match if the pattern has no groups.</summary>
+    private static IEnumerable<string?> Groups(string text, Range?[] found) =>
+        found.Skip(found.Length > 1 ? 1 : 0).Select(group => group is { } range ? text[range] : null);
+
+    private static IEnumerable<string> Captures(Arguments a, string flags) =>
+        Matches(a, flags).Select(found => Arrays.Write(Groups(a.Text(0), found)));
+
+    private static string Replace(in Arguments a, string flags)
     {
-        RegexOptions options = RegexOptions.NonBacktracking | RegexOptions.Singleline | RegexOptions.CultureInvariant | (flags.Contains('i', StringComparison.Ordinal) ? RegexOptions.IgnoreCase : 0);
-        if (_last is { } last && last.Pattern == pattern && last.Regex.Options == options)
-            return last.Regex;
-        if (pattern.Length > PatternLengthMax || pattern.Distinct().Count() + pattern.AsSpan().Count("\\u") > DifferentLettersMax || flags.AsSpan().ContainsAnyExcept("gic"))
-            throw new SqlException(SqlState.BadRegex,
-                $"a regular expression is limited to {PatternLengthMax} characters, {DifferentLettersMax} distinct "
-                    + "characters, and the flags g, i and c");
-        try
+        string text = a.Text(0);
+        string[] replacement = Reference().Split(a.Text(2));
+        var result = new StringBuilder();
+        Index copied = 0;
+        foreach (Range?[] found in Matches(a, flags))
         {
-            return (_last = new Compiled(pattern, new Regex(PatternSyntax.Translate(pattern), options, Patience)))
-                .Regex;
-        }
-        catch (Exception refusal) when (refusal is ArgumentException or NotSupportedException)
-        {
-            throw new SqlException(SqlState.BadRegex, $"invalid regular expression: {SqlException.Quote(pattern)}")
+            ReadOnlySpan<char> Group(int number) => text.AsSpan(found.ElementAtOrDefault(number) ?? ..0);
+            result.Append(text.AsSpan(copied..found[0]!.Value.Start));
+            foreach (string part in replacement)
             {
-                Hint = "Backreferences, lookahead, lookbehind, embedded options, \\m and \\M are not supported.",
-            };
+                result.Append(part switch
+                {
+                    @"\\" => @"\",
+                    @"\&" => Group(0),
+                    ['\\', >= '1' and <= '9' and var digit] => Group(digit - '0'),
+                    _ => part,
+                });
+                Scalar.RequireRoom(result.Length);
+            }
+            copied = found[0]!.Value.End;
         }
-    }
-
-    private static string Groups(Match found) => Arrays.Write(
-        found.Groups.Values.Skip(found.Groups.Count > 1 ? 1 : 0).Select(static group =>
-            group.Success ? group.Value : null));
-
-    private static string Matches(string text, string pattern, string flags) =>
-        Arrays.Write(Of(pattern, flags).Matches(text)
-            .Take(flags.Contains('g', StringComparison.Ordinal) ? int.MaxValue : 1).Select(Groups));
-
-    private static string Replace(string text, string pattern, string replacement, string flags)
-    {
-        double length = text.Length;
-        string Counted(string part)
-        {
-            Scalar.RequireRoom(length += part.Length);
-            return part;
-        }
-        string Expanded(Match found) => Reference().Replace(Counted(replacement), reference => Counted(reference.Value[1] switch { '\\' => "\\", '&' => found.Value, var digit => found.Groups[digit - '0'].Value }));
-        return Of(pattern, flags).Replace(text, Expanded, flags.Contains('g', StringComparison.Ordinal) ? -1 : 1);
+        return result.Append(text.AsSpan(copied)).ToString();
     }
 
     private static string WithBackslashes(string pattern, string escape)
@@ -124,8 +115,6 @@ internal static partial class Patterns
         return at + (char.IsHighSurrogate(text[at]) ? 2 : 1);
     }
 
-    [GeneratedRegex(@"\\[1-9&\\]")]
+    [GeneratedRegex(@"(\\[1-9&\\])")]
     private static partial Regex Reference();
-
-    private sealed record Compiled(string Pattern, Regex Regex);
 }

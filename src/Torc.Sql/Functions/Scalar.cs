@@ -135,7 +135,7 @@ internal sealed class Scalar
         ("element", not Family.Array) or ("any", _) or ("array", Family.Array) or ("time", Family.Timestamp) => type,
         ("number", _) => type.IsNumber ? type : null,
         ("time" or "array" or "element", _) => null,
-        _ => SqlType.Named(parameter) is var wanted && Casts.IsImplicit(type, wanted) ? (type.Family == Family.Json ? type : wanted) : null,
+        _ => SqlType.Named(parameter) is var wanted && Casts.IsImplicit(type, wanted) ? wanted : null,
     };
 
     private SqlType[]? WithOneItemType(SqlType[] types)

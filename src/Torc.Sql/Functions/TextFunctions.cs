@@ -11,13 +11,13 @@ internal static partial class TextFunctions
 {
     public static IEnumerable<Scalar> All =>
     [
+        .. Patterns.All,
         new("length char_length character_length(text) int4", static a => Letters(a.Text(0))),
         new("length octet_length(bytea) int4", static a => ((byte[])a[0]).Length),
-        new("octet_length(text) int4", static a => Encoding.UTF8.GetByteCount(a.Text(0))),
+        new("octet_length(bpchar) int4", static a => Encoding.UTF8.GetByteCount(a.Text(0))),
         new("lower(text) text", static a => a.Text(0).ToLowerInvariant()),
         new("upper(text) text", static a => a.Text(0).ToUpperInvariant()),
         new("initcap(text) text", static a => Word().Replace(a.Text(0), static word => char.ToUpperInvariant(word.Value[0]) + word.Value[1..].ToLowerInvariant())),
-        new("substring(text, text) text", static a => Patterns.Of(a.Text(1), "").Match(a.Text(0)) is { Success: true } found ? found.Groups[Math.Min(1, found.Groups.Count - 1)].Value : null),
         new("substr substring(text, int4, int4?) text", static a => Part(a.Text(0), a.Integer(1) - 1, a.Count < 3 ? int.MaxValue : a.Integer(2) >= 0 ? a.Integer(1) - 1 + a.Integer(2) : throw new SqlException("22011", "negative substring length not allowed"))),
         new("left(text, int4) text", static a => Part(a.Text(0), 0, a.Integer(1) >= 0 ? a.Integer(1) : Letters(a.Text(0)) + a.Integer(1))),
         new("right(text, int4) text", static a => Part(a.Text(0), a.Integer(1) >= 0 ? Letters(a.Text(0)) - a.Integer(1) : -a.Integer(1), int.MaxValue)),
@@ -46,15 +46,15 @@ internal static partial class TextFunctions
         new("encode(bytea, text) text", static a => IsHex(a.Text(1)) ? Convert.ToHexStringLower((byte[])a[0]) : Convert.ToBase64String((byte[])a[0])),
         new("decode(text, text) bytea", static a => IsHex(a.Text(1)) ? Convert.FromHexString(a.Text(0)) : Convert.FromBase64String(a.Text(0))),
         new("quote_ident(text) text", static a => QuoteName(a.Text(0))),
-        new("quote_literal(any) text", static a => QuoteText(a.Shown(0)!)),
+        new("quote_literal(any) text", static a => QuoteText((string)Casts.Convert(a[0], a.Types[0], SqlType.Text)!)),
         new("format(text, any...) text", static a => a.Values[0] is null ? null : Format(a)) { TakesNulls = true },
         new("gen_random_uuid() uuid", static a => NewId(a.Session.Host)) { IsVolatile = true },
-        .. Patterns.All,
     ];
 
     public static string QuoteName(string name) => PlainName().IsMatch(name) && !Tokens.IsReserved(name) ? name : $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
 
-    public static string QuoteText(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
+    public static string QuoteText(string text) => (text.Contains('\\', StringComparison.Ordinal) ? "E" : "")
+        + $"'{text.Replace("'", "''", StringComparison.Ordinal).Replace(@"\", @"\\", StringComparison.Ordinal)}'";
 
     /// <summary>A UUID of version 4.</summary>
     public static string NewId(ISqlHost host)

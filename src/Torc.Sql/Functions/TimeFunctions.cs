@@ -28,7 +28,7 @@ internal static class TimeFunctions
         new("age(time, time) interval", static a => TimeFields.Age(a.Micros(0), a.Micros(1))),
         new("date_trunc(text, time) same", static a => TimeFields.Truncate(TimeUnits.Of(a.Text(0)), a.Micros(1))),
         new("date_trunc(text, timestamptz, text) timestamptz", static a =>
-            TimeZones.Truncate(TimeUnits.Of(a.Text(0)), a.Micros(1), a.Text(2))),
+            TimeZones.Truncate(TimeUnits.Of(a.Text(0)), a.Micros(1), Zone(a, 2))),
         new("date_trunc(text, interval) interval", static a => TimeFields.Truncate(a.Text(0), a.Interval(1))),
         new("date_bin(interval, time, time) same", static a => Bin(a.Interval(0), a.Micros(1), a.Micros(2))),
         new("extract(text, time) numeric", static a => TimeFields.Of(a.Text(0), a.Micros(1))),
@@ -37,12 +37,14 @@ internal static class TimeFunctions
         new("date_part(text, time) float8", static a => RealOf(TimeFields.Of(a.Text(0), a.Micros(1)))),
         new("date_part(text, interval) float8", static a => RealOf(TimeFields.Of(a.Text(0), a.Interval(1)))),
         new("timezone(text, time) same", static a => a.Types[1].Oid == SqlType.Timestamp.Oid
-            ? TimeZones.ToUtc(a.Text(0), a.Micros(1))
-            : TimeZones.ToLocal(a.Text(0), a.Micros(1))),
+            ? TimeZones.ToUtc(Zone(a, 0), a.Micros(1))
+            : TimeZones.ToLocal(Zone(a, 0), a.Micros(1))),
         new("generate_series(time, timestamptz, interval) same[]", static a =>
             Arrays.Write(Series(a))) { ReturnsRows = true },
         new("pg_sleep(float8) text", static a => Sleep(a.Session, a.Real(0))) { IsVolatile = true },
     ];
+
+    private static ZoneOffsets Zone(in Arguments a, int place) => TimeZones.Find(a.Text(place), a.Session.Host);
 
     private static double RealOf(BigDecimal number) => Numbers.Real(number.ToString());
 

@@ -39,7 +39,7 @@ internal sealed class NewRows(SqlSession session, Table table, TableColumn[] col
     public static byte[] KeyOf(Table table, object? value)
     {
         RowEditor.Check(table, table.Key, value);
-        byte[] key = table.KeyOf(Casts.CellOf(value))!;
+        byte[] key = table.KeyOf(Casts.CellOf(value is string text ? TextForm.Unpadded(text, table.Key.Type) : value))!;
         return table.Covers(key)
             ? key
             : throw new SqlException(SqlState.DataException,

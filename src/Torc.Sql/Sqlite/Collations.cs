@@ -8,6 +8,9 @@ namespace Torc.Sql.Sqlite;
 /// <summary>Registers each of <see cref="ValueOrder.Collations"/> with a connection, under its name.</summary>
 internal sealed unsafe class Collations : IDisposable
 {
+    /// <summary>The order of numerics, in which 1.1 and 1.10 are an error instead of being equal.</summary>
+    public const string BySpelling = "by_spelling";
+
     private readonly List<GCHandle> _states = [];
 
     public void Register(Database database)
@@ -20,6 +23,9 @@ internal sealed unsafe class Collations : IDisposable
             database.Require(
                 Native.sqlite3_create_collation(database.Handle, order.Name, Native.Utf8, (nint)_states[^1], compare));
         }
+        _states.Add(GCHandle.Alloc(database));
+        database.Require(Native.sqlite3_create_collation(
+            database.Handle, BySpelling, Native.Utf8, (nint)_states[^1], &OnCompareSpellings));
     }
 
     /// <summary>Call this after the connection was closed.</summary>
@@ -32,6 +38,24 @@ internal sealed unsafe class Collations : IDisposable
     [UnmanagedCallersOnly]
     private static int OnCompareDecimals(nint state, int leftLength, byte* left, int rightLength, byte* right) =>
         DecimalText.Compare(new ReadOnlySpan<byte>(left, leftLength), new ReadOnlySpan<byte>(right, rightLength));
+
+    [UnmanagedCallersOnly]
+    private static int OnCompareSpellings(nint state, int leftLength, byte* left, int rightLength, byte* right)
+    {
+        ReadOnlySpan<byte> one = new(left, leftLength), other = new(right, rightLength);
+        int order = DecimalText.Compare(one, other);
+        if (order == 0 && !one.SequenceEqual(other)
+            && GCHandle.FromIntPtr(state).Target is Database { HasFailed: false } database)
+        {
+            database.Fail(new SqlException(SqlState.IndeterminateType,
+                $"cannot tell whether {SqlException.Quote(Encoding.ASCII.GetString(one))} equals "
+                    + $"{SqlException.Quote(Encoding.ASCII.GetString(other))} in a column whose type is guessed")
+            {
+                Hint = "Cast the column with ::text or ::numeric, or declare its type with CREATE TABLE.",
+            });
+        }
+        return order;
+    }
 
     /// <summary>
     /// A collation cannot fail. After an error all values are equal, and the step throws when it returns.

@@ -1,3 +1,4 @@
+using System.Numerics;
 using System.Runtime.InteropServices;
 using System.Text;
 using Torc.Search.Rows;
@@ -6,9 +7,9 @@ using Torc.Sql.Values;
 namespace Torc.Sql.Sqlite;
 
 /// <summary>
-/// The SQLite functions that keep arithmetic exact: an overflow check for integers, and sums of numerics and
-/// intervals. They run for every row, so they read SQLite's values directly instead of going through
-/// <see cref="Database.Call"/>.
+/// The SQLite functions that keep arithmetic exact: an overflow check for integers, and sums that neither round a
+/// numeric nor hide an overflow. They run for every row, so they read SQLite's values directly instead of going
+/// through <see cref="Database.Call"/>.
 /// </summary>
 internal static unsafe class ExactArithmetic
 {
@@ -18,15 +19,23 @@ internal static unsafe class ExactArithmetic
     /// <summary>Aggregate and window functions. The first also takes integers.</summary>
     public const string SumOfNumerics = "sum_numerics", SumOfIntervals = "sum_intervals";
 
+    /// <summary>Aggregates of floating-point numbers, and the window functions that keep their terms.</summary>
+    public const string SumOfDoubles = "sum_doubles", SumOfSingles = "sum_singles", InFrame = "_in_frame";
+
     /// <param name="self">The handle of the database, which the callbacks get as their user data.</param>
     public static void Register(Database database, nint self)
     {
         const int Flags = Native.Utf8 | Native.Deterministic;
         database.Require(Native.sqlite3_create_function(database.Handle, Fits, 2, Flags, self, &OnFits, 0, 0));
-        database.Require(Native.sqlite3_create_window_function(
-            database.Handle, SumOfNumerics, 1, Flags, self, &OnAddNumeric, &OnFinal, &OnValue, &OnRemove, 0));
-        database.Require(Native.sqlite3_create_window_function(
-            database.Handle, SumOfIntervals, 1, Flags, self, &OnAddInterval, &OnFinal, &OnValue, &OnRemove, 0));
+        void Add(string name, delegate* unmanaged<nint, int, nint*, void> add) => database.Require(
+            Native.sqlite3_create_window_function(
+                database.Handle, name, 1, Flags, self, add, &OnFinal, &OnValue, &OnRemove, 0));
+        Add(SumOfNumerics, &OnAddNumeric);
+        Add(SumOfIntervals, &OnAddInterval);
+        Add(SumOfDoubles, &OnAddDouble);
+        Add(SumOfSingles, &OnAddSingle);
+        Add(SumOfDoubles + InFrame, &OnAddDoubleInFrame);
+        Add(SumOfSingles + InFrame, &OnAddSingleInFrame);
     }
 
     /// <summary>SQLite continues with a double when 64 bits overflow.</summary>
@@ -49,6 +58,22 @@ internal static unsafe class ExactArithmetic
     [UnmanagedCallersOnly]
     private static void OnAddInterval(nint context, int count, nint* values) =>
         Change<IntervalSum>(context, values[0], 1);
+
+    [UnmanagedCallersOnly]
+    private static void OnAddDouble(nint context, int count, nint* values) =>
+        Change<FloatSum<double>>(context, values[0], 1);
+
+    [UnmanagedCallersOnly]
+    private static void OnAddSingle(nint context, int count, nint* values) =>
+        Change<FloatSum<float>>(context, values[0], 1);
+
+    [UnmanagedCallersOnly]
+    private static void OnAddDoubleInFrame(nint context, int count, nint* values) =>
+        Change<FrameSum<double>>(context, values[0], 1);
+
+    [UnmanagedCallersOnly]
+    private static void OnAddSingleInFrame(nint context, int count, nint* values) =>
+        Change<FrameSum<float>>(context, values[0], 1);
 
     /// <summary>Only a row that was added is removed, so the sum already exists and has the right type.</summary>
     [UnmanagedCallersOnly]
@@ -109,7 +134,7 @@ internal static unsafe class ExactArithmetic
         /// <param name="sign">-1 removes a term that has left the window frame.</param>
         public abstract void Add(in Cell term, int sign);
 
-        public abstract string Total();
+        public abstract object Total();
     }
 
     private sealed class NumericSum : Sum
@@ -144,8 +169,59 @@ internal static unsafe class ExactArithmetic
                 CollectionsMarshal.GetValueRefOrAddDefault(_scales ??= [], scale, out _) += sign;
         }
 
-        public override string Total() =>
+        public override object Total() =>
             Decimals.Text(_sum.Total.Round(_scales?.Max(static terms => terms.Value > 0 ? terms.Key : 0) ?? 0));
+    }
+
+    /// <summary>Adds in the order of the rows and in the precision of the type, as PostgreSQL does.</summary>
+    private sealed class FloatSum<T> : Sum
+        where T : struct, IFloatingPointIeee754<T>
+    {
+        private T _sum = T.NegativeZero;
+        private bool _hasOverflowed;
+
+        public override void Add(in Cell term, int sign)
+        {
+            T sum = _sum + T.CreateTruncating(term.Real);
+            _hasOverflowed |= T.IsInfinity(sum) && T.IsFinite(_sum) && double.IsFinite(term.Real);
+            _sum = sum;
+        }
+
+        public override object Total() =>
+            Numbers.Checked(double.CreateChecked(_sum), SqlType.Float8, !_hasOverflowed, mayBeZero: true);
+    }
+
+    /// <summary>Subtraction cannot undo a rounding or an infinity, so a frame that loses a row is added anew.</summary>
+    private sealed class FrameSum<T> : Sum
+        where T : struct, IFloatingPointIeee754<T>
+    {
+        private readonly Queue<double> _terms = [];
+        private FloatSum<T>? _sum;
+
+        public override void Add(in Cell term, int sign)
+        {
+            if (sign > 0)
+            {
+                _terms.Enqueue(term.Real);
+                _sum?.Add(term, sign);
+            }
+            else
+            {
+                _terms.Dequeue();
+                _sum = null;
+            }
+        }
+
+        public override object Total()
+        {
+            if (_sum is null)
+            {
+                _sum = new FloatSum<T>();
+                foreach (double term in _terms)
+                    _sum.Add(Cell.Of(term), 1);
+            }
+            return _sum.Total();
+        }
     }
 
     private sealed class IntervalSum : Sum
@@ -158,6 +234,6 @@ internal static unsafe class ExactArithmetic
             _sum += sign > 0 ? interval : -interval;
         }
 
-        public override string Total() => _sum.Value;
+        public override object Total() => _sum.Value;
     }
 }

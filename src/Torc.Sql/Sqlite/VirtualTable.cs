@@ -111,7 +111,10 @@ internal sealed unsafe class VirtualTable : IDisposable
                 if (info->Constraints[place] is not { Operator: Equal, IsUsable: not 0, Column: >= 0 and var column })
                     continue;
                 columns.Add(column);
-                info->Uses[place] = new ConstraintUse { Argument = columns.Count, IsOmitted = 1 };
+
+                // SQLite compares decimals again, because their collation may also check the spelling.
+                byte isOmitted = table.DecimalColumns.Contains(column) ? (byte)0 : (byte)1;
+                info->Uses[place] = new ConstraintUse { Argument = columns.Count, IsOmitted = isOmitted };
             }
             info->Plan = table._plans.Count;
             table._plans.Add([.. columns]);

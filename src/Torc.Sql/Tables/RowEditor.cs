@@ -40,7 +40,9 @@ internal static partial class RowEditor
     {
         if (value is null && column.IsNotNull)
             throw new SqlException(SqlState.NotNull, $"null value in column {SqlException.Quote(column.Name)} of relation {SqlException.Quote(table.Name)} violates not-null constraint");
-        if (value is string text && column.Type is { Family: Family.Text, Length: > 0 } && TextForm.OffsetOf(text, column.Type.Length) < text.Length)
+        if (value is string given && column.Type is { Family: Family.Text, Length: > 0 }
+            && TextForm.Unpadded(given, column.Type) is var text
+            && TextForm.OffsetOf(text, column.Type.Length) < text.Length)
             throw new SqlException(SqlState.TooLong, $"value too long for type {column.Type}");
         if (value is not null && column.Type.IsTime)
             Times.Checked((long)value);

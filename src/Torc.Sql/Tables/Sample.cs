@@ -24,13 +24,29 @@ internal static partial class Sample
             return new Table(name, prefix, common.Key, [TableColumn.Of("value", common.Key == DocumentKind.Json ? SqlType.Jsonb : SqlType.Text, Origin.Document)]);
         bool isHash = common.Key == DocumentKind.Hash;
         return new Table(name, prefix, common.Key, [.. common.OfType<JsonElement>().SelectMany(static document => document.EnumerateObject())
-            .GroupBy(static field => field.Name, field => TypeOf(field.Value, isHash))
+            .GroupBy(static field => field.Name, static field => field.Value)
             .OrderByDescending(static field => field.Count()).Take(IndexDefinition.FieldsMax).OrderBy(static field => field.Key, StringComparer.Ordinal)
-            .Select(field => TableColumn.Of(field.Key == "key" ? "key_field" : field.Key, Common([.. field.OfType<SqlType>().Distinct()]), Origin.Field, isHash ? field.Key : PathOf(field.Key)))]);
+            .Select(field => ColumnOf(field.Key, [.. field], isHash))]);
     }
 
     /// <summary>The JSONPath of a member of the root.</summary>
     public static string PathOf(string name) => PlainName().IsMatch(name) ? "$." + name : $"$[{JsonValues.Quote(name)}]";
+
+    private static TableColumn ColumnOf(string field, JsonElement[] values, bool isOfHash)
+    {
+        SqlType type = Common([.. values.Select(value => TypeOf(value, isOfHash)).OfType<SqlType>().Distinct()]);
+        var column = TableColumn.Of(
+            field == "key" ? "key_field" : field, type, Origin.Field, isOfHash ? field : PathOf(field));
+        if (!isOfHash || type != SqlType.Numeric)
+            return column;
+        string[] fractions = [.. values.Select(static value => value.GetString()!.Split('.') is [_, var f] ? f : "")];
+        return column with
+        {
+            IsGuessedFromText = true,
+            HasFixedFormat = fractions.All(fraction => fraction.Length == fractions[0].Length)
+                && fractions.Any(static fraction => fraction is "" or [.., '0']),
+        };
+    }
 
     private static List<(DocumentKind Kind, JsonElement? Object)> Documents(ReadOnlyMemory<byte> piece)
     {

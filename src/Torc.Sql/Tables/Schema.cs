@@ -16,7 +16,6 @@ internal sealed class Schema(ISqlHost host, Store store)
     private readonly Dictionary<string, (Table Table, long AtMicros)> _looks = [];
     private Dictionary<(long Birth, int Length), Table> _decoded = [];
     private List<Table>? _indexed;
-    private bool _canCheckScans;
 
     /// <summary>Those that have an index, and that the user may read.</summary>
     public IReadOnlyList<Table> Tables => _indexed ?? Load();
@@ -58,11 +57,7 @@ internal sealed class Schema(ISqlHost host, Store store)
         for (int first = 0, end = Partitions, range = end; first < end;)
         {
             range = Math.Min(range, end - first);
-            RowScan sent = scan with
-            {
-                BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax,
-                Checks = _canCheckScans ? scan.Checks : TypeChecks.None,
-            };
+            RowScan sent = scan with { BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax };
             if (store.Scan(index, prefix, sent, first, range, budget) is not { } partials)
             {
                 range = range > 1 ? Math.Max(range / RangeDivisor, 1)
@@ -105,11 +100,12 @@ internal sealed class Schema(ISqlHost host, Store store)
     {
         IReadOnlyList<RespValue> reply = store.Call("TORC.ROWS", Store.Word("INDEXES")).Items;
         Partitions = (int)reply[0].Integer;
-        _canCheckScans = reply[^1].Integer != 0;
-        store.HasDecimals = _canCheckScans; // both came with the same cluster level
+        store.HasCheckedScans = reply[^1].Integer != 0;
         _decoded = reply.Skip(1).SkipLast(1).Chunk(2).ToDictionary(
             static index => (index[0].Integer, index[1].Bytes.Length),
             index => _decoded.GetValueOrDefault((index[0].Integer, index[1].Bytes.Length)) ?? Table.Of(IndexDefinition.Decode(index[1].Bytes.Span)!, index[0].Integer));
+        foreach (Table table in _decoded.Values)
+            table.HasOlderReaders = !store.HasCheckedScans;
         return _indexed = [.. _decoded.Values];
     }
 }

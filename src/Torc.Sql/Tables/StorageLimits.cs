@@ -10,32 +10,35 @@ namespace Torc.Sql.Tables;
 internal static class StorageLimits
 {
     /// <summary>
-    /// An interval column from an earlier release is indexed as a number, so it stores 36 hours as the equal interval
-    /// of 1 day and 12 hours. Any other value is returned unchanged.
+    /// Earlier releases read and index an interval as a number, so where they matter, 36 hours are stored as the equal
+    /// interval of 1 day and 12 hours. Any other value is returned unchanged.
     /// </summary>
-    public static object? Normalize(Table table, TableColumn column, object? value) =>
-        value is not null && column.Type.Family == Family.Interval && IsIndexedAsNumber(table, column)
-        && Interval.Of(value) is { Months: 0 } interval
-            ? Interval.OfMicros(interval.Length).Value
-            : value;
+    public static object? Normalize(Table table, TableColumn column, object? value)
+    {
+        if (value is null || (column.Type.Element ?? column.Type).Family != Family.Interval
+            || !(table.HasOlderReaders || IsIndexedAsNumber(table, column)))
+        {
+            return value;
+        }
+        object? AsNumber(object? item) => item is null ? null
+            : Interval.Of(item) is { Months: 0 } interval && interval.Length == (long)interval.Length
+                ? Interval.OfMicros(interval.Length).Value
+                : throw IntervalRefusal(table, column, item);
+        return column.Type.Element is null
+            ? AsNumber(value)
+            : Arrays.Write(Arrays.Read((string)value).Select(AsNumber));
+    }
 
     public static void Check(Table table, TableColumn column, object value)
     {
         Family family = (column.Type.Element ?? column.Type).Family;
-        bool isIndexedNumber = family is Family.Interval or Family.Numeric && IsIndexedAsNumber(table, column);
+        bool isIndexedNumber = family == Family.Numeric && IsIndexedAsNumber(table, column);
         bool mayBeRounded = table.Kind == DocumentKind.Json
             && family is Family.Numeric or Family.Timestamp or Family.Json;
         if (!isIndexedNumber && !mayBeRounded)
             return;
         string text = RowEditor.TextOf(column, value, out bool isString);
-        if (isIndexedNumber && isString)
-        {
-            throw SqlException.NotSupported(
-                $"storing the interval {SqlException.Quote(text)} in column {SqlException.Quote(column.Name)}",
-                hint: "An earlier release declared this column, which cannot hold months or years. "
-                    + "Remove the declaration with FT.DROPINDEX, and run CREATE TABLE again.");
-        }
-        if (isIndexedNumber && family == Family.Numeric)
+        if (isIndexedNumber)
             Numbers.ParseReal(text, SqlType.Float8); // the index needs a double, and this throws if there is none
         if (mayBeRounded && !isString && NumbersIn(JsonValues.Parse(text)).FirstOrDefault(IsRounded) is { } rounded)
         {
@@ -47,6 +50,15 @@ internal static class StorageLimits
             };
         }
     }
+
+    private static SqlException IntervalRefusal(Table table, TableColumn column, object interval) =>
+        SqlException.NotSupported(
+            $"storing the interval {SqlException.Quote(TextForm.Format(interval, SqlType.Interval))} "
+                + $"in column {SqlException.Quote(column.Name)}",
+            hint: table.HasOlderReaders
+                ? "Months and years need cluster level 7. Finish the upgrade, or give the interval in days."
+                : "An earlier release declared this column, which cannot hold months or years. "
+                    + "Remove the declaration with FT.DROPINDEX, and run CREATE TABLE again.");
 
     private static bool IsIndexedAsNumber(Table table, TableColumn column) =>
         table.Index?.Fields.Any(field => field.Name == column.Name && field.Type == FieldType.Numeric) == true;

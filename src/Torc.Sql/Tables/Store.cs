@@ -25,8 +25,8 @@ internal sealed class Store(ISqlHost host)
     private readonly ByteWriter _commands = new();
     private int _count;
 
-    /// <summary>All shards can read decimals. The schema sets this at the start of each statement.</summary>
-    public bool HasDecimals { get; set; }
+    /// <summary>All shards can read decimals and check types. The schema sets this for each statement.</summary>
+    public bool HasCheckedScans { get; set; }
 
     public static byte[] Word(string text) => Encoding.UTF8.GetBytes(text);
 
@@ -85,12 +85,13 @@ internal sealed class Store(ISqlHost host)
     /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
-        if (!HasDecimals && DecimalFallback.IsNeeded(scan))
+        if (!HasCheckedScans && ScanFallback.IsNeeded(scan))
         {
-            var fallback = new DecimalFallback(scan);
+            var fallback = new ScanFallback(scan);
             return Scan(index, prefix, fallback.ShardScan, first, count, budget)?
                 .ConvertAll(partial => (partial.Read, fallback.Finish(partial.Rows.Span)));
         }
+        scan = HasCheckedScans ? scan : scan with { Checks = TypeChecks.None };
         budget.Check();
         Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name), scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
         RespValue reply = Send()[0];

@@ -15,6 +15,12 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     /// <summary>Null: CREATE TABLE did not make it.</summary>
     public ColumnDeclaration? Declaration { get; init; }
 
+    /// <summary>Its type is numeric only because the sampled texts looked like numbers.</summary>
+    public bool IsGuessedFromText { get; init; }
+
+    /// <summary>The sampled texts were all integers, or padded to the same decimal places like prices.</summary>
+    public bool HasFixedFormat { get; init; }
+
     public bool IsKey => Source.Origin == Origin.Key;
 
     public bool IsNotNull => IsKey || Declaration is { IsNotNull: true };
@@ -86,6 +92,9 @@ internal sealed class Table
 
     /// <summary>Null: its columns come from a look at its documents.</summary>
     public IndexDefinition? Index { get; private init; }
+
+    /// <summary>The cluster may have nodes of an earlier release. The schema sets this for each statement.</summary>
+    public bool HasOlderReaders { get; set; }
 
     public long Oid { get; private init; }
 

@@ -174,13 +174,15 @@ internal sealed class TableReader(Table table, Schema schema, Store store, Trans
         }
     }
 
-    private byte[] Sift(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
+    /// <summary>Runs a scan on this node, and returns its rows.</summary>
+    public static byte[] Sift(RowScan scan, IEnumerable<(byte[] Key, byte[] Document)> documents)
     {
+        DocumentKind kind = scan.Kind!.Value;
         var sieve = new RowSieve(scan);
         try
         {
             foreach ((byte[] key, byte[] document) in documents)
-                sieve.Add(key, table.Kind, Stored.View(table.Kind, document));
+                sieve.Add(key, kind, Stored.View(kind, document));
         }
         catch (SearchException refusal) when (refusal.Message.StartsWith(Misfits.ErrorStart, StringComparison.Ordinal))
         {

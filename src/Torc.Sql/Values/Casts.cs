@@ -24,7 +24,8 @@ internal static class Casts
     /// <summary>Every value stays what it is.</summary>
     public static bool IsFree(SqlType from, SqlType to) => (from.Family, to.Family) switch
     {
-        _ when to.IsPadded && !from.IsPadded => false,
+        _ when to is { IsPadded: true, Length: > 0 } => from == to,
+        _ when from.IsPadded && !to.IsPadded => false,
         (Family.Unknown or Family.Text or Family.Uuid, Family.Text) => to.Length == 0 || (from.Length > 0 && from.Length <= to.Length),
         (Family.Integer, Family.Integer) => to.Size > from.Size || (to.Size == from.Size && to.Oid != SqlType.Int4.Oid),
         (Family.Numeric, Family.Numeric) or (Family.Interval, Family.Interval) => to.Scale is null,
@@ -44,14 +45,18 @@ internal static class Casts
                 return null;
             common = common is null || common == type ? type : Wider(common, type).Bare;
         }
-        return common is null ? SqlType.Text : common.IsPadded ? common : common.Bare;
+        return common is null ? SqlType.Text : common.IsPadded || common.MayBeText ? common : common.Bare;
     }
 
     public static object? Convert(object? value, SqlType from, SqlType to) => value is null ? null : (from.Family, to.Family) switch
     {
-        (Family.Text, Family.Text) => Cut((string)value, to),
+        (Family.Text, Family.Text) =>
+            Cut(from.IsPadded && !to.IsPadded ? ((string)value).TrimEnd(' ') : (string)value, to),
         (_, Family.Text) => Cut(from.Family == Family.Boolean ? JsonValues.Of(value, from) : TextForm.Format(value, from), to),
         (Family.Json, Family.Integer) when Decimals.Parse((string)value) is { } number => Numbers.Fit(number, to),
+        (Family.Json, Family.Json) => TextForm.Parse(TextForm.Format(value, from), to),
+        (Family.Unknown or Family.Text, Family.Array) when to.Element!.Length > 0 =>
+            Convert(TextForm.Parse((string)value, to.Bare), to.Bare, to),
         (Family.Unknown or Family.Text or Family.Json, _) => TextForm.Parse((string)value, to),
         (Family.Array, _) => Arrays.Write(Arrays.Read((string)value).Select(item => Convert(item, from.Element!, to.Element!))),
         (_, Family.Boolean) => Numbers.Real(value) != 0 ? 1L : 0L,
@@ -74,12 +79,12 @@ internal static class Casts
     private static SqlType Wider(SqlType one, SqlType other) =>
         one.Family != other.Family ? (one.Family > other.Family ? one : other)
         : one.Element is { } element ? Wider(element, other.Element!).Array
-        : one.Family == Family.Text ? (one.Oid == other.Oid || one.Name == "varchar" ? one : SqlType.Text)
+        : one.Family == Family.Text ? (one.Oid == other.Oid || one.Name is "varchar" or "bpchar" ? one : SqlType.Text)
         : (other.Size, other.Oid).CompareTo((one.Size, one.Oid)) > 0 ? other : one;
 
     private static string Cut(string text, SqlType type)
     {
         string cut = type.Length == 0 ? text : text[..TextForm.OffsetOf(text, type.Length)];
-        return type.IsPadded ? cut.TrimEnd(' ') : cut;
+        return type.IsPadded ? TextForm.Padded(cut, type) : cut;
     }
 }

@@ -59,7 +59,7 @@ internal static class JsonValues
 
     public static string Of(object? value, SqlType type) => value is null ? "null" : type.Family switch
     {
-        Family.Json => (string)value,
+        Family.Json => TextForm.Format(value, type),
         Family.Boolean => (long)value != 0 ? "true" : "false",
         Family.Array => $"[{string.Join(',', Arrays.Read((string)value).Select(item => Of(item, type.Element!)))}]",
         _ when type.IsNumber && Numbers.Format(value, type) is var number && !Decimals.IsInfinite(number) => number,

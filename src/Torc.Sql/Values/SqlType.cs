@@ -38,6 +38,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     public static readonly SqlType Int4 = new("int4", "integer", 23, 1007, Family.Integer, 4);
     public static readonly SqlType Int8 = new("int8", "bigint", 20, 1016, Family.Integer, 8);
     public static readonly SqlType Numeric = new("numeric", "numeric", 1700, 1231, Family.Numeric, -1);
+    public static readonly SqlType GuessedNumeric = Numeric with { MayBeText = true };
     public static readonly SqlType Float4 = new("float4", "real", 700, 1021, Family.Real, 4);
     public static readonly SqlType Float8 = new("float8", "double precision", 701, 1022, Family.Real, 8);
     public static readonly SqlType Text = new("text", "text", 25, 1009, Family.Text, -1);
@@ -87,13 +88,22 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     /// <summary>The declared decimal places of a numeric, or of the seconds of a timestamp or an interval.</summary>
     public int? Scale { get; init; }
 
-    public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1) { Element = this with { Length = 0 } };
+    /// <summary>
+    /// A numeric that was read from text without a declared type, and so may be a label such as the version 1.10.
+    /// </summary>
+    public bool MayBeText { get; init; }
+
+    public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1)
+    {
+        Element = Family == Family.Text ? this : this with { Length = 0 },
+    };
 
     /// <summary>The type without its declared length, precision and scale.</summary>
     public SqlType Bare =>
-        Element is { } element && !IsVector ? element.Bare.Array : this with { Length = 0, Scale = null };
+        Element is { } element && !IsVector ? element.Bare.Array
+        : this with { Length = 0, Scale = null, MayBeText = false };
 
-    /// <summary><c>char(n)</c>, whose values are kept without trailing spaces and padded when they are shown.</summary>
+    /// <summary><c>char(n)</c>, whose trailing spaces are ignored in comparisons and lost in a cast to text.</summary>
     public bool IsPadded => Oid == Character.Oid;
 
     public bool IsVector => Family == Family.Array && Name[0] != '_';

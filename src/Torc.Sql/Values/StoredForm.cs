@@ -4,13 +4,14 @@ using System.Text.Json;
 namespace Torc.Sql.Values;
 
 /// <summary>
-/// The types whose stored text is not the value that queries work with: intervals, <c>char(n)</c>, and arrays of
-/// numerics or intervals. Shards return that text unchanged, so they cannot filter, sort or add up these values.
+/// The types whose stored text is not the value that queries work with: intervals, <c>char(n)</c>, and arrays of these
+/// or of numerics. Shards return that text unchanged, so they cannot filter, sort or add up these values.
 /// </summary>
 internal static class StoredForm
 {
     public static bool Differs(SqlType type) =>
-        type.IsPadded || type.Family == Family.Interval || type.Element?.Family is Family.Numeric or Family.Interval;
+        (type.Element ?? type) is { IsPadded: true } or { Family: Family.Interval }
+        || type.Element?.Family == Family.Numeric;
 
     public static string Read(string stored, SqlType type) => type.Family switch
     {
@@ -31,7 +32,7 @@ internal static class StoredForm
         if (type.Element is { } element)
             return $"[{string.Join(',', Arrays.Read(value).Select(item => ItemText((string?)item, element)))}]";
         if (type.Family != Family.Interval)
-            return value;
+            return TextForm.Unpadded(value, type);
         var interval = Interval.Of(value);
         isString = interval.Length != (long)interval.Length || interval != Interval.OfMicros(interval.Length);
         return isString ? IntervalText.Format(interval) : interval.Length.ToString(CultureInfo.InvariantCulture);

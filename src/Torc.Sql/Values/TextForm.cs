@@ -16,7 +16,6 @@ internal static class TextForm
         Family.Bytes => "\\x" + Convert.ToHexStringLower((byte[])value),
         Family.Date or Family.Timestamp => Times.Format((long)value, type),
         Family.Interval => IntervalText.Format(Interval.Of(value)),
-        Family.Text when type.IsPadded => Padded((string)value, type.Length),
         Family.Array when type.IsVector => string.Join(' ', Arrays.Read((string)value)),
         Family.Array => Arrays.Format((string)value, type.Element!),
         Family.Json when type.Oid == SqlType.Jsonb.Oid => JsonValues.Normal(JsonValues.Parse((string)value)),
@@ -33,7 +32,7 @@ internal static class TextForm
         Family.Json => JsonValues.Parse(text) is var json && type.Oid == SqlType.Jsonb.Oid ? JsonValues.Normal(json) : text,
         Family.Date or Family.Timestamp => Times.Parse(text, type),
         Family.Interval => Times.Fit(IntervalText.Parse(text), type).Value,
-        Family.Text when type.IsPadded => text.TrimEnd(' '),
+        Family.Text when type.IsPadded => Padded(text, type),
         Family.Array => Arrays.Parse(text, type.Element!),
         _ => text,
     };
@@ -54,8 +53,16 @@ internal static class TextForm
         return Math.Min(offset, text.Length);
     }
 
-    private static string Padded(string text, int length) =>
-        text + new string(' ', Math.Max(length - text.EnumerateRunes().Count(), 0));
+    /// <summary>Adds or removes trailing spaces to reach the length of a <c>char(n)</c>.</summary>
+    public static string Padded(string text, SqlType type)
+    {
+        string unpadded = Unpadded(text, type);
+        return unpadded + new string(' ', Math.Max(type.Length - unpadded.EnumerateRunes().Count(), 0));
+    }
+
+    /// <summary>Removes the trailing spaces that <see cref="Padded"/> restores.</summary>
+    public static string Unpadded(string text, SqlType type) =>
+        type is { IsPadded: true, Length: > 0 } ? text.TrimEnd(' ') : text;
 
     private static byte[]? Bytes(string text)
     {

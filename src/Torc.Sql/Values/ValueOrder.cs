@@ -5,24 +5,28 @@ using Torc.Search.Rows;
 namespace Torc.Sql.Values;
 
 /// <summary>
-/// PostgreSQL's order of the values of one type. SQLite holds numerics, intervals, JSON and arrays as text whose bytes
-/// are not in that order, so it compares them through the collations that are listed here.
+/// PostgreSQL's order of the values of one type. SQLite holds numerics, intervals, <c>char(n)</c>, JSON and arrays as
+/// text whose bytes are not in that order, so it compares them through the collations that are listed here.
 /// </summary>
 /// <param name="Element">For an array, the family of its items.</param>
-internal sealed record ValueOrder(Family Family, Family Element = Family.Unknown) : IComparer<object?>
+internal sealed record ValueOrder(Family Family, Family Element = Family.Unknown, bool IsPadded = false)
+    : IComparer<object?>
 {
     public static IReadOnlyList<ValueOrder> Collations { get; } =
     [
         new(Family.Numeric), new(Family.Interval), new(Family.Json),
+        new(Family.Text, IsPadded: true), new(Family.Array, Family.Text, IsPadded: true),
         .. Enum.GetValues<Family>().Select(static element => new ValueOrder(Family.Array, element)),
     ];
 
-    public string Name => Family == Family.Array ? $"by_{Element}_items" : $"by_{Family}";
+    public string Name =>
+        (Family == Family.Array ? $"by_{Element}_items" : $"by_{Family}") + (IsPadded ? "_unpadded" : "");
 
     public static bool NeedsCollation(SqlType type) =>
-        type.Family is Family.Numeric or Family.Interval or Family.Json or Family.Array;
+        type.Family is Family.Numeric or Family.Interval or Family.Json or Family.Array || type.IsPadded;
 
-    public static ValueOrder Of(SqlType type) => new(type.Family, type.Element?.Family ?? Family.Unknown);
+    public static ValueOrder Of(SqlType type) =>
+        new(type.Family, type.Element?.Family ?? Family.Unknown, (type.Element ?? type).IsPadded);
 
     /// <summary>A null equals a null, and is greater than all other values.</summary>
     public int Compare(object? x, object? y) => Family switch
@@ -31,7 +35,9 @@ internal sealed record ValueOrder(Family Family, Family Element = Family.Unknown
         Family.Numeric => DecimalText.Compare(Encoding.ASCII.GetBytes((string)x), Encoding.ASCII.GetBytes((string)y)),
         Family.Interval => Interval.Of(x).Length.CompareTo(Interval.Of(y).Length),
         Family.Json => CompareDocuments(JsonValues.Parse((string)x), JsonValues.Parse((string)y)),
-        Family.Array => Arrays.Read((string)x).SequenceCompareTo(Arrays.Read((string)y), new ValueOrder(Element)),
+        Family.Text when IsPadded => CompareText(((string)x).TrimEnd(' '), ((string)y).TrimEnd(' ')),
+        Family.Array => Arrays.Read((string)x)
+            .SequenceCompareTo(Arrays.Read((string)y), new ValueOrder(Element, IsPadded: IsPadded)),
         _ => Cell.Compare(Casts.CellOf(x), Casts.CellOf(y)),
     };
 

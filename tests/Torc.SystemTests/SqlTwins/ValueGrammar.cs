@@ -13,10 +13,11 @@ internal static class ValueGrammar
     internal const string Columns = "id integer PRIMARY KEY, small smallint, int integer, big bigint, "
         + "money numeric(12, 2), number numeric, wide numeric(30, 10), single real, real double precision, "
         + "date date, time timestamp, coarse timestamp(2), zoned timestamptz, span interval, code char(5), "
-        + "text text, json jsonb, list numeric[]";
+        + "text text, json jsonb, list numeric[], raw json";
 
     internal const string Row = "{small=?}, {int=?}, {big=?}, {money?}, {number=?}, {money}{digits}, {single?}, "
-        + "{real=?}, {date=?}, {time=?}, {time=?}, {zoned=?}, {span=?}, {code?}, {text=?}, {json=?}, {list=?}";
+        + "{real=?}, {date=?}, {time=?}, {time=?}, {zoned=?}, {span=?}, {code?}, {text=?}, {json=?}, {list=?}, "
+        + "{raw=?}";
 
     private static readonly Dictionary<string, string> Statements = new()
     {
@@ -29,6 +30,8 @@ internal static class ValueGrammar
             SELECT {text} FROM vals a WHERE id = {id}
             SELECT «{bool};{bool};{json};{list}» FROM vals a WHERE id = {id}
             {query}
+            SELECT {match} FROM vals a WHERE id = {id}
+            «SELECT {padded} FROM vals a WHERE id = {id};SELECT {raw} FROM vals a WHERE id = {id};{edge};{edge}»
             """,
         ["query"] = """
             SELECT count(*), sum(§.«money;number;wide;big;int;span»), avg(§.«money;number;big;int;span») {some}
@@ -214,7 +217,74 @@ internal static class ValueGrammar
             """,
     };
 
+    /// <summary>
+    /// Floating-point sums have a fixed order of rows, and averages avoid the huge values whose squares overflow in
+    /// PostgreSQL. Letters are ASCII, because the twin has no locale.
+    /// </summary>
+    private static readonly Dictionary<string, string> Edges = new()
+    {
+        ["edge"] = """
+            SELECT sum(x«;::real») FROM (VALUES ({huge}), ({huge}), ({huge})) t(x)
+            SELECT «avg(x);array_agg(x);json_agg(x)» FROM (VALUES ({term}), ({term}), ({term}), ({term})) t(x)
+            SELECT sum(§.«real;single») OVER (ORDER BY id ROWS «1;3;UNBOUNDED» PRECEDING) {some} ORDER BY id
+            SELECT sum(x) OVER (ROWS 1 PRECEDING) FROM (VALUES ({huge}), ({huge}), ({term}), ({term})) t(x)
+            SELECT timezone('{place}', «TIMESTAMP;TIMESTAMPTZ» '{era}-«01;03;04;07;09;10;11»-«0;1;2»{d} {clock}')
+            SELECT date_trunc('«hour;day;month;year»', TIMESTAMPTZ '{era}-«03;10»-2{d} {clock}', '{place}')
+            SELECT «octet_length;length;to_json;quote_literal;upper;concat»({padded}) FROM vals a WHERE id = {id}
+            SELECT {padded} «{compare};||;LIKE» «{padded};{code};{code}::text;{code}::varchar» FROM vals a WHERE id = 7
+            SELECT «ARRAY[{padded}, {code}];ARRAY[{padded}]::«text;char(2);varchar(2)»[]» FROM vals a WHERE id = {id}
+            SELECT {padded} «= ANY (ARRAY[{padded}]);IN ({code}, {code})» FROM vals a WHERE id = {id}
+            SELECT «array_agg({padded} ORDER BY id);string_agg({padded}, '|' ORDER BY id)» {some}
+            SELECT count(DISTINCT {padded}) {some}
+            SELECT x FROM (SELECT id, {padded} AS x {some} UNION ALL SELECT 0, {padded=}) t ORDER BY x, id
+            SELECT {raw} «->> 'a';->> 0;#>> ARRAY['a', 'b'];::jsonb;::text» FROM vals a WHERE id = {id}
+            SELECT json_«object_keys;array_elements;array_elements_text;typeof»({raw}) FROM vals a WHERE id = {id}
+            SELECT * FROM json_each«;_text»({raw=})
+            SELECT json_agg(«{raw};§.list;t» ORDER BY id) FROM vals a JOIN (SELECT 1 AS id, 'x' AS b) t USING (id)
+            """,
+        ["term"] = "(«{plain};{money};0.1;1e15;1e-300;'Infinity';'-Infinity';NULL»)::float8\n(1 / 3::float8)",
+        ["huge"] = "(«1e308;-1e308;1.7e308;3e38;16777216»)::float8\n{term}",
+        ["era"] = "«18{d}{d};19«0;1;2;3;4;6;7»{d};19{d}{d};20{d}{d};2{d}{d}{d}»",
+        ["place"] = """
+            «Africa/Monrovia;Europe/Amsterdam;Europe/Dublin;Asia/Kolkata;America/St_Johns;Europe/Paris;Asia/Tehran»
+            «America/Santiago;Asia/Jerusalem;America/Nuuk;Africa/Cairo;Africa/Casablanca;Pacific/Chatham;Etc/GMT+5»
+            """,
+        ["match"] = """
+            «substring;regexp_match;regexp_match;regexp_like»('{subject}', '{regex}')
+            regexp_matches('{subject}', '{regex}', '«g;gi»')
+            regexp_replace('{subject}', '{regex}', '«<\&>;[\1|\2];»'«;, 'g'»)
+            """,
+        ["subject"] = "{letters}{letters}{letters}«;{letters}{letters}»",
+        ["letters"] = "«a;a;b;ab;ab;abc;aa;bc;c;12; ;B;😀»",
+        ["regex"] = "«;;;^»{branch}«;;|{branch}»«;;;$»",
+        ["branch"] = "{piece}«;{piece};{piece};{piece}{piece}»",
+        ["piece="] = "«a;b;ab;c;.;[ab];[^a];\\d;\\S»«;;{times}»",
+        ["piece."] = "{piece=}",
+        ["piece"] = "(«;;?:»{piece}«;{piece}»«;|{piece};|{piece}{piece};|»)«;{times}»\n{piece=}",
+        ["times"] = "«*;+;?;*;+;?;{2};{1,2};{0,2};{1,1};{2,}»«;;;?»",
+        ["padded="] = "{code}::«char(2);char(4);char(6);bpchar»",
+        ["padded."] = "§.code",
+        ["padded"] = """
+            «coalesce;nullif»({padded}, «{padded};{code};{code}::text;{code}::varchar»)
+            «greatest;least»({padded}, «'b ';'A'::char(3)»)
+            CASE WHEN id % 2 = 0 THEN {padded} ELSE «{padded};{code}» END
+            «{padded};{padded}::text;{padded}::varchar(3)»::«char(3);char(7);bpchar»
+            (ARRAY[{padded}, {padded}])[«1;2»]
+            """,
+        ["raw="] = """
+            '«{"b":1e2,  "a": {"z":1.0,"b" : [ 1,2 ]}};{"a":1, "a" : [ "\u0041" ],"":null}; [ {"a" :2} , 1.50 ] »'::json
+            '«7;"x";null;[];[[1,  2],"a\/b"];{"bb":true,"a":"\n"}»'::json
+            """,
+        ["raw."] = "§.raw",
+        ["raw"] = """
+            ({raw} «-> 'a';-> 'b';-> 0;-> -1;#> ARRAY['a', 'b'];#> ARRAY['0'];#> ARRAY[]::text[]»)
+            json_extract_path({raw}, «'a';'0', 'a'»)
+            «json_build_array({raw}, {json});json_build_object('k', {raw}, 'k', §.code);to_json({json});{json}::json»
+            «to_jsonb({raw});jsonb_build_object('b', {raw}, 'a', 1);{raw}::jsonb»::json
+            """,
+    };
+
     internal static readonly Dictionary<string, string[]> Rules = Statements
-        .Concat(Numbers).Concat(Times).Concat(Others)
+        .Concat(Numbers).Concat(Times).Concat(Others).Concat(Edges)
         .ToDictionary(static rule => rule.Key, static rule => rule.Value.Split('\n'));
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Torc.Base;
 using Torc.Protocols.Resp;
+using Torc.Server.Services.Sql;
 using Torc.Sql;
 using Torc.Sql.Running;
 using Torc.Sql.Syntax;
@@ -98,6 +99,8 @@ internal sealed class LoopSql : ISqlHost, IDisposable
     public void Sleep(int milliseconds) => _cluster.Loop.Elapse(milliseconds);
 
     public void FillRandom(Span<byte> bytes) => _random.Fill(bytes);
+
+    public byte[]? ReadTimeZone(string name) => TimeZoneFiles.Read(name);
 
     public void Dispose() => Session.Dispose();
 }

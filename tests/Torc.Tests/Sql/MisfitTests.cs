@@ -98,16 +98,57 @@ public sealed class MisfitTests : IDisposable
         _sql.Run("SELECT count(city) FROM ord").ShouldBe("2");
     }
 
-    [Fact]
-    public void Below_level_7_the_rows_that_a_statement_changes_are_still_checked()
+    [Theory]
+    [InlineData("hash", "HSET dev:a temp 5", "HSET dev:b temp n/a")]
+    [InlineData("json", """JSON.SET dev:a $ {"temp":5}""", """JSON.SET dev:b $ {"temp":"n/a"}""")]
+    [InlineData("string", """SET dev:a {"temp":5}""", """SET dev:b {"temp":[1,2]}""")]
+    public void Below_level_7_a_misfit_is_checked_too(string type, string fit, string misfit)
     {
         var older = new IndexedCluster(1, levelMax: ClusterLevel.CheckedScans - 1);
         using var sql = new LoopSql(older);
-        older.Ask(0, "HSET ord:1 zip 12345");
-        sql.Run("SELECT zip FROM ord").ShouldBe("12345");
-        older.Ask(0, "HSET ord:x zip SW1A");
-        sql.Run("SELECT count(zip) FROM ord").ShouldBe("1");
-        sql.Run("DELETE FROM ord WHERE zip IS NULL").ShouldBe("22P02");
+        older.Ask(0, fit);
+        sql.Run("SELECT temp, _document ->> 'temp' FROM dev").ShouldBe("5|5");
+        older.Ask(0, misfit);
+        sql.Run("SELECT count(temp) FROM dev").ShouldBe("22P02");
+        sql.Run("DELETE FROM dev WHERE temp IS NULL").ShouldBe("22P02");
+
+        sql.Run($"CREATE TABLE dev (id text PRIMARY KEY, temp int) WITH (type = '{type}')");
+        sql.Run("DELETE FROM dev WHERE id NOT IN (SELECT id FROM dev WHERE temp > 4)").ShouldBe("22P02");
+        sql.Error!.Message.ShouldContain("dev:b");
+        sql.Run("DELETE FROM dev WHERE id IN (SELECT id FROM dev WHERE temp > 4 AND id = 'a')").ShouldBe("DELETE 1");
+    }
+
+    [Theory]
+    [InlineData("DELETE FROM app WHERE version = '1.10'")]
+    [InlineData("DELETE FROM app WHERE version = $1", "1.10")]
+    [InlineData("DELETE FROM app WHERE version NOT IN ('1.10', '2')")]
+    [InlineData("DELETE FROM app WHERE version = ANY ($1)", "{1.10}")]
+    [InlineData("DELETE FROM app WHERE version IN (SELECT version FROM app WHERE key = 'new')")]
+    [InlineData("SELECT key FROM app WHERE version = '1.1'")]
+    [InlineData("SELECT a.key FROM app a JOIN app b USING (version)")]
+    [InlineData("SELECT version, count(*) FROM app GROUP BY version")]
+    [InlineData("SELECT DISTINCT version FROM app")]
+    [InlineData("SELECT DISTINCT ON (version) key FROM app")]
+    [InlineData("SELECT count(DISTINCT version) FROM app")]
+    [InlineData("SELECT count(*) OVER (PARTITION BY version) FROM app")]
+    [InlineData("SELECT version FROM app UNION SELECT version FROM app")]
+    public void Two_spellings_of_a_guessed_number_are_not_taken_for_equal(string statement, params string[] parameters)
+    {
+        Redis("HSET app:old version 1.1", "HSET app:new version 1.10", "HSET app:next version 2");
+        _sql.Run(statement, parameters).ShouldBe("42P18");
+        _sql.Run("SELECT key FROM app WHERE version::text = '1.10'").ShouldBe("new");
+        _sql.Run("SELECT version FROM app WHERE version = 1.1 OR version >= '2.0' ORDER BY version, key DESC")
+            .ShouldBe("1.1;1.10;2");
+    }
+
+    [Fact]
+    public void Amounts_with_fixed_decimal_places_are_found_by_any_spelling_but_not_changed_by_it()
+    {
+        Redis("HSET item:1 price 9.90", "HSET item:2 price 12.00");
+        _sql.Run("SELECT key FROM item WHERE price = $1", "9.9").ShouldBe("1");
+        _sql.Run("DELETE FROM item WHERE price = $1", "9.9").ShouldBe("42P18");
+        _sql.Run("DELETE FROM item WHERE price = $1", "9.90").ShouldBe("DELETE 1");
+        _sql.Run("DELETE FROM item WHERE price = 12").ShouldBe("DELETE 1");
     }
 
     public void Dispose() => _sql.Dispose();

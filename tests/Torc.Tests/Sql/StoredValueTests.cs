@@ -27,7 +27,7 @@ public sealed class StoredValueTests
         sql.Run("SELECT key FROM led WHERE amt > 9007199254740993.01").ShouldBe("4");
         sql.Run("SELECT amt FROM led WHERE amt = 0.100 ORDER BY key").ShouldBe("0.10;0.1");
         sql.Run("SELECT amt FROM led ORDER BY amt DESC LIMIT 1").ShouldBe("9007199254740993.02");
-        sql.Run("SELECT count(*) FROM led a JOIN led b USING (amt)").ShouldBe("8");
+        sql.Run("SELECT count(*) FROM led a JOIN led b ON a.amt = b.amt::numeric").ShouldBe("8");
         sql.Run("UPDATE led SET amt = amt + 100 - 100 WHERE key = '0'").ShouldBe("UPDATE 1");
         cluster.Ask(0, "HGET led:0 amt").ShouldContain("0.10");
     }
@@ -88,6 +88,47 @@ public sealed class StoredValueTests
         sql.Run("INSERT INTO t SELECT id, 9223372036854775807 FROM generate_series(1, 10) id");
 
         sql.Run("SELECT sum(n), count(*), min(n) FROM t").ShouldBe("92233720368547758070|10|9223372036854775807");
+    }
+
+    [Theory]
+    [InlineData(ClusterLevel.Newest)]
+    [InlineData(ClusterLevel.Indexes)]
+    public void A_floating_point_sum_on_a_shard_hides_neither_an_overflow_nor_a_NaN(byte level)
+    {
+        using var sql = new LoopSql(new IndexedCluster(1, partitions: 1, shards: 1, levelMax: level));
+        sql.Run("CREATE TABLE t (id int PRIMARY KEY, x float8)");
+        sql.Run("INSERT INTO t VALUES (1, 1e308), (2, 1e308), (3, 'inf'), (4, '-inf')");
+
+        sql.Run("SELECT sum(x) FROM t WHERE id < 3").ShouldBe("22003");
+        sql.Run("SELECT avg(x) FROM t WHERE id > 2").ShouldBe("0A000");
+        sql.Run("SELECT sum(x) FROM t WHERE id BETWEEN 2 AND 3").ShouldBe("Infinity");
+    }
+
+    [Fact]
+    public void Below_the_cluster_level_an_interval_is_stored_as_earlier_releases_read_it()
+    {
+        var cluster = new IndexedCluster(1, levelMax: ClusterLevel.Indexes);
+        using var sql = new LoopSql(cluster);
+        sql.Run("CREATE TABLE t (id int PRIMARY KEY, term interval, terms interval[])");
+
+        sql.Run("INSERT INTO t (id, term) VALUES (1, '1 month')").ShouldBe("0A000");
+        sql.Run("INSERT INTO t (id, terms) VALUES (1, '{1 month}')").ShouldBe("0A000");
+        sql.Run("INSERT INTO t VALUES (1, '36 hours', '{36 hours}')").ShouldBe("INSERT 0 1");
+        cluster[0].CallTogether("HGET t:1 term", "HGET t:1 terms").ShouldBe("$12 129600000000 $14 [129600000000]");
+    }
+
+    [Fact]
+    public void A_padded_key_is_stored_without_its_padding()
+    {
+        var cluster = new IndexedCluster(1);
+        using var sql = new LoopSql(cluster);
+        sql.Run("CREATE TABLE t (id char(3) PRIMARY KEY, c char(2)); INSERT INTO t VALUES ('a  ', 'a    ')");
+
+        cluster.Ask(0, "HGET t:a c").ShouldBe("$1 a");
+        sql.Run("SELECT coalesce(a.id, 'x'), b.c FROM t a JOIN t b ON a.id = b.c WHERE a.id = 'a '").ShouldBe("a  |a ");
+        sql.Run("SELECT id, count(*) FROM t GROUP BY id").ShouldBe("a  |1");
+        sql.Run("SELECT c FROM t GROUP BY id").ShouldBe("a ");
+        sql.Run("INSERT INTO t VALUES ('a', 'b') ON CONFLICT (id) DO UPDATE SET c = 'z' RETURNING c").ShouldBe("z ");
     }
 
     [Fact]

@@ -49,6 +49,8 @@ internal abstract class SqlClient(SqlRunner runner, long id) : ISqlHost
 
     public void FillRandom(Span<byte> bytes) => RandomNumberGenerator.Fill(bytes);
 
+    public byte[]? ReadTimeZone(string name) => TimeZoneFiles.Read(name);
+
     /// <summary>Until the next statement nothing can be cancelled.</summary>
     public void Rest() => _work = null;
 

@@ -68,6 +68,8 @@ internal sealed class PostgresTalk : ISqlHost, IPostgresClient, IDisposable
 
     public void FillRandom(Span<byte> bytes) => bytes.Fill(7);
 
+    public byte[]? ReadTimeZone(string name) => null;
+
     public void Send(ReadOnlyMemory<byte> bytes)
     {
         PieceBytesMax = Math.Max(PieceBytesMax, bytes.Length);

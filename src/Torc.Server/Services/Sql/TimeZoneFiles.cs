@@ -1,0 +1,20 @@
+namespace Torc.Server.Services.Sql;
+
+/// <summary>The system's time zone database.</summary>
+internal static class TimeZoneFiles
+{
+    /// <summary>
+    /// Returns null if there is no such zone. Each part of the name is looked up in a directory listing, which
+    /// ignores its case and keeps it from leading out of the database.
+    /// </summary>
+    public static byte[]? Read(string name)
+    {
+        string? path = Environment.GetEnvironmentVariable("TZDIR") ?? "/usr/share/zoneinfo";
+        foreach (string part in name.Split('/'))
+        {
+            path = !Directory.Exists(path) ? null : Directory.EnumerateFileSystemEntries(path)
+                .FirstOrDefault(entry => Path.GetFileName(entry).Equals(part, StringComparison.OrdinalIgnoreCase));
+        }
+        return File.Exists(path) ? File.ReadAllBytes(path) : null;
+    }
+}

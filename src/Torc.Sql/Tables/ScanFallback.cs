@@ -1,0 +1,86 @@
+using System.Text.Json;
+using Torc.Base;
+using Torc.Search.Definitions;
+using Torc.Search.Rows;
+
+namespace Torc.Sql.Tables;
+
+/// <summary>
+/// Runs a scan below cluster level 7, where a shard may not know decimals or type checks, and may hide the overflow of
+/// a floating-point sum. The shards apply only the filters that are safe and return the stored values, and this node
+/// runs the scan on each of their replies.
+/// </summary>
+internal sealed class ScanFallback(RowScan scan)
+{
+    private static readonly RowColumn WholeDocument = new(Origin.Document, Reading.Text);
+
+    /// <summary>What the shards return after the key: a JSON document, or the needed parts of a hash.</summary>
+    private readonly RowColumn[] _stored = scan.Kind != DocumentKind.Hash ? [WholeDocument] :
+    [
+        .. scan.Columns.Where(static column => column.Origin is Origin.Field or Origin.Document)
+            .Select(static column => new RowColumn(column.Origin, Reading.Text, column.Path)).Distinct(),
+    ];
+
+    public RowScan ShardScan
+    {
+        get
+        {
+            RowFilter[] filters = [.. scan.Filters.Where(filter => ShardsCanFilter(scan.Columns[filter.Column]))];
+            int shown = 1 + _stored.Length;
+            return scan with
+            {
+                Columns = [Table.WholeKey.Source, .. _stored, .. filters.Select(filter => scan.Columns[filter.Column])],
+                Shown = shown,
+                Filters = [.. filters.Select((filter, place) => filter with { Column = shown + place })],
+                Sums = [],
+                Order = [],
+                Limit = long.MaxValue,
+                Checks = TypeChecks.None,
+            };
+        }
+    }
+
+    public static bool IsNeeded(RowScan scan) =>
+        scan.Columns.Any(column => column.Reading == Reading.Decimal || IsChecked(scan, column))
+        || scan.Sums.Any(sum => sum.Summing == Summing.Sum && scan.Columns[sum.Column].Reading == Reading.Real);
+
+    public ReadOnlyMemory<byte> Finish(ReadOnlySpan<byte> rows)
+    {
+        List<(byte[] Key, byte[] Document)> documents = [];
+        for (var cells = new ByteReader(rows); cells.Remaining > 0;)
+        {
+            byte[] key = Cell.Read(ref cells).Bytes.ToArray();
+            documents.Add(
+                (key, scan.Kind == DocumentKind.Hash ? ReadHash(ref cells) : Cell.Read(ref cells).Bytes.ToArray()));
+        }
+        return TableReader.Sift(scan, documents);
+    }
+
+    /// <summary>Any value can be read as text, but a change also refuses a string that is not valid JSON.</summary>
+    private static bool IsChecked(RowScan scan, RowColumn column) =>
+        scan.Checks != TypeChecks.None && column.Origin == Origin.Field
+        && (column.Reading is not (Reading.Text or Reading.Json or Reading.Bytes)
+            || (scan.Kind != DocumentKind.Hash && scan.Checks.HasFlag(TypeChecks.ForChange)));
+
+    private bool ShardsCanFilter(RowColumn column) => column.Reading != Reading.Decimal
+        && (!IsChecked(scan, column) || (scan.Checks & (TypeChecks.Guessed | TypeChecks.Deciding)) == 0);
+
+    private byte[] ReadHash(ref ByteReader cells)
+    {
+        SortedDictionary<byte[], byte[]> fields = HashFields.Of([]);
+        foreach (RowColumn column in _stored)
+        {
+            Cell cell = Cell.Read(ref cells);
+            if (column.Origin == Origin.Document)
+            {
+                foreach (JsonProperty field in JsonElement.Parse(cell.Bytes).EnumerateObject())
+                    fields.TryAdd(Store.Word(field.Name), Store.Word(field.Value.GetString()!));
+            }
+            else if (!cell.IsNull)
+            {
+                fields[Store.Word(column.Path)] = cell.Bytes.ToArray();
+            }
+        }
+        return HashFields.Write(fields);
+    }
+}
