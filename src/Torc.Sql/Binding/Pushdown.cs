@@ -140,6 +140,9 @@ internal sealed class Pushdown(Translation translation, Scope scope, ExpressionB
             if (type is { IsPadded: true, Length: > 0 and <= PaddedLengthMax }
                 && comparison is Comparison.In or Comparison.NotIn)
             {
+                if (value is string and [.., ' ']) // a text with trailing spaces equals no char(n)
+                    continue;
+
                 // Redis clients and earlier releases store the value with any number of trailing spaces.
                 cells.AddRange(Enumerable.Range(0, type.Length + 1).Select(spaces =>
                     Casts.CellOf(value + new string(' ', spaces)).Encode()));

@@ -30,10 +30,10 @@ internal sealed class CompiledPattern
         _root = parser.Parse();
         _groupCount = parser.GroupCount;
         _regex = new Regex(_root.Translation, options | RegexOptions.NonBacktracking, Patience);
-        _isSimple = _root.Descendants
-            .Where(static node => node is PatternNode.Choice or PatternNode.Repeat { Greed: not Greed.None })
-            .ToArray() is [] or [PatternNode.Repeat { Parts: [PatternNode.Atom] }]
-            && !_root.Descendants.Any(static node => node is PatternNode.Repeat { Parts: [not PatternNode.Atom] });
+        PatternNode[] decisions = [.. _root.Descendants.Where(static node =>
+            node is PatternNode.Choice or PatternNode.Repeat { Greed: not Greed.None }
+                or PatternNode.Repeat { Parts: [not PatternNode.Atom] })];
+        _isSimple = decisions is [] or [PatternNode.Repeat { Parts: [PatternNode.Atom] }];
     }
 
     public static CompiledPattern Of(string pattern, string flags)

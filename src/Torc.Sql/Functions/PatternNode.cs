@@ -73,7 +73,11 @@ internal abstract class PatternNode(Greed own, PatternNode[] parts)
 
         public int? Max => max;
 
-        public override string Translation =>
-            $"{Parts[0].Translation}{{{min},{max}}}{(Greed == Greed.Shortest ? "?" : "")}";
+        /// <summary>
+        /// The extra group keeps .NET from merging nested loops, by which it misses the empty match of
+        /// <c>(?:a+|){2,}</c>.
+        /// </summary>
+        public override string Translation => (Parts[0] is Atom ? Parts[0].Translation : $"({Parts[0].Translation})")
+            + $"{{{min},{max}}}{(Greed == Greed.Shortest ? "?" : "")}";
     }
 }

@@ -40,10 +40,12 @@ internal static partial class RowEditor
     {
         if (value is null && column.IsNotNull)
             throw new SqlException(SqlState.NotNull, $"null value in column {SqlException.Quote(column.Name)} of relation {SqlException.Quote(table.Name)} violates not-null constraint");
-        if (value is string given && column.Type is { Family: Family.Text, Length: > 0 }
-            && TextForm.Unpadded(given, column.Type) is var text
-            && TextForm.OffsetOf(text, column.Type.Length) < text.Length)
-            throw new SqlException(SqlState.TooLong, $"value too long for type {column.Type}");
+        SqlType item = column.Type.Element ?? column.Type;
+        if (value is string text && item is { Family: Family.Text, Length: > 0 }
+            && (column.Type.Element is null ? [text] : Arrays.Read(text)).Any(each => IsTooLong(each, item)))
+        {
+            throw new SqlException(SqlState.TooLong, $"value too long for type {item}");
+        }
         if (value is not null && column.Type.IsTime)
             Times.Checked((long)value);
         bool isInfinite = value is double real ? double.IsInfinity(real)
@@ -53,6 +55,9 @@ internal static partial class RowEditor
         if (value is not null)
             StorageLimits.Check(table, column, value);
     }
+
+    private static bool IsTooLong(object? value, SqlType type) => value is string given
+        && TextForm.Unpadded(given, type) is var text && TextForm.OffsetOf(text, type.Length) < text.Length;
 
     private static byte[] EditHash(Table table, byte[] key, byte[]? before, (TableColumn Column, object? Value)[] values)
     {

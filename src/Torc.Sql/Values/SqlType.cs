@@ -93,10 +93,7 @@ internal sealed record SqlType(string Name, string Title, int Oid, int ArrayOid,
     /// </summary>
     public bool MayBeText { get; init; }
 
-    public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1)
-    {
-        Element = Family == Family.Text ? this : this with { Length = 0 },
-    };
+    public SqlType Array => new("_" + Name, Title + "[]", ArrayOid, 0, Family.Array, -1) { Element = this };
 
     /// <summary>The type without its declared length, precision and scale.</summary>
     public SqlType Bare =>

@@ -19,6 +19,7 @@ internal static class StoredForm
             ? Interval.OfMicros(micros).Value
             : IntervalText.Parse(stored).Value,
         Family.Array => Arrays.Write(ItemsOf(stored).Select(item => item is null ? null : Read(item, type.Element!))),
+        Family.Numeric => (string)TextForm.Parse(stored, type with { Length = 0 }), // only writes check the precision
         _ => (string)TextForm.Parse(stored, type),
     };
 

@@ -132,6 +132,18 @@ public sealed class StoredValueTests
     }
 
     [Fact]
+    public void Padding_follows_the_declared_type_in_filters_and_arrays()
+    {
+        var cluster = new IndexedCluster(1);
+        using var sql = new LoopSql(cluster);
+        sql.Run("CREATE TABLE t (id int PRIMARY KEY, c char(3), list char(2)[]); INSERT INTO t VALUES (1, 'a', '{b}')");
+        cluster.Call(0, "HSET", "t:1", "c", "a ");
+
+        sql.Run("SELECT list FROM t WHERE c <> 'a '::text").ShouldBe("""{"b "}""");
+        sql.Run("UPDATE t SET list = '{abc}'").ShouldBe("22001");
+    }
+
+    [Fact]
     public void A_JSON_document_refuses_a_number_that_it_would_round()
     {
         using var sql = new LoopSql(new IndexedCluster(1));

@@ -40,10 +40,12 @@ public sealed class ValueTests : IDisposable
     [InlineData("timezone('America/Santiago', timestamptz '2100-09-04 12:00')", "2100-09-04 08:00:00")]
     [InlineData("substring('abc' FROM 'a|ab'), regexp_replace('ab ab', 'a?(ab)?', 'x')", "ab|x ab")]
     [InlineData(@"regexp_match('abcd', '(a|ab)(c|bcd)(d*)'), regexp_match('x123', '.*?(\d+)')", "{ab,c,d}|{1}")]
+    [InlineData("'b' ~ '(?:a+|){2,}b', 'b' ~ '(?:(?:a+)?){2,}b'", "t|t")]
     [InlineData("substring('b' FROM '(a)?b'), regexp_replace('😀', '.', 'x', 'g')", "∅|x")]
     [InlineData("coalesce('a'::char(3), 'b'), ARRAY['a'::char(2)], octet_length('a'::char(4))", "a  |{\"a \"}|4")]
     [InlineData("count(DISTINCT x) FROM (VALUES ('a'::char(3)), ('a'::char(2))) t(x)", "1")]
-    [InlineData("""'{"a": {"z":1e2,  "b":1}}'::json -> 'a', pg_typeof('[1]'::json -> 0)""", """{"z":1e2,  "b":1}|json""")]
+    [InlineData("""'{"a": {"z":1e2,  "b":1}}'::json -> 'a', pg_typeof('[1]'::json -> 0)""",
+        """{"z":1e2,  "b":1}|json""")]
     [InlineData("""* FROM json_each('{"b":1,"a":2,"b":3}')""", "b|1;a|2;b|3")]
     public void An_expression_has_its_exact_value(string query, string rows) =>
         _sql.Run("SELECT " + query).ShouldBe(rows, _sql.Error?.Message);
@@ -63,6 +65,7 @@ public sealed class ValueTests : IDisposable
     [InlineData("to_date('2024-02-30', 'YYYY-MM-DD')", "22008")]
     [InlineData("sum(x) FROM (VALUES (1e308::float8), (1e308)) t(x)", "22003")]
     [InlineData("avg(x) FROM (VALUES ('inf'::float8), ('-inf')) t(x)", "0A000")]
+    [InlineData("ARRAY[1, 123.4]::numeric[]::numeric(3, 1)[]", "22003")]
     public void An_expression_without_an_exact_value_is_refused(string query, string code) =>
         _sql.Run("SELECT " + query).ShouldBe(code);
 
