@@ -92,7 +92,11 @@ internal static class DecimalMath
         BigDecimal distance = number - One;
         if (BigInteger.Abs(distance.Units) * 10 <= BigDecimal.PowerOfTen(distance.Scale))
             return Decimals.Magnitude(distance);
-        return (int)Math.Log10(Math.Abs(BigInteger.Log(number.Units) - (number.Scale * Math.Log(10))));
+
+        // PostgreSQL estimates from the first two groups of digits, which matters next to a power of ten.
+        int scale = (1 - Decimals.FirstGroup(number).Weight) * Decimals.GroupDigits;
+        BigDecimal leading = number.Round(scale, MidpointRounding.ToZero);
+        return (int)Math.Log10(Math.Abs(BigInteger.Log(leading.Units) - (leading.Scale * Math.Log(10))));
     }
 
     /// <summary>Halves the exponent until the Taylor series converges quickly, and squares the sum as often.</summary>

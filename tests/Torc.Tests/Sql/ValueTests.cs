@@ -12,6 +12,7 @@ public sealed class ValueTests : IDisposable
     [InlineData("9007199254740993::numeric / 1, 1 / 3.0", "9007199254740993.0000|0.33333333333333333333")]
     [InlineData("123456789.12345678::numeric(20, 8), 0.1::real::numeric, 2.5::int", "123456789.12345678|0.1|3")]
     [InlineData("sqrt(2.0), 1.05 ^ 10, ln(2.0)", "1.414213562373095|1.6288946267774414|0.6931471805599453")]
+    [InlineData("ln(1.1051709180756476)", "0.09999999999999998")]
     [InlineData("sum(x), avg(x) FROM (VALUES (9223372036854775807), (1)) t(x)",
         "9223372036854775808|4611686018427387904")]
     [InlineData("sum(x) OVER (ROWS 1 PRECEDING) FROM (VALUES (0.10), (2), (3.5)) t(x)", "0.10;2.10;5.5")]
