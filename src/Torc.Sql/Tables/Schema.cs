@@ -57,11 +57,7 @@ internal sealed class Schema(ISqlHost host, Store store)
         for (int first = 0, end = Partitions, range = end; first < end;)
         {
             range = Math.Min(range, end - first);
-            RowScan sent = scan with
-            {
-                BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax,
-                Checks = store.HasLevel7 ? scan.Checks : TypeChecks.None,
-            };
+            RowScan sent = scan with { BytesMax = range == 1 ? PartitionBytesMax : ReplyBytesMax };
             if (store.Scan(index, prefix, sent, first, range, budget) is not { } partials)
             {
                 range = range > 1 ? Math.Max(range / RangeDivisor, 1)

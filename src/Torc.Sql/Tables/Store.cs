@@ -88,12 +88,13 @@ internal sealed class Store(ISqlHost host)
     /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {
-        if (!HasLevel7 && DecimalFallback.IsNeeded(scan))
+        if (!HasLevel7 && ScanFallback.IsNeeded(scan))
         {
-            var fallback = new DecimalFallback(scan);
+            var fallback = new ScanFallback(scan);
             return Scan(index, prefix, fallback.ShardScan, first, count, budget)?
                 .ConvertAll(partial => (partial.Read, fallback.Finish(partial.Rows.Span)));
         }
+        scan = HasLevel7 ? scan : scan with { Checks = TypeChecks.None };
         budget.Check();
         Add("TORC.ROWS", Word(index is null ? "PREFIX" : "INDEX"), index is null ? prefix : Word(index.Name), scan.Encode(), Word($"{first}"), Word($"{count}"), Word($"{budget.MsLeft + 1}"));
         RespValue reply = Send()[0];

@@ -18,6 +18,12 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     /// <summary>Its index holds each value as a double.</summary>
     public bool IsIndexedAsNumber { get; init; }
 
+    /// <summary>Its type is numeric only because the sampled texts looked like numbers.</summary>
+    public bool IsGuessedFromText { get; init; }
+
+    /// <summary>The sampled texts were all integers, or padded to the same decimal places like prices.</summary>
+    public bool HasFixedFormat { get; init; }
+
     public bool IsKey => Source.Origin == Origin.Key;
 
     public bool IsNotNull => IsKey || Declaration is { IsNotNull: true };
@@ -60,7 +66,7 @@ internal sealed class Table
     {
         (Name, Prefix, Kind) = (name, prefix, kind);
         IsDeclared = fields.Any(static column => column.Declaration is not null);
-        HasIntervals = fields.Any(static column => column.Type.Family == Family.Interval);
+        HasIntervals = fields.Any(static column => (column.Type.Element ?? column.Type).Family == Family.Interval);
         List<TableColumn> columns = [.. fields];
         if (!columns.Exists(static column => column.IsKey))
             columns.Insert(0, TableColumn.Of(columns.Exists(static column => column.Name == "key") ? "_key" : "key", SqlType.Text, Origin.Key) with { IsHidden = IsDeclared });
