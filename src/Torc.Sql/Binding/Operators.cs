@@ -17,7 +17,7 @@ internal sealed class Operators(Translation translation)
     public static bool IgnoresPadding(params SqlType[] types) =>
         types.Any(static type => type.IsPadded) && types.All(static type => type.Oid != SqlType.Text.Oid);
 
-    /// <summary>Nobody has said that the value, or each of its items, is a number and not a text.</summary>
+    /// <summary>Whether the value, or each of its items, has no declared type and so may be text.</summary>
     public static bool IsSpelled(SqlType type) => type.Family == Family.Unknown || (type.Element ?? type).MayBeText;
 
     public Typed Apply(string sign, Typed operand, int at)

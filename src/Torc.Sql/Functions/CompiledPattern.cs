@@ -6,10 +6,13 @@ namespace Torc.Sql.Functions;
 /// <summary>A regular expression with PostgreSQL's meaning. .NET's non-backtracking engine does the search.</summary>
 internal sealed class CompiledPattern
 {
-    /// <summary>Nothing interrupts the compiling of an expression, whose time grows quickly with both.</summary>
+    /// <summary>Compilation cannot be interrupted, and its time grows quickly with both of these numbers.</summary>
     private const int PatternLengthMax = 2_000, DifferentLettersMax = 200;
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    /// <summary>.NET takes exponential time on nested quantifiers, during which it ignores its timeout.</summary>
+    private const int NestedQuantifiersMax = 8;
+
+    private static readonly TimeSpan MatchTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Most statements have one pattern, and use it for each row.</summary>
     private static CompiledPattern? _last;
@@ -24,12 +27,16 @@ internal sealed class CompiledPattern
 
     private CompiledPattern(string pattern, bool ignoresCase)
     {
-        RegexOptions options = RegexOptions.CultureInvariant | (ignoresCase ? RegexOptions.IgnoreCase : 0);
-        var parser = new PatternParser(pattern, options);
+        var parser = new PatternParser(pattern, ignoresCase);
         _source = (pattern, ignoresCase);
         _root = parser.Parse();
+        if (QuantifierDepth(_root) > NestedQuantifiersMax)
+        {
+            throw new SqlException(SqlState.BadRegex,
+                $"quantifiers in a regular expression can be nested at most {NestedQuantifiersMax} deep");
+        }
         _groupCount = parser.GroupCount;
-        _regex = new Regex(_root.Translation, options | RegexOptions.NonBacktracking, Patience);
+        _regex = new Regex(_root.Translation, parser.Options | RegexOptions.NonBacktracking, MatchTimeout);
         PatternNode[] decisions = [.. _root.Descendants.Where(static node =>
             node is PatternNode.Choice or PatternNode.Repeat { Greed: not Greed.None }
                 or PatternNode.Repeat { Parts: [not PatternNode.Atom] })];
@@ -57,14 +64,15 @@ internal sealed class CompiledPattern
         {
             throw new SqlException(SqlState.BadRegex, $"invalid regular expression: {SqlException.Quote(pattern)}")
             {
-                Hint = "Backreferences, lookahead, lookbehind, embedded options, \\m and \\M are not supported.",
+                Hint = "Backreferences, lookahead, lookbehind, \\m, \\M, and embedded options other than (?i), (?c) "
+                    + "and (?s) are not supported.",
             };
         }
     }
 
     public bool IsMatch(string text) => _regex.IsMatch(text);
 
-    /// <summary>For each match, its place followed by those of its groups. A group that took no part is null.</summary>
+    /// <summary>For each match, its range followed by the ranges of its groups. An unmatched group is null.</summary>
     public IEnumerable<Range?[]> Matches(string text, Budget budget)
     {
         for (int from = 0; from <= text.Length && _regex.Match(text, from) is { Success: true } found;)
@@ -79,4 +87,7 @@ internal sealed class CompiledPattern
                 from += from < text.Length && char.IsHighSurrogate(text[from]) ? 2 : 1;
         }
     }
+
+    private static int QuantifierDepth(PatternNode node) =>
+        (node is PatternNode.Repeat ? 1 : 0) + node.Parts.Select(QuantifierDepth).DefaultIfEmpty().Max();
 }

@@ -102,6 +102,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
     /// <summary>Returns the positions that a match of the node leads to, without passing the limit.</summary>
     private List<int> Move(PatternNode node, List<int> positions, int limit, bool isForward)
     {
+        CountStep(); // nested quantifiers can run for hours without reaching an atom
         switch (node)
         {
             case PatternNode.Atom atom:
@@ -135,8 +136,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
     /// <summary>Returns -1 if the atom does not match here.</summary>
     private int Step(PatternNode.Atom atom, int at, int limit, bool isForward)
     {
-        if (++_steps % StepsBetweenChecks == 0)
-            budget.Check();
+        CountStep();
         if (atom.IsAnchor)
             return atom.IsAt(text, at) ? at : -1;
         if (isForward ? at >= limit : at <= limit)
@@ -144,5 +144,11 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
         int width = char.IsSurrogate(text[isForward ? at : at - 1]) ? 2 : 1;
         int next = isForward ? at + width : at - width;
         return atom.IsAt(text, Math.Min(at, next)) ? next : -1;
+    }
+
+    private void CountStep()
+    {
+        if (++_steps % StepsBetweenChecks == 0)
+            budget.Check();
     }
 }

@@ -15,11 +15,11 @@ internal abstract class PatternNode(Greed own, PatternNode[] parts)
 {
     public PatternNode[] Parts => parts;
 
-    /// <summary>Its own, or else that of the first part that has any.</summary>
+    /// <summary>The node's own greed, or else the greed of its first part that has one.</summary>
     public Greed Greed { get; } =
         parts.Select(static part => part.Greed).Prepend(own).FirstOrDefault(static greed => greed != Greed.None);
 
-    /// <summary>It contains both greedy and non-greedy parts.</summary>
+    /// <summary>Whether the node contains both greedy and non-greedy parts.</summary>
     public bool IsMixed { get; } = parts.Any(static part => part.IsMixed)
         || parts.Select(static part => part.Greed).Append(own).Except([Greed.None]).Count() > 1;
 

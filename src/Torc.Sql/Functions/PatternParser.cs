@@ -8,23 +8,33 @@ namespace Torc.Sql.Functions;
 /// some constructs differ in meaning: in .NET, <c>$</c> also matches before a final newline, <c>\b</c> is a word
 /// boundary, and <c>.</c> matches half of a surrogate pair.
 /// </summary>
-internal sealed partial class PatternParser(string pattern, RegexOptions options)
+internal sealed partial class PatternParser(string pattern, bool ignoresCase)
 {
     private const int DepthMax = 100, CountMax = 255;
+    private const string Surrogates = @"\uD800-\uDFFF", SurrogatePair = @"[\uD800-\uDBFF][\uDC00-\uDFFF]";
 
     private int _at;
 
     public int GroupCount { get; private set; }
 
+    /// <summary>The options that the translation needs. <see cref="Parse"/> sets them.</summary>
+    public RegexOptions Options { get; private set; }
+
     /// <exception cref="NotSupportedException">The pattern is invalid, or has an unsupported construct.</exception>
     public PatternNode Parse()
     {
+        string flags = (ignoresCase ? "i" : "c") + Take(EmbeddedOptions())?.Value;
+        Options = RegexOptions.CultureInvariant
+            | (flags.LastIndexOf('i') > flags.LastIndexOf('c') ? RegexOptions.IgnoreCase : 0);
         PatternNode root = Alternatives(0);
         return _at == pattern.Length ? root : throw new NotSupportedException();
     }
 
-    private static string AllExcept(string members) =>
-        $@"(?:[\uD800-\uDBFF][\uDC00-\uDFFF]|[^\uD800-\uDFFF{members}])";
+    private static string AllExcept(string members) => $"(?:{SurrogatePair}|[^{Surrogates}{members}])";
+
+    /// <summary>Whether a bracket expression lists a class that contains the characters outside the BMP.</summary>
+    private static bool HasNegatedClass(string members) =>
+        Member().Matches(members).Any(static member => member.Value is @"\D" or @"\S" or @"\W");
 
     private static string Translate(string atom) => atom switch
     {
@@ -37,7 +47,10 @@ internal sealed partial class PatternParser(string pattern, RegexOptions options
         @"\D" => AllExcept("0-9"),
         @"\S" => AllExcept(@"\s"),
         @"\W" => AllExcept(@"\w"),
+        ['[', '^', .. var members, ']'] when HasNegatedClass(members) => $"[^{Surrogates}{Members(members)}]",
         ['[', '^', .. var members, ']'] => AllExcept(Members(members)),
+        ['[', .. var members, ']'] when HasNegatedClass(members) =>
+            $"(?:{SurrogatePair}|[{Members(members)}-[{Surrogates}]])",
         ['[', .. var members, ']'] => $"[{Members(members)}]",
         ['\\', ..] => Escape(atom),
         _ => $"(?:{Regex.Escape(atom)})",
@@ -94,7 +107,7 @@ internal sealed partial class PatternParser(string pattern, RegexOptions options
     private PatternNode.Atom Atom()
     {
         string atom = Take(AtomForm())?.Value ?? throw new NotSupportedException();
-        return new PatternNode.Atom(Translate(atom), atom is "^" or "$" or ['\\', 'A' or 'Z' or 'y' or 'Y'], options);
+        return new PatternNode.Atom(Translate(atom), atom is "^" or "$" or ['\\', 'A' or 'Z' or 'y' or 'Y'], Options);
     }
 
     private PatternNode Quantified(PatternNode item)
@@ -135,11 +148,16 @@ internal sealed partial class PatternParser(string pattern, RegexOptions options
         """, RegexOptions.Singleline | RegexOptions.IgnorePatternWhitespace)]
     private static partial Regex AtomForm();
 
+    /// <summary>The option s, by which a dot matches a newline, is the default.</summary>
+    [GeneratedRegex(@"\G\(\?[ics]+\)")]
+    private static partial Regex EmbeddedOptions();
+
     [GeneratedRegex(@"\G(?:[*+?]|\{(?<min>[0-9]{1,3})(?:,(?<max>[0-9]{1,3})?)?\})")]
     private static partial Regex Quantifier();
 
     /// <summary>The members of a bracket expression that need translating.</summary>
     [GeneratedRegex(
-        @"\\x[0-9A-Fa-f]+|\\u[0-9A-Fa-f]{4}|\\.|\[:[a-z]+:\]|\[[.=]?|^[-\]]|[\uD800-\uDBFF]", RegexOptions.Singleline)]
+        @"\\x[0-9A-Fa-f]+|\\u[0-9A-Fa-f]{4}|\\.|\[:[a-z]+:\]|\[[.=]?|^[-\]]|-\z|[\uD800-\uDBFF]",
+        RegexOptions.Singleline)]
     private static partial Regex Member();
 }

@@ -11,7 +11,7 @@ namespace Torc.Sql.Running;
 
 /// <param name="Before">The table in the store. Null: the transaction has created it.</param>
 /// <param name="After">Null: the transaction has dropped it.</param>
-/// <param name="Alterations">The arguments of each FT.ALTER that leads from one to the other.</param>
+/// <param name="Alterations">The arguments of each FT.ALTER that turns the stored table into the new one.</param>
 internal sealed record TableChange(Table? Before, Table? After, ImmutableList<byte[][]> Alterations);
 
 /// <summary>The table declarations that the open transaction has changed.</summary>
@@ -50,7 +50,7 @@ internal sealed class PendingTables(SqlSession session)
         return last is not null;
     }
 
-    /// <param name="arguments">Of FT.CREATE.</param>
+    /// <param name="arguments">The arguments of FT.CREATE.</param>
     public void Create(byte[][] arguments)
     {
         using CommandBuffer command = CommandOf("FT.CREATE", arguments);
@@ -61,7 +61,7 @@ internal sealed class PendingTables(SqlSession session)
         Changes = Changes.Add(new TableChange(null, table, []));
     }
 
-    /// <param name="arguments">Of FT.ALTER.</param>
+    /// <param name="arguments">The arguments of FT.ALTER.</param>
     public void Alter(Table table, byte[][] arguments)
     {
         using CommandBuffer command = CommandOf("FT.ALTER", arguments);
@@ -77,7 +77,7 @@ internal sealed class PendingTables(SqlSession session)
             Changes = Changes.Add(new TableChange(stored, null, []));
     }
 
-    /// <summary>For a created table. Returns the number before the first one that was taken.</summary>
+    /// <summary>Reserves serial numbers of an uncommitted table, and returns the number before the first.</summary>
     public long TakeSerials(Table table, int count)
     {
         if (!_serials.TryGetValue(table.Oid, out (long Start, long Taken) serials) && !RestartsCounter(table))
@@ -109,7 +109,7 @@ internal sealed class PendingTables(SqlSession session)
         }
         catch (SqlException failure) when (failure.Code != SqlState.OutcomeUnknown)
         {
-            declared.ForEach(table => Store.Call("FT.DROPINDEX", Store.Word(table.Name)));
+            declared.ForEach(UndoDeclaration);
             throw;
         }
         catch (SqlException) when (!Changes.IsEmpty)
@@ -165,6 +165,20 @@ internal sealed class PendingTables(SqlSession session)
     }
 
     private void Declare(Table table) => Store.Call("FT.CREATE", table.Index!.Commands().Single()[1..]);
+
+    /// <summary>Reports a failure as a warning, so that the client still learns why the commit failed.</summary>
+    private void UndoDeclaration(Table table)
+    {
+        try
+        {
+            Store.Call("FT.DROPINDEX", Store.Word(table.Name));
+        }
+        catch (SqlException failure)
+        {
+            session.Tell("01000", $"the new table {SqlException.Quote(table.Name)} remains declared, so remove it with "
+                + $"FT.DROPINDEX before you retry: {failure.Message}", "WARNING");
+        }
+    }
 
     private void FinishCommit(IEnumerable<Table> replacements)
     {

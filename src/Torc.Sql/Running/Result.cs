@@ -41,7 +41,7 @@ internal sealed class Result(Func<long, string> tag, ResultColumn[]? columns = n
     /// <summary>The query that produces the rows. Null if there is none, or if it has ended.</summary>
     internal Translation? Translation { get; set; }
 
-    /// <summary>The memory that it holds outside of SQLite.</summary>
+    /// <summary>The memory that the result holds outside of SQLite.</summary>
     internal long HeldBytes => _readAheadBytes + (Translation is null ? 0 : Context!.Budget.PausedBytes);
 
     internal bool IsOver => _rows is null && _readAhead.Count == 0;

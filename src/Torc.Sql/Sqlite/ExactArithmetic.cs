@@ -191,7 +191,7 @@ internal static unsafe class ExactArithmetic
             Numbers.Checked(double.CreateChecked(_sum), SqlType.Float8, !_hasOverflowed, mayBeZero: true);
     }
 
-    /// <summary>Subtraction cannot undo a rounding or an infinity, so a frame that loses a row is added anew.</summary>
+    /// <summary>Subtraction cannot undo a rounding or an infinity, so a frame that loses a row is recomputed.</summary>
     private sealed class FrameSum<T> : Sum
         where T : struct, IFloatingPointIeee754<T>
     {

@@ -15,10 +15,10 @@ internal sealed record TableColumn(string Name, SqlType Type, RowColumn Source)
     /// <summary>Null: CREATE TABLE did not make it.</summary>
     public ColumnDeclaration? Declaration { get; init; }
 
-    /// <summary>Its index holds each value as a double.</summary>
+    /// <summary>Whether the table's index holds each value as a double.</summary>
     public bool IsIndexedAsNumber { get; init; }
 
-    /// <summary>Its type is numeric only because the sampled texts looked like numbers.</summary>
+    /// <summary>Whether the type is numeric only because the sampled texts looked like numbers.</summary>
     public bool IsGuessedFromText { get; init; }
 
     /// <summary>The sampled texts were all integers, or padded to the same decimal places like prices.</summary>
@@ -99,7 +99,7 @@ internal sealed class Table
     /// <summary>Null: its columns come from a look at its documents.</summary>
     public IndexDefinition? Index { get; private init; }
 
-    /// <summary>The open transaction has created it, so the store does not have its index yet.</summary>
+    /// <summary>The open transaction has created the table, so the store does not have its index yet.</summary>
     public bool IsUncommitted { get; private init; }
 
     /// <summary>The cluster is below level 7, so nodes of an earlier release may read its rows.</summary>

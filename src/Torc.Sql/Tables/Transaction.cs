@@ -10,7 +10,11 @@ namespace Torc.Sql.Tables;
 /// <param name="Before">As it was read; null: there was none.</param>
 /// <param name="After">Null: it is deleted. The same array as before: it is only to be unchanged.</param>
 /// <param name="IsReplaced">It was deleted in between, and its expiry with it.</param>
-internal sealed record PendingRow(byte[] Key, DocumentKind Kind, byte[]? Before, byte[]? After, bool IsReplaced = false);
+internal sealed record PendingRow(byte[] Key, DocumentKind Kind, byte[]? Before, byte[]? After, bool IsReplaced = false)
+{
+    /// <summary>The kind of <see cref="Before"/>. It differs if a table of another type reuses a deleted key.</summary>
+    public DocumentKind KindBefore { get; init; } = Kind;
+}
 
 internal sealed class Transaction(Store store)
 {
@@ -27,11 +31,15 @@ internal sealed class Transaction(Store store)
         foreach (byte[] key in keys.Where(key => !_rows.ContainsKey(key)))
             store.AddRead(kind, key);
         var replies = new Queue<RespValue>(store.Send());
-        return [.. keys.Select(key => !_rows.TryGetValue(key, out PendingRow? row) ? Store.DocumentOf(replies.Dequeue()) : row.Kind == kind ? new Stored(row.After) : new Stored(null, IsForeign: true))];
+        return [.. keys.Select(key =>
+            !_rows.TryGetValue(key, out PendingRow? row) ? Store.DocumentOf(replies.Dequeue())
+            : row.Kind == kind || row.After is null ? new Stored(row.After)
+            : new Stored(null, IsForeign: true))];
     }
 
-    public void Add(PendingRow row) =>
-        _rows[row.Key] = _rows.TryGetValue(row.Key, out PendingRow? earlier) ? earlier with { After = row.After, IsReplaced = earlier.IsReplaced || earlier.After is null } : row;
+    public void Add(PendingRow row) => _rows[row.Key] = _rows.TryGetValue(row.Key, out PendingRow? earlier)
+        ? earlier with { Kind = row.Kind, After = row.After, IsReplaced = earlier.IsReplaced || earlier.After is null }
+        : row;
 
     /// <summary>Drops all changes but these.</summary>
     public void Restore(IEnumerable<PendingRow> rows) => _rows = rows.ToDictionary(static row => row.Key, BytesComparer.Instance);
@@ -44,7 +52,7 @@ internal sealed class Transaction(Store store)
         store.Add("UNWATCH");
         store.Add("WATCH", rows.Select(static row => row.Key));
         foreach (PendingRow row in rows)
-            store.AddRead(row.Kind, row.Key);
+            store.AddRead(row.KindBefore, row.Key);
         RespValue[] replies = store.Send();
         Store.Checked(replies[1]);
         List<PendingRow> changed = [.. rows.Where((row, place) => !Store.DocumentOf(replies[2 + place]).Is(row.Before))];

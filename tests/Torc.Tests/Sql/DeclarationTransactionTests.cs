@@ -28,6 +28,7 @@ public sealed class DeclarationTransactionTests : IDisposable
         { $"{Create}; DROP TABLE u", Columns, "t|id;t|name" },
         { "ALTER TABLE t ADD COLUMN n int; UPDATE t SET n = 7 WHERE id = 1", "SELECT * FROM t WHERE n = 7", "1|a|7" },
         { $"ALTER TABLE t ADD COLUMN m int; {Replace}; {Replace}", Columns, "t|id;t|n" },
+        { $"{Replace} WITH (type = 'json'); INSERT INTO t (n) VALUES (7)", "SELECT * FROM t", "1|7" },
         { "CREATE TABLE v (id int PRIMARY KEY, name text) WITH (prefix = 't:')", "SELECT max(name) FROM v", "b" },
     };
 
@@ -89,6 +90,20 @@ public sealed class DeclarationTransactionTests : IDisposable
         _sql.Run("COMMIT").ShouldBe("40003");
         _sql.Session.Notices.ShouldHaveSingleItem().Code.ShouldBe("01000");
         _other.Run(Columns).ShouldBe("t|id;t|name;u|id;u|n");
+    }
+
+    [Fact]
+    public void A_new_table_that_cannot_be_removed_does_not_hide_the_conflict()
+    {
+        _sql.Run($"BEGIN; {Create}; UPDATE t SET name = 'c'");
+        _other.Run("UPDATE t SET name = 'd'");
+        _sql.BeforeCall = static commands =>
+        {
+            if (commands.Contains("FT.DROPINDEX", StringComparison.Ordinal))
+                throw new SqlException(SqlState.NoPrivilege, "NOPERM");
+        };
+        _sql.Run("COMMIT").ShouldBe("40001");
+        _sql.Session.Notices.ShouldHaveSingleItem().Message.ShouldContain("table \"u\" remains declared");
     }
 
     public void Dispose()

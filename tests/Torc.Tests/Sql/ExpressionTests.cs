@@ -96,6 +96,12 @@ public sealed class ExpressionTests : IDisposable
         _sql.Error.Message.ShouldContain("user request");
     }
 
+    [Theory]
+    [InlineData("'(?:(?:(?:){255}){255}){255}(a|b)'", "57014")]
+    [InlineData("repeat('(', 90) || 'a' || repeat(')*', 90)", "2201B")]
+    public void Nested_quantifiers_cannot_outlast_the_time_limit(string pattern, string code) =>
+        _sql.Run($"SET statement_timeout = 1; SELECT regexp_match('aaaa', {pattern})").ShouldBe(code);
+
     [Fact]
     public void The_time_limit_is_checked_after_each_function_of_a_long_numeric()
     {

@@ -43,6 +43,9 @@ public sealed class ValueTests : IDisposable
     [InlineData(@"regexp_match('abcd', '(a|ab)(c|bcd)(d*)'), regexp_match('x123', '.*?(\d+)')", "{ab,c,d}|{1}")]
     [InlineData("'b' ~ '(?:a+|){2,}b', 'b' ~ '(?:(?:a+)?){2,}b'", "t|t")]
     [InlineData("substring('b' FROM '(a)?b'), regexp_replace('😀', '.', 'x', 'g')", "∅|x")]
+    [InlineData("'abc' ~ '(?i)^B|C$', 'a' ~* '(?c)A', regexp_match(E'a\\nB', '(?si)(A|x).(b)')", "t|f|{a,B}")]
+    [InlineData(@"regexp_replace('😀-', '[\s\S]', 'x', 'g'), regexp_replace('😀a', '[\W-]', 'x', 'g')", "xx|xa")]
+    [InlineData(@"'😀' ~ '[^\W_]', '😀' ~ '[^\\W]', regexp_replace('a😀+,-', '[^\D]|[+--]', '', 'g')", "f|t|a😀")]
     [InlineData("coalesce('a'::char(3), 'b'), ARRAY['a'::char(2)], octet_length('a'::char(4))", "a  |{\"a \"}|4")]
     [InlineData("count(DISTINCT x) FROM (VALUES ('a'::char(3)), ('a'::char(2))) t(x)", "1")]
     [InlineData("""'{"a": {"z":1e2,  "b":1}}'::json -> 'a', pg_typeof('[1]'::json -> 0)""",
