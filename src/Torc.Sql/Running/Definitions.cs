@@ -144,6 +144,13 @@ internal sealed class Definitions(SqlSession session)
                     Hint = "Use FT.DROPINDEX to drop it.",
                 });
         }
+        foreach (Table table in tables.Where(static table => !table.IsUncommitted))
+        {
+            // The rows are deleted first, so a missing permission must not be found only afterward.
+            session.Store.RequirePermission("FT.DROPINDEX", Store.Word(table.Name));
+            if (table.Key.Declaration is { IsCounted: true })
+                session.Store.RequirePermission("DEL", table.Counter);
+        }
         foreach (Table table in tables.Distinct())
         {
             Empty(table);

@@ -56,6 +56,7 @@ internal sealed class PendingTables(SqlSession session)
         using CommandBuffer command = CommandOf("FT.CREATE", arguments);
         if (!IndexDefinition.TryParse(command, out IndexDefinition? index, out string? error))
             throw Store.ErrorOf(error);
+        Store.RequirePermission("FT.CREATE", arguments);
         Table table = Table.Of(index, FirstBirth + _births++, isUncommitted: true);
         table.HasOldReaders = !Store.HasLevel7;
         Changes = Changes.Add(new TableChange(null, table, []));
@@ -67,6 +68,8 @@ internal sealed class PendingTables(SqlSession session)
         using CommandBuffer command = CommandOf("FT.ALTER", arguments);
         if (!table.Index!.TryAlter(command, out IndexDefinition? index, out string? error))
             throw Store.ErrorOf(error);
+        if (!table.IsUncommitted)
+            Store.RequirePermission("FT.ALTER", arguments);
         TableChange change = Take(table);
         Changes = Changes.Add(new TableChange(change.Before, table.Altered(index), change.Alterations.Add(arguments)));
     }
@@ -80,7 +83,10 @@ internal sealed class PendingTables(SqlSession session)
     /// <summary>Reserves serial numbers of an uncommitted table, and returns the number before the first.</summary>
     public long TakeSerials(Table table, int count)
     {
-        if (!_serials.TryGetValue(table.Oid, out (long Start, long Taken) serials) && !RestartsCounter(table))
+        bool isFirst = !_serials.TryGetValue(table.Oid, out (long Start, long Taken) serials);
+        if (isFirst)
+            Store.RequirePermission("INCRBY", table.Counter, Store.Word($"{count}"));
+        if (isFirst && !RestartsCounter(table))
         {
             RespValue stored = Store.Call("GET", table.Counter);
             serials.Start = stored.IsNull ? 0 : long.Parse(stored.Text, CultureInfo.InvariantCulture);

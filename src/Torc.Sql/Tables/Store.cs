@@ -85,6 +85,27 @@ internal sealed class Store(ISqlHost host)
         return Checked(Send()[0]);
     }
 
+    /// <summary>
+    /// Throws if the user may not run a command, without running it: the store checks permissions when it queues a
+    /// command after MULTI. A user who may not use MULTI and DISCARD is not checked.
+    /// </summary>
+    public void RequirePermission(string command, params IEnumerable<byte[]> arguments)
+    {
+        Add("DISCARD");
+        if (IsDenied(Send()[0]))
+            return;
+        Add("MULTI");
+        if (Send()[0].IsError)
+            return;
+        Add(command, arguments);
+        Add("DISCARD");
+        if (Send()[0] is var queued && IsDenied(queued))
+            throw ErrorOf(queued.Text);
+
+        static bool IsDenied(RespValue reply) =>
+            reply.IsError && SqlState.OfStoreError(reply.Text) == SqlState.NoPrivilege;
+    }
+
     /// <summary>The partials of some partitions, each with the number of rows that were read; null when they are too many for one reply.</summary>
     public List<(long Read, ReadOnlyMemory<byte> Rows)>? Scan(IndexDefinition? index, byte[] prefix, RowScan scan, int first, int count, Budget budget)
     {

@@ -106,6 +106,22 @@ public sealed class DeclarationTransactionTests : IDisposable
         _sql.Session.Notices.ShouldHaveSingleItem().Message.ShouldContain("table \"u\" remains declared");
     }
 
+    [Theory]
+    [InlineData("-ft.dropindex", "DROP TABLE t")]
+    [InlineData("-ft.dropindex", "BEGIN; DROP TABLE t; COMMIT")]
+    [InlineData("-ft.create", $"BEGIN; {Replace}; COMMIT")]
+    [InlineData("-ft.alter", "BEGIN; DELETE FROM t; ALTER TABLE t ADD COLUMN n int; COMMIT")]
+    [InlineData("-incrby", $"BEGIN; DELETE FROM t; {Create}; COMMIT")]
+    public void A_missing_permission_is_found_before_any_row_is_deleted(string rule, string statements)
+    {
+        _cluster.Call(0, "ACL", "SETUSER", "clerk", "on", ">secret", "+@all", "~*", rule).ShouldBe("+OK");
+        _cluster[0].Call("AUTH", "clerk", "secret").ShouldBe("+OK");
+
+        _sql.Run(statements).ShouldEndWith("42501");
+
+        _other.Run("SELECT count(*) FROM t").ShouldBe("2");
+    }
+
     public void Dispose()
     {
         _sql.Dispose();
