@@ -14,6 +14,3 @@ spec:
           env:
             - name: TORC_AUTOSCALE_STATEFUL_SET
               value: torc
-            # The processor that a pod requests. Without a limit a node would count those of its machine.
-            - name: TORC_PROCESSOR_BUDGET_PERCENT
-              value: "100"

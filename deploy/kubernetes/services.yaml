@@ -12,6 +12,8 @@ spec:
   ports:
     - name: peers
       port: 7379
+    - name: http
+      port: 8379
 ---
 # Any node that is ready.
 apiVersion: v1

@@ -5,11 +5,14 @@ metadata:
 spec:
   serviceName: torc-peers
   replicas: 3
-  # The first pod is ready when it has met the others, so they cannot wait for it.
+  # A pod becomes ready only after it has reached the others, so they must not wait for it.
   podManagementPolicy: Parallel
-  # One pod after the other, each when the one before has answered /readyz for five seconds.
+  # rollout-guard.yaml pauses a rollout while a pod is down.
   updateStrategy:
     type: RollingUpdate
+    # With an explicit partition, a pod that you delete during a paused rollout gets the new template.
+    rollingUpdate:
+      partition: 0
   minReadySeconds: 5
   selector:
     matchLabels:
@@ -18,6 +21,9 @@ spec:
     metadata:
       labels:
         app: torc
+      annotations:
+        prometheus.io/scrape: "true"
+        prometheus.io/port: "8379"
     spec:
       terminationGracePeriodSeconds: 30
       enableServiceLinks: false
@@ -39,17 +45,7 @@ spec:
       containers:
         - name: torc
           image: torc
-          # The others know a node by the name of its pod: the address changes with each restart.
-          command: ["/bin/sh", "-c"]
-          args:
-            - |
-              domain=torc-peers.$POD_NAMESPACE.svc
-              first=torc-0.$domain:7379,torc-1.$domain:7379,torc-2.$domain:7379
-              case $POD_NAME in
-                torc-0 | torc-1 | torc-2) set -- --first-nodes "$first" ;;
-                *) set -- --seeds "$first" ;;
-              esac
-              exec torc serve --config /etc/torc/torc.conf --advertise "$POD_NAME.$domain" "$@"
+          command: [/bin/sh, /etc/torc/start.sh]
           env:
             - name: POD_NAME
               valueFrom:
@@ -59,6 +55,27 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # The number of pods that create the cluster. Any others wait for "torc join".
+            - name: FIRST_PODS
+              value: "3"
+            # Without a CPU limit, .NET would count the CPUs of the machine.
+            - name: DOTNET_PROCESSOR_COUNT
+              valueFrom:
+                resourceFieldRef:
+                  resource: requests.cpu
+            - name: POD_MILLICPUS
+              valueFrom:
+                resourceFieldRef:
+                  resource: requests.cpu
+                  divisor: 1m
+            - name: POD_MEMORY_BYTES
+              valueFrom:
+                resourceFieldRef:
+                  resource: limits.memory
+            - name: TMPDIR
+              value: /tmp
+            - name: TORC_CONFIG
+              value: /etc/torc/torc.conf
             - name: TORC_CLUSTER_SECRET
               valueFrom:
                 secretKeyRef:
@@ -69,6 +86,19 @@ spec:
                 secretKeyRef:
                   name: torc
                   key: password
+            # These two keys exist only during a rotation.
+            - name: TORC_CLUSTER_SECRET_PREVIOUS
+              valueFrom:
+                secretKeyRef:
+                  name: torc
+                  key: cluster-secret-previous
+                  optional: true
+            - name: TORC_REQUIREPASS_PREVIOUS
+              valueFrom:
+                secretKeyRef:
+                  name: torc
+                  key: password-previous
+                  optional: true
           ports:
             - name: redis
               containerPort: 6379
@@ -85,7 +115,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # Never /readyz: a node that waits for others would be restarted for it.
+          # Not /readyz, because Kubernetes would restart a node that is only waiting for the others.
           livenessProbe:
             httpGet:
               path: /healthz

@@ -1,0 +1,10 @@
+# Draining machines takes at most one replica of a key away. The rollout guard applies the same budget to rollouts.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  {{- include "torc.metadata" . | nindent 2 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      {{- include "torc.selector" . | nindent 6 }}

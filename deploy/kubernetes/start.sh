@@ -1,0 +1,31 @@
+#!/bin/sh
+# Starts the node of a StatefulSet's pod. The Helm chart and the Kustomize manifests have identical copies.
+set -eu
+
+# Exports a variable, unless the operator has chosen the setting in the environment or in torc.conf.
+default() { # default SETTING VARIABLE VALUE
+    printenv "$2" > /dev/null || grep -qiE "^[[:space:]]*$1[[:space:]=]" "$TORC_CONFIG" || export "$2=$3"
+}
+
+# The remaining quarter is for the page cache, and for commands that run through kubectl exec.
+default maxmemory TORC_MAXMEMORY "$((POD_MEMORY_BYTES * 3 / 4))"
+# DOTNET_PROCESSOR_COUNT is rounded up, so it would overstate the budget of a pod with a fraction of a CPU.
+if [ "$POD_MILLICPUS" -gt 0 ] && [ "$POD_MILLICPUS" -lt 1000 ]; then
+    default processor-budget-percent TORC_PROCESSOR_BUDGET_PERCENT "$(((POD_MILLICPUS + 9) / 10))"
+fi
+if [ -n "${ZONE_FILE:-}" ]; then
+    zone=$(cat "$ZONE_FILE")
+    default rack TORC_RACK "$zone"
+    default availability-zone TORC_AVAILABILITY_ZONE "$zone"
+fi
+
+# Nodes know each other by the names of their pods, because a pod's address changes with every restart.
+set_name=${POD_NAME%-*}
+domain=$set_name-peers.$POD_NAMESPACE.svc
+first=$(seq -s , -f "$set_name-%g.$domain:7379" 0 "$((FIRST_PODS - 1))")
+if [ "${POD_NAME##*-}" -lt "$FIRST_PODS" ]; then
+    set -- --first-nodes "$first"
+else
+    set -- --seeds "$first"
+fi
+exec torc serve --advertise "$POD_NAME.$domain" "$@"
