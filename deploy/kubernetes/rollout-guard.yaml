@@ -1,11 +1,66 @@
-# Makes rollouts obey the disruption budget. With podManagementPolicy: Parallel, the StatefulSet controller would
-# replace a healthy pod while another one is down. This policy refuses that deletion, and the controller tries again.
-# OrderedReady is no alternative, because it recreates no pod while an earlier one is down.
-# Both objects are cluster-wide, and serve every namespace that has these manifests.
+# Pauses a rollout while a pod is down. With podManagementPolicy: Parallel, the StatefulSet controller would replace a
+# healthy pod regardless. These policies refuse that deletion, and the controller tries again. OrderedReady is no
+# alternative, because it recreates no pod while an earlier one is down.
+#
+# Neither policy is enough alone. The first examines each other pod, so it cannot see that a pod is missing. The second
+# reads the disruption budget, which counts missing pods. But once the last policy that reads budgets has been deleted,
+# the API server (as of 1.34) does not refresh its copy of them until it restarts.
+#
+# The objects are cluster-wide, and serve every namespace that has these manifests.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: torc-rollout-guard
+  name: torc-rollout-pods
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: v1
+    kind: Pod
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+  matchConditions:
+    - name: by-the-controller
+      expression: >-
+        request.userInfo.username in
+        ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager']
+    - name: pod-is-ready
+      expression: >-
+        !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions)
+        && oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  variables:
+    - name: otherIsReady
+      expression: >-
+        !has(params.metadata.deletionTimestamp) && has(params.status.conditions)
+        && params.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  validations:
+    - expression: variables.otherIsReady || params.metadata.name == oldObject.metadata.name
+      message: another Torc pod is down, so the rollout waits until all pods are ready
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: torc-rollout-pods
+spec:
+  policyName: torc-rollout-pods
+  validationActions: [Deny]
+  paramRef:
+    selector:
+      matchLabels:
+        app: torc
+    parameterNotFoundAction: Allow
+  matchResources:
+    objectSelector:
+      matchLabels:
+        app: torc
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: torc-rollout-budget
 spec:
   failurePolicy: Fail
   paramKind:
@@ -22,27 +77,26 @@ spec:
       expression: >-
         request.userInfo.username in
         ['system:serviceaccount:kube-system:statefulset-controller', 'system:kube-controller-manager']
-  variables:
-    - name: isReady
+    - name: pod-is-ready
       expression: >-
         !has(oldObject.metadata.deletionTimestamp) && has(oldObject.status.conditions)
         && oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')
+  variables:
     - name: isScaledAway
       expression: >-
         int(oldObject.metadata.name.substring(oldObject.metadata.name.lastIndexOf('-') + 1))
         >= params.status.expectedPods
   validations:
-    - expression: "!variables.isReady || params.status.disruptionsAllowed > 0 || variables.isScaledAway"
+    - expression: params.status.disruptionsAllowed > 0 || variables.isScaledAway
       message: another Torc pod is down, so the rollout waits until all pods are ready
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: torc-rollout-guard
+  name: torc-rollout-budget
 spec:
-  policyName: torc-rollout-guard
+  policyName: torc-rollout-budget
   validationActions: [Deny]
-  # The budget in the pod's own namespace.
   paramRef:
     name: torc
     parameterNotFoundAction: Allow

@@ -54,7 +54,7 @@ zones:
 onePodPerMachine: false
 
 rolloutGuard:
-  # Creates a cluster-wide admission policy that pauses a rollout while a pod is down. If you may not create one, set
+  # Creates cluster-wide admission policies that pause a rollout while a pod is down. If you may not create them, set
   # this to false: the StatefulSet then uses OnDelete, and you replace the pods by evicting them.
   enabled: true
 

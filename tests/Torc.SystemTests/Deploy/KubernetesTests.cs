@@ -41,6 +41,21 @@ public sealed class KubernetesTests : IDisposable
         terminal.Take("kubernetes.md", "kubectl kustomize", varies: @"(?<=torc-settings-)\w{10}");
     }
 
+    /// <summary>Neither Helm nor Kustomize reads files outside its own folder.</summary>
+    [SystemTheory]
+    [InlineData("deploy/prometheus/alerts.yml")]
+    [InlineData("deploy/kubernetes/start.sh")]
+    public void The_chart_has_a_current_copy(string original) =>
+        File.ReadAllText(Checkout.Sub($"deploy/helm/torc/files/{Path.GetFileName(original)}"))
+            .ShouldBe(File.ReadAllText(Checkout.Sub(original)), $"run: cp {original} deploy/helm/torc/files/");
+
+    [SystemTheory]
+    [InlineData("", 250, "3000/25")]
+    [InlineData("maxmemory-policy = allkeys-lru\n# maxmemory = 1gb", 4000, "3000/")]
+    [InlineData("MaxMemory 1gb\nprocessor-budget-percent=70", 250, "/")]
+    public void A_pod_derives_the_limits_that_its_settings_leave_open(string settings, int milliCpus, string limits) =>
+        Start("torc-0", settings, milliCpus, "echo $TORC_MAXMEMORY/$TORC_PROCESSOR_BUDGET_PERCENT").ShouldBe([limits]);
+
     /// <summary>Kustomize rewrites names, so only the rendered objects show what a cluster would get.</summary>
     [SystemFact]
     public void The_rendered_Role_lets_the_pods_scale_their_own_StatefulSet_and_no_more()
@@ -85,9 +100,13 @@ public sealed class KubernetesTests : IDisposable
         int[] ports = [.. Enumerable.Range(0, Pods).Select(static _ => FreePorts.Take(TorcCluster.PortsPerNode))];
 
         set.GetProperty("replicas").GetInt32().ShouldBe(Pods);
-        ArgumentsOf(container, "torc-3").ShouldContain("--seeds");
+        ArgumentsOf("torc-3").ShouldContain("--seeds");
         TorcNode[] nodes = [.. ports.Select((port, pod) => new TorcNode(
-            pod, port, _directory.Sub($"node-{pod}"), [.. ArgumentsOf(container, $"torc-{pod}").Skip(1).Select(argument => OnLoopback(argument, ports, file)), "--bind=127.0.0.1"]))];
+            pod, port, _directory.Sub($"node-{pod}"),
+            [
+                .. ArgumentsOf($"torc-{pod}").Skip(1).Select(argument => OnLoopback(argument, ports)),
+                "--config", file, "--bind=127.0.0.1",
+            ]))];
         try
         {
             foreach (TorcNode node in nodes)
@@ -118,21 +137,26 @@ public sealed class KubernetesTests : IDisposable
 
     private static IEnumerable<int> Ports(JsonElement owner, string field) => owner.GetProperty("ports").EnumerateArray().Select(port => port.GetProperty(field).GetInt32());
 
-    /// <summary>What the container's script would run, by a torc that only tells its arguments.</summary>
-    private string[] ArgumentsOf(JsonElement container, string pod)
+    /// <summary>The arguments that the pod's script gives to <c>torc</c>.</summary>
+    private string[] ArgumentsOf(string pod) => Start(pod, "", 1000, "printf '%s\\n' \"$@\"");
+
+    /// <summary>Runs the pod's script with a shell command in place of <c>torc</c>, and returns its lines.</summary>
+    private string[] Start(string pod, string settings, int milliCpus, string command)
     {
-        string[] command = [.. container.GetProperty("command").EnumerateArray().Concat(container.GetProperty("args").EnumerateArray()).Select(static word => word.GetString()!)];
-        string folder = _directory.Sub("bin"), torc = Path.Combine(folder, "torc");
-        Directory.CreateDirectory(folder);
-        File.WriteAllText(torc, "#!/bin/sh\nprintf '%s\\n' \"$@\"\n");
-        Tool.Run("chmod", "+x", torc).ShouldSucceed();
-        string[] environment = [$"POD_NAME={pod}", "POD_NAMESPACE=default", $"PATH={folder}:/usr/bin:/bin"];
-        return Tool.Run("env", [.. environment, .. command]).ShouldSucceed().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        string folder = Directory.CreateDirectory(_directory.Sub("bin")).FullName;
+        File.WriteAllText($"{folder}/torc", $"#!/bin/sh\n{command}\n");
+        File.WriteAllText($"{folder}/torc.conf", settings);
+        Tool.Run("chmod", "+x", $"{folder}/torc").ShouldSucceed();
+        return Tool.Run(
+                "env", "-i", $"POD_NAME={pod}", "POD_NAMESPACE=default", $"FIRST_PODS={Pods}", "POD_MEMORY_BYTES=4000",
+                $"POD_MILLICPUS={milliCpus}", $"TORC_CONFIG={folder}/torc.conf", $"PATH={folder}:/usr/bin:/bin",
+                "sh", Checkout.Sub($"{Folder}/start.sh"))
+            .ShouldSucceed().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
-    private static string OnLoopback(string argument, int[] ports, string file)
+    private static string OnLoopback(string argument, int[] ports)
     {
-        string here = argument.Replace("/etc/torc/torc.conf", file, StringComparison.Ordinal);
+        string here = argument;
         for (int pod = 0; pod < ports.Length; pod++)
             here = here.Replace($"torc-{pod}.torc-peers.default.svc:7379", string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{ports[pod] + 1}"), StringComparison.Ordinal);
         return Regex.Replace(here, @"^torc-\d\.torc-peers\.default\.svc$", "127.0.0.1");

@@ -3,7 +3,7 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Deploy;
 
-/// <summary>The objects that <c>kubectl kustomize</c> makes of a folder. It needs no cluster, and is told of none.</summary>
+/// <summary>Kubernetes objects, as Kustomize or Helm renders them without a cluster.</summary>
 internal sealed record Manifests(JsonElement[] Objects)
 {
     private const string ToJson = "import json, sys, yaml; print(json.dumps(list(yaml.safe_load_all(sys.stdin))))";
@@ -13,7 +13,13 @@ internal sealed record Manifests(JsonElement[] Objects)
     {
         ToolResult rendered = Tool.Run("env", "KUBECONFIG=/dev/null", Tool.Find("kubectl"), "kustomize", Checkout.Sub(folder)).ShouldSucceed();
         rendered.Errors.ShouldBeEmpty();
-        return new Manifests([.. JsonDocument.Parse(Tool.RunWithInput(rendered.Output, Tool.Python, "-c", ToJson).ShouldSucceed().Output).RootElement.EnumerateArray()]);
+        return Parse(rendered.Output);
+    }
+
+    internal static Manifests Parse(string yaml)
+    {
+        string json = Tool.RunWithInput(yaml, Tool.Python, "-c", ToJson).ShouldSucceed().Output;
+        return new Manifests([.. JsonDocument.Parse(json).RootElement.EnumerateArray()]);
     }
 
     internal JsonElement One(string kind, string? name = null) =>

@@ -56,11 +56,14 @@ public sealed class AutoscaleTests
     {
         var manifests = Manifests.Render("deploy/kubernetes-autoscale");
         JsonElement set = manifests.One("StatefulSet").GetProperty("spec"), pod = set.GetProperty("template").GetProperty("spec");
+        IEnumerable<string?> inherited = Manifests.Render("deploy/kubernetes").One("StatefulSet").GetProperty("spec")
+            .GetProperty("template").GetProperty("spec").GetProperty("containers")[0].GetProperty("env")
+            .EnumerateArray().Select(static variable => variable.GetProperty("name").GetString());
 
         set.TryGetProperty("replicas", out _).ShouldBeFalse();
         pod.GetProperty("serviceAccountName").GetString().ShouldBe(manifests.One("RoleBinding").GetProperty("subjects")[0].GetProperty("name").GetString());
         pod.GetProperty("containers").EnumerateArray().Single().GetProperty("env").EnumerateArray().Select(static variable => variable.GetProperty("name").GetString())
-            .ShouldBe(["TORC_AUTOSCALE_STATEFUL_SET", "TORC_PROCESSOR_BUDGET_PERCENT", "POD_NAME", "POD_NAMESPACE", "TORC_CLUSTER_SECRET", "TORC_REQUIREPASS"], ignoreOrder: true);
+            .ShouldBe(["TORC_AUTOSCALE_STATEFUL_SET", .. inherited], ignoreOrder: true);
     }
 
     private static PageTerminal TerminalForDev()

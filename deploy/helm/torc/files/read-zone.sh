@@ -13,7 +13,7 @@ reply=$(printf '%s\r\n' "GET /api/v1/nodes/$NODE_NAME HTTP/1.0" "Host: $server" 
     "Authorization: Bearer $(cat "$CREDENTIALS/token")" \
     "Accept: application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1" "" |
     timeout 30 openssl s_client -quiet -verify_quiet -verify_return_error -CAfile "$CREDENTIALS/ca.crt" \
-        -verify_hostname kubernetes.default.svc -connect "$server") || true
+        -servername kubernetes.default.svc -verify_hostname kubernetes.default.svc -connect "$server") || true
 case $reply in
     "HTTP/1."?" 200"*) ;;
     *)

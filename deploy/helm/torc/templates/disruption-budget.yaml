@@ -1,4 +1,4 @@
-# Draining machines takes at most one replica of a key away. The rollout guard applies the same budget to rollouts.
+# Draining machines takes at most one replica of a key away. rollout-guard.yaml does the same for rollouts.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

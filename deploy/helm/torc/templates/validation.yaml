@@ -17,7 +17,8 @@
 {{- if and $values.tls.certManager.enabled (not (and $values.tls.enabled $values.tls.certManager.issuerRef.name)) }}
   {{- fail "tls.certManager.enabled requires tls.enabled and tls.certManager.issuerRef.name." }}
 {{- end }}
-{{- if and (or $values.backup.s3.secretName $values.backup.s3.endpoint) (not (hasPrefix "s3://" $values.backup.place)) }}
+{{- $s3 := $values.backup.s3 }}
+{{- if and (or $s3.secretName $s3.endpoint) (not (hasPrefix "s3://" $values.backup.place)) }}
   {{- fail "backup.s3 has no effect unless backup.place is s3://BUCKET/PREFIX." }}
 {{- end }}
 

@@ -1,0 +1,89 @@
+using System.Text.Json;
+using Torc.SystemTests.Deploy;
+using Torc.SystemTests.Harness;
+
+namespace Torc.SystemTests.Kubernetes;
+
+/// <summary>What Helm makes of the chart without a cluster.</summary>
+[Trait(Nightly.Trait, Nightly.Kubernetes)]
+public sealed class ChartTests
+{
+    [SystemFact]
+    public void The_chart_passes_lint() => Helm("lint", "replicas=3", "--strict").ShouldSucceed();
+
+    [SystemTheory]
+    [InlineData("image.repository=", "image.repository is required")]
+    [InlineData("replicas=2", "replicas is 2 but must be at least replicationFactor")]
+    [InlineData("replica=3", "'replica' not allowed")]
+    [InlineData("storage.size=20", "/storage/size")]
+    [InlineData("resources.requests.cpu=null", "/resources/requests")]
+    [InlineData("selfHealing.afterSeconds=0", "/selfHealing/afterSeconds")]
+    [InlineData("backup.place=bucket", "/backup/place")]
+    [InlineData("backup.s3.secretName=keys", "unless backup.place is s3://")]
+    [InlineData("tls.certManager.enabled=true", "requires tls.enabled")]
+    [InlineData("settings.requirepass=secret", "would be stored in a ConfigMap")]
+    [InlineData("settings.port=6380", "settings.port is set by the chart")]
+    [InlineData("settings.io-uring=false", "Put on, off, yes or no in quotes")]
+    public void An_invalid_value_is_refused(string value, string error)
+    {
+        ToolResult result = Helm("template", value);
+
+        result.ExitCode.ShouldBe(1);
+        result.Errors.ShouldContain(error);
+    }
+
+    [SystemTheory]
+    [InlineData("", "aws")]
+    [InlineData("keys", "settings")]
+    public void S3_credentials_come_from_a_Secret_or_else_from_the_role(string secret, string source)
+    {
+        Manifests chart = Render(
+            $"backup.place=s3://bucket/torc,backup.s3.secretName={secret},serviceAccount.annotations.role=backups");
+
+        chart.One("ConfigMap").GetProperty("data").GetProperty("torc.conf").GetString()
+            .ShouldNotBeNull().ShouldContain($"backup-s3-credentials = \"{source}\"");
+        chart.One("StatefulSet").GetRawText().Contains("TORC_BACKUP_S3_SECRET_KEY").ShouldBe(secret != "");
+        chart.One("ServiceAccount").GetProperty("metadata").GetProperty("annotations").GetProperty("role").GetString()
+            .ShouldBe("backups");
+    }
+
+    [SystemFact]
+    public void By_default_the_pods_have_no_permissions()
+    {
+        Manifests chart = Render("replicas=3");
+
+        chart.Objects.ShouldNotContain(static one => one.GetProperty("kind").GetString()!.Contains("Role"));
+        chart.One("StatefulSet").GetProperty("spec").GetProperty("template").GetProperty("spec")
+            .GetProperty("automountServiceAccountToken").GetBoolean().ShouldBeFalse();
+    }
+
+    [SystemFact]
+    public void An_empty_list_of_clients_admits_only_the_other_nodes()
+    {
+        JsonElement policy = Render("networkPolicy.enabled=true", "--set-json", "networkPolicy.clients=[]")
+            .One("NetworkPolicy").GetProperty("spec");
+
+        policy.GetProperty("ingress").EnumerateArray().Single().GetProperty("from").EnumerateArray().Single()
+            .GetProperty("podSelector").GetRawText().ShouldBe(policy.GetProperty("podSelector").GetRawText());
+    }
+
+    [SystemFact]
+    public void The_chart_and_the_manifests_have_the_same_rollout_guard()
+    {
+        static IEnumerable<string> Policies(Manifests manifests) => manifests.Objects
+            .Where(static one => one.GetProperty("kind").ValueEquals("ValidatingAdmissionPolicy"))
+            .Select(static policy => policy.GetProperty("spec").GetRawText());
+        string file = File.ReadAllText(Checkout.Sub("deploy/kubernetes/rollout-guard.yaml"));
+
+        Policies(Render("replicas=3")).ShouldBe(Policies(Manifests.Parse(file)), ignoreOrder: true);
+    }
+
+    private static Manifests Render(string values, params string[] options) =>
+        Manifests.Parse(Helm("template", values, options).ShouldSucceed().Output);
+
+    private static ToolResult Helm(string verb, string values, params string[] options) => Tool.Run("env",
+    [
+        "KUBECONFIG=/dev/null", Tool.Find("helm"), verb, Checkout.Sub("deploy/helm/torc"), "--kube-version=1.34.0",
+        "--set", "image.repository=registry.example/torc", "--set", values, .. options,
+    ]);
+}

@@ -1,0 +1,116 @@
+using System.Text.RegularExpressions;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Kubernetes;
+
+/// <summary>
+/// A Kubernetes cluster for one test (see <c>cluster/main.py</c>), and the shell of an operator who follows
+/// <c>docs/operations/kubernetes.md</c> on it.
+/// </summary>
+internal sealed class TestCluster : IDisposable
+{
+    private const int Keys = 50;
+    private const int LogLinesShown = 12;
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(6);
+    private readonly TemporaryDirectory _directory = new();
+    private readonly TorcProcess _process;
+
+    /// <summary>Starts the cluster, and creates the namespace and the Secret.</summary>
+    internal TestCluster()
+    {
+        string script = Checkout.Sub("tests/Torc.SystemTests/Kubernetes/cluster/main.py");
+        _ = Tool.Find("kube-apiserver");
+        _process = TorcProcess.StartOther("env", _directory.Path,
+            $"PATH={Tool.SearchPath}", Tool.Python, "-B", script, _directory.Path, AppContext.BaseDirectory);
+        try
+        {
+            Wait.Until("the control plane", () => _process.HasExited || _process.Output.Length > 0, Patience);
+            _process.HasExited.ShouldBeFalse(_process.Errors);
+            Run($"cp -r '{Checkout.Sub("deploy")}' .");
+            Follow("Installing");
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        _process.Dispose();
+        _directory.Dispose();
+    }
+
+    /// <summary>Writes <c>my-values.yaml</c>.</summary>
+    internal void Choose(string values) =>
+        File.WriteAllText(_directory.Sub("my-values.yaml"), $"image: {{repository: registry.example/torc}}\n{values}");
+
+    internal void Install(string values)
+    {
+        Choose(values);
+        Follow("Installing", block: 1);
+    }
+
+    /// <summary>Runs one <c>sh</c> block of a section of the guide, as it is written there.</summary>
+    internal string Follow(string heading, int block = 0)
+    {
+        string page = File.ReadAllText(Checkout.Sub("docs/operations/kubernetes.md"));
+        string section = Regex.Match(page, $@"(?ms)^#+ {heading}\n.*?(?=^##|\z)").Value;
+        return Run(Regex.Matches(section, "(?ms)^```sh\n(.*?)^```")[block].Groups[1].Value);
+    }
+
+    internal string Run(string script)
+    {
+        ToolResult result = Try(script);
+        if (result.ExitCode != 0)
+            Assert.Fail($"{script}\n{result.Output}{result.Errors}\n{Describe()}");
+        return result.Output.Trim();
+    }
+
+    internal ToolResult Try(string script) => Tool.RunWithin(2 * Patience, "", "env",
+    [
+        "-C", _directory.Path, $"PATH={_directory.Sub("bin")}:{Tool.SearchPath}", "KUBECONFIG=/dev/null",
+        "bash", "-e", "-o", "pipefail", "-c", script,
+    ]);
+
+    /// <summary>A field of an object, or an empty string if the object does not exist.</summary>
+    internal string Get(string name, string path) =>
+        Run($"kubectl get {name} --ignore-not-found -o jsonpath='{{{path}}}'");
+
+    internal string Uid(string name) => Get(name, ".metadata.uid");
+
+    internal string MachineOf(int pod) => Get($"pod/torc-{pod}", ".spec.nodeName");
+
+    /// <summary>Runs the program <c>torc</c> in a pod.</summary>
+    internal string Exec(int pod, string arguments) => Run($"kubectl exec torc-{pod} -c torc -- torc {arguments}");
+
+    internal string Setting(int pod, string name) => Exec(pod, $"cli config get {name}").Split('\n')[^1];
+
+    /// <summary>The output of all pods that have had a name that matches the pattern.</summary>
+    internal string Logs(string pattern = "torc-*") =>
+        string.Concat(Directory.GetFiles(_directory.Sub("logs"), pattern).Select(File.ReadAllText));
+
+    internal void WriteKeys() =>
+        Exec(0, $"cli mset {string.Join(' ', Enumerable.Range(0, Keys).Select(static key => $"key{key} {key}"))}");
+
+    internal void ShouldHaveKeys(int pod = 0) =>
+        Exec(pod, $"cli mget {string.Join(' ', Enumerable.Range(0, Keys).Select(static key => $"key{key}"))}")
+            .ShouldBe(string.Join('\n', Enumerable.Range(0, Keys)));
+
+    internal void AwaitReady(int pods) => Await($"{pods} ready pods", () =>
+        Get("pods", ".items[*].status.conditions[?(@.type==\"Ready\")].status").Split(' ')
+            .Count(static status => status == "True") == pods);
+
+    internal void Await(string what, Func<bool> condition) => Wait.Until(what, () =>
+    {
+        _process.HasExited.ShouldBeFalse(_process.Errors);
+        Thread.Sleep(TimeSpan.FromSeconds(1)); // each look starts a process
+        return condition();
+    }, Patience, Describe);
+
+    private string Describe() => _process.Errors + Try(
+        "kubectl get statefulset,pdb,pods,pvc -o wide; kubectl get events --field-selector type=Warning; "
+        + $"tail -n {LogLinesShown} logs/torc-*").Output;
+}
