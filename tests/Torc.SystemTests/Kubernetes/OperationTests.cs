@@ -50,11 +50,11 @@ public sealed class OperationTests : IDisposable
 
         _cluster.WriteKeys();
         _cluster.Follow("Backing up and restoring");
-        _cluster.Exec(0, "cli set key1 overwritten");
+        _cluster.Command(0, "set key1 overwritten");
         _cluster.Follow("Backing up and restoring", block: 1).ShouldContain("Verified");
         _cluster.ShouldHaveKeys();
 
-        string password = _cluster.Setting(0, "requirepass");
+        string password = _cluster.Run("kubectl exec torc-0 -- printenv TORC_REQUIREPASS");
         string oldLogin = $"kubectl exec torc-0 -- env REDISCLI_AUTH={password} torc cli get key1";
         string oldSecret = _cluster.Get("secret/torc", ".data.cluster-secret");
         _cluster.Follow("Rotating the secrets");
@@ -65,25 +65,19 @@ public sealed class OperationTests : IDisposable
         _cluster.ShouldHaveKeys();
     }
 
-    /// <summary>The CPU budget is so small that one client exceeds it on any machine.</summary>
     [SystemFact(Need.Network)]
     public void The_autoscaler_adds_and_removes_a_pod_that_upgrades_and_larger_volumes_leave_alone()
     {
         const string values = """
             autoscaling: {enabled: true}
-            settings: {partitions: 8, durability: os, processor-budget-percent: 1}
+            settings: {partitions: 8}
             """;
         _cluster.Install(values);
         _cluster.WriteKeys();
-        _cluster.Exec(0, "autoscale cool-down 3");
-        _cluster.Exec(0, "autoscale bounds 3 4");
-        _cluster.Exec(0, "autoscale on");
-        _cluster.Await("a fourth ready pod", () =>
-        {
-            _cluster.Run("kubectl exec torc-0 -- sh -c 'REDISCLI_AUTH=$TORC_REQUIREPASS redis-cli -r 1000 incr load'");
-            return _cluster.Get("statefulset/torc", ".status.readyReplicas") == "4";
-        });
-        _cluster.Exec(0, "autoscale bounds 4 4");
+        _cluster.Command(0, "torc.autoscale cool-down 3");
+        _cluster.Command(0, "torc.autoscale bounds 4 4");
+        _cluster.Command(0, "torc.autoscale on");
+        _cluster.AwaitReady(4);
         string pods = _cluster.Get("pods", ".items[*].metadata.uid");
 
         _cluster.Follow("Upgrading and changing settings");
@@ -95,7 +89,7 @@ public sealed class OperationTests : IDisposable
         _cluster.Get("pvc", ".items[*].status.capacity.storage").ShouldBe("50Gi 50Gi 50Gi 50Gi");
         _cluster.Get("pods", ".items[*].metadata.uid").ShouldBe(pods);
 
-        _cluster.Exec(0, "autoscale bounds 3 3");
+        _cluster.Command(0, "torc.autoscale bounds 3 3");
         _cluster.Await("the fourth claim to be deleted", () => _cluster.Uid("pvc/data-torc-3") == "");
         _cluster.Get("pods", ".items[*].metadata.name").ShouldBe("torc-0 torc-1 torc-2");
         _cluster.ShouldHaveKeys();

@@ -83,20 +83,19 @@ internal sealed class TestCluster : IDisposable
 
     internal string MachineOf(int pod) => Get($"pod/torc-{pod}", ".spec.nodeName");
 
-    /// <summary>Runs the program <c>torc</c> in a pod.</summary>
-    internal string Exec(int pod, string arguments) => Run($"kubectl exec torc-{pod} -c torc -- torc {arguments}");
+    internal string Command(int pod, string words) => Run($"{Client(pod)} -e {words}");
 
-    internal string Setting(int pod, string name) => Exec(pod, $"cli config get {name}").Split('\n')[^1];
+    internal string Setting(int pod, string name) => Command(pod, $"config get {name}").Split('\n')[^1];
 
     /// <summary>The output of all pods that have had a name that matches the pattern.</summary>
     internal string Logs(string pattern = "torc-*") =>
         string.Concat(Directory.GetFiles(_directory.Sub("logs"), pattern).Select(File.ReadAllText));
 
     internal void WriteKeys() =>
-        Exec(0, $"cli mset {string.Join(' ', Enumerable.Range(0, Keys).Select(static key => $"key{key} {key}"))}");
+        Run($"seq 0 {Keys - 1} | sed 's/.*/set key& &/' | {Client(0)}").Split('\n').ShouldAllBe(reply => reply == "OK");
 
     internal void ShouldHaveKeys(int pod = 0) =>
-        Exec(pod, $"cli mget {string.Join(' ', Enumerable.Range(0, Keys).Select(static key => $"key{key}"))}")
+        Run($"seq 0 {Keys - 1} | sed 's/^/get key/' | {Client(pod)}")
             .ShouldBe(string.Join('\n', Enumerable.Range(0, Keys)));
 
     internal void AwaitReady(int pods) => Await($"{pods} ready pods", () =>
@@ -109,6 +108,11 @@ internal sealed class TestCluster : IDisposable
         Thread.Sleep(TimeSpan.FromSeconds(1)); // each look starts a process
         return condition();
     }, Patience, Describe);
+
+    /// <summary>A redis-cli for a pod's node. It starts much faster than <c>torc cli</c>.</summary>
+    private static string Client(int pod) =>
+        $"kubectl exec torc-{pod} -- sh -c 'REDISCLI_AUTH=$TORC_REQUIREPASS exec redis-cli "
+        + "${TORC_TLS_MODE:+--tls --cacert $TORC_TLS_CA_CERT_FILE} \"$@\"' sh";
 
     private string Describe() => _process.Errors + Try(
         "kubectl get statefulset,pdb,pods,pvc -o wide; kubectl get events --field-selector type=Warning; "

@@ -13,8 +13,14 @@ from pathlib import Path
 from api import path_of
 
 GATEWAY = "10.244.0.1"
-# What a container sees of its machine, unless its pod says otherwise.
-MACHINE_CPUS = 4
+# The processor count is what a container sees of its machine, unless its pod says otherwise.
+IMAGE_VARIABLES = {
+    "PATH": "/opt/torc:/usr/bin:/bin", "HOME": "/home/app", "DOTNET_ROOT": "/opt/dotnet", "DOTNET_PROCESSOR_COUNT": 4,
+    "KUBERNETES_SERVICE_HOST": GATEWAY, "KUBERNETES_SERVICE_PORT": 443}
+# All pods share one machine with the control plane, so they allow each other more time.
+SHARED_MACHINE_VARIABLES = {
+    "DOTNET_TieredPGO": 0, "TORC_PEER_DOWN_MS": 15000,
+    "TORC_READ_TIMEOUT_MS": 30000, "TORC_WRITE_TIMEOUT_MS": 30000}
 UNITS = {"": 1, "m": 0.001, "Mi": 2**20, "Gi": 2**30}
 
 
@@ -65,10 +71,7 @@ class Runtime:
             return subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
     def environment(self, pod, container):
-        variables = {
-            "PATH": "/opt/torc:/usr/bin:/bin", "HOME": "/home/app", "DOTNET_ROOT": "/opt/dotnet",
-            "DOTNET_TieredPGO": 0, "DOTNET_PROCESSOR_COUNT": MACHINE_CPUS,
-            "KUBERNETES_SERVICE_HOST": GATEWAY, "KUBERNETES_SERVICE_PORT": 443}
+        variables = IMAGE_VARIABLES | SHARED_MACHINE_VARIABLES
         for variable in container.get("env", []):
             value = self.value_of(pod, container, variable)
             if value is not None:
