@@ -68,6 +68,7 @@ spec:
                 resourceFieldRef:
                   resource: requests.cpu
                   divisor: 1m
+            # If you remove the memory limit, use requests.memory here, or the pod gets the machine's memory.
             - name: POD_MEMORY_BYTES
               valueFrom:
                 resourceFieldRef:

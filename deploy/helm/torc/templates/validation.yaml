@@ -29,7 +29,7 @@
 {{- range $setting, $value := $values.settings }}
   {{- if has $setting $secrets }}
     {{- fail (printf "settings.%s would be stored in a ConfigMap. Use secretName or backup.s3.secretName." $setting) }}
-  {{- else if has $setting $reserved }}
+  {{- else if or (has $setting $reserved) (and $values.zones.enabled (eq $setting "rack")) }}
     {{- fail (printf "settings.%s is set by the chart. Remove it, and see values.yaml for its options." $setting) }}
   {{- else if kindIs "bool" $value }}
     {{- fail (printf "settings.%s is a YAML boolean. Put on, off, yes or no in quotes." $setting) }}
