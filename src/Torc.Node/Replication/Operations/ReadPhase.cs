@@ -516,10 +516,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
     private bool TryFindReplaced(scoped in RowView merged, out ReadOnlySpan<byte> recorded)
     {
         ReadOnlySpan<byte> older = _idsWithRequest is null ? View(_localVersion, _local).Changes : _idsWithRequest;
-        return RowChanges.TryFind(older, _requestId, out recorded)
-            && !RowChanges.TryFind(merged.Changes, _requestId, out _)
-            && RowChanges.FollowsPlainWrite(merged, older)
-            && !RowChanges.RulesOut(merged, recorded);
+        return Shard.ReplacedRequests.TryFindOverwritten(older, merged, _requestId, out recorded);
     }
 
     /// <summary>

@@ -41,13 +41,28 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
     /// </summary>
     public void OnOverwritten(in RecordKey key, ReadOnlySpan<byte> changes, in RowView newer)
     {
-        if (!RowChanges.FollowsPlainWrite(newer, changes))
-            return;
+        bool followsPlainWrite = RowChanges.FollowsPlainWrite(newer, changes);
         while (RowChanges.TryRead(ref changes, out RowChange change))
         {
-            if (!RowChanges.RulesOut(newer, change.Answer))
+            if (WasReplaced(change, newer, followsPlainWrite))
                 Add(key, change);
         }
+    }
+
+    /// <summary>Finds a request in an older row that <see cref="OnOverwritten"/> would remember.</summary>
+    public bool TryFindOverwritten(
+        ReadOnlySpan<byte> changes, scoped in RowView newer, RequestId name, out ReadOnlySpan<byte> recorded)
+    {
+        bool followsPlainWrite = RowChanges.FollowsPlainWrite(newer, changes);
+        while (RowChanges.TryRead(ref changes, out RowChange change))
+        {
+            if (change.Name != name)
+                continue;
+            recorded = change.Answer;
+            return !RowChanges.TryFind(newer.Changes, name, out _) && WasReplaced(change, newer, followsPlainWrite);
+        }
+        recorded = default;
+        return false;
     }
 
     /// <summary>A row is collected. Most are far too old for their changes to run again, and may be millions.</summary>
@@ -73,6 +88,22 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);
         Forget(_inOrder);
         Forget(_byClients);
+    }
+
+    private bool WasReplaced(in RowChange change, in RowView newer, bool followsPlainWrite) =>
+        (followsPlainWrite || MayFollowUnrecordedWrite(change, newer)) && !RowChanges.RulesOut(newer, change.Answer);
+
+    /// <summary>
+    /// A client's ID lives longer than a row's record of a plain write. So if a much newer row lacks that ID, a plain
+    /// write may have come in between although the row does not show it.
+    /// </summary>
+    private bool MayFollowUnrecordedWrite(in RowChange change, in RowView newer)
+    {
+        if (change.Name.Node != RequestId.ByClient)
+            return false;
+        long ageMicros = (newer.MaxVersion.WallMs - change.WrittenMs) * Instant.MicrosPerMs;
+        return ageMicros >= lifeMicros / 2 // leaves room for clocks that differ
+            && ageMicros < clientsLifeMicros && !RowChanges.TryFind(newer.Changes, change.Name, out _);
     }
 
     private void Add(in RecordKey key, in RowChange change)

@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
@@ -82,6 +83,42 @@ public sealed class CompetingAttemptTests
 
         _cluster[0].TakeOutput().ShouldBe(":52");
         _cluster[2].Call("GET", _key).ShouldBe("$2 60");
+    }
+
+    /// <summary>Node 2 has the request, misses the SET, and then gets a row that no longer records the SET.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_client_request_is_not_repeated_after_a_plain_write_that_no_row_records(int retriedAt)
+    {
+        Start("51");
+        _cluster.Kill(1);
+        _cluster[0].CallPatiently("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
+        _cluster.RestartLinks(1);
+        _cluster.Kill(2);
+        _cluster.Elapse(1_000);
+        _cluster[0].CallPatiently("SET", _key, "60").ShouldBe("+OK");
+        _cluster.Elapse((int)_cluster.Options.UpdateLifetimeMs + 1_000);
+        _cluster[0].CallPatiently("INCR", _key).ShouldBe(":61");
+        _cluster.RestartLinks(2);
+        _cluster.Elapse(1_000);
+        _cluster[0].CallPatiently("INCR", _key).ShouldBe(":62");
+
+        _cluster[retriedAt].CallPatiently("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
+
+        _cluster[1].Call("GET", _key).ShouldBe("$2 62");
+    }
+
+    [Fact]
+    public void A_tagged_reply_has_a_fixed_format()
+    {
+        using var changes = new ByteWriter();
+        var attempt = new Torc.Core.Clocks.Version(0x0102_0304_0506_0708, 9);
+        RowChanges.Write(changes, new RowChange(new RequestId(1, 2), writtenMs: 0, ":1\r\n"u8), attempt);
+
+        RowChanges.TryFind(changes.Written, new RequestId(1, 2), out ReadOnlySpan<byte> recorded).ShouldBeTrue();
+
+        Convert.ToHexString(recorded).ShouldBe("00" + "0807060504030201" + "142EDFF1" + "3A310D0A");
     }
 
     [Fact]
