@@ -17,12 +17,18 @@ internal abstract record HealingPlan
 }
 
 /// <summary>Decides from one snapshot of the cluster whether a dead node can be given up safely, and how.</summary>
-internal static class HealingRules
+internal sealed class HealingRules
 {
     /// <summary>The share of its memory or disk that a node may be expected to use after a removal.</summary>
     private const double FillMax = 0.9;
 
-    public static HealingPlan Plan(ClusterSnapshot cluster, ushort dead, bool rebuildsInPlace)
+    private const int PlacementsMax = 16;
+
+    /// <summary>By dead node and spare. The rules run every second, and planning a large cluster is slow.</summary>
+    private readonly Dictionary<(ushort Dead, NodeInfo? Spare), PlacementPlan> _placements = [];
+    private ClusterMap? _planned;
+
+    public HealingPlan Plan(ClusterSnapshot cluster, ushort dead, bool rebuildsInPlace)
     {
         if (FindRisk(cluster, dead) is { } risk)
             return new HealingPlan.Blocked(risk);
@@ -53,7 +59,7 @@ internal static class HealingRules
     }
 
     /// <summary>A node that waits to join is a spare. It must be in the same data center, and preferably rack.</summary>
-    private static HealingPlan.Ready? Replacement(ClusterSnapshot cluster, ushort dead)
+    private HealingPlan.Ready? Replacement(ClusterSnapshot cluster, ushort dead)
     {
         NodeInfo old = cluster.Map.NodeOf(dead)!;
         IEnumerable<NodeInfo> spares = cluster.Candidates
@@ -61,16 +67,15 @@ internal static class HealingRules
             .OrderBy(spare => spare.Rack != old.Rack);
         foreach (NodeInfo spare in spares)
         {
-            var request = new ChangeRequest.Replace(dead, spare, IsGone: true);
-            if (ChangePlanner.Plan(cluster.Map, request).First is { } first)
+            if (Place(cluster.Map, dead, spare).First is { } first)
                 return new HealingPlan.Ready($"replace node {dead} with {spare.PeerAddress}", first);
         }
         return null;
     }
 
-    private static HealingPlan Removal(ClusterSnapshot cluster, ushort dead)
+    private HealingPlan Removal(ClusterSnapshot cluster, ushort dead)
     {
-        PlacementPlan plan = ChangePlanner.Plan(cluster.Map, new ChangeRequest.Remove([dead]));
+        PlacementPlan plan = Place(cluster.Map, dead, spare: null);
         const string Advice = "; start a spare node with --seeds";
         if (plan.First is null || plan.Moves.Any(static move => move.Added.Count < move.Dropped.Count))
             return new HealingPlan.Blocked($"too few nodes would remain for the replication factor{Advice}");
@@ -80,13 +85,29 @@ internal static class HealingRules
         return new HealingPlan.Ready($"remove node {dead}", plan.First);
     }
 
-    private static MemberSnapshot? FindOverfilled(ClusterSnapshot cluster, PlacementPlan plan) =>
-        cluster.Members.FirstOrDefault(member =>
+    private PlacementPlan Place(ClusterMap map, ushort dead, NodeInfo? spare)
+    {
+        if (map != _planned || _placements.Count >= PlacementsMax)
+            _placements.Clear();
+        _planned = map;
+        if (_placements.TryGetValue((dead, spare), out PlacementPlan? known))
+            return known;
+        return _placements[(dead, spare)] = ChangePlanner.Plan(
+            map, spare is null ? new ChangeRequest.Remove([dead]) : new ChangeRequest.Replace(dead, spare, IsGone: true));
+    }
+
+    private static MemberSnapshot? FindOverfilled(ClusterSnapshot cluster, PlacementPlan plan)
+    {
+        ILookup<ushort, ushort> added = plan.Moves.SelectMany(static move => move.Added).ToLookup(static node => node);
+        ILookup<ushort, ushort> held = Enumerable.Range(0, cluster.Map.PartitionCount)
+            .SelectMany(partition => cluster.Map.ReplicasOf(partition).ToArray())
+            .ToLookup(static node => node);
+        return cluster.Members.FirstOrDefault(member =>
         {
-            int added = plan.Moves.Count(move => move.Added.Contains(member.Id));
-            int held = Enumerable.Range(0, cluster.Map.PartitionCount)
-                .Count(partition => cluster.Map.IsReplica(partition, member.Id));
-            return added > 0 && held > 0 && member.Load is { } load
-                && Math.Max(load.MemoryFill, load.DiskFill) * (held + added) / held > FillMax;
+            if (member.Load is not { } load || !added.Contains(member.Id) || !held.Contains(member.Id))
+                return false;
+            double growth = 1 + (double)added[member.Id].Count() / held[member.Id].Count();
+            return Math.Max(load.MemoryFill, load.DiskFill) * growth > FillMax;
         });
+    }
 }

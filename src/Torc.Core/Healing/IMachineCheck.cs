@@ -32,10 +32,16 @@ public enum MachineState
 public sealed class MachineInquiry(NodeInfo node)
 {
     private volatile MachineState _state;
+    private volatile bool _isRevoked;
 
     public NodeInfo Node { get; } = node;
 
     public MachineState State => _state;
+
+    /// <summary>The node may no longer be given up. A check that deletes or powers off anything must stop.</summary>
+    public bool IsRevoked => _isRevoked;
+
+    public void Revoke() => _isRevoked = true;
 
     public void Answer(bool isGone) => _state = isGone ? MachineState.Gone : MachineState.NotConfirmed;
 }

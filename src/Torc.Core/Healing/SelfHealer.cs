@@ -3,7 +3,7 @@
 // Silence never decides, because a node that is cut off is as silent as a dead one. A node is given up only when:
 //   1. No member has heard from it for the configured delay.
 //   2. HealingRules finds that the remaining replicas are safe.
-//   3. The IMachineCheck confirms that its machine is gone, and 1 and 2 still hold afterward.
+//   3. The IMachineCheck confirms that its machine is gone. The inquiry is revoked as soon as 1 or 2 no longer holds.
 //
 // Every member keeps the times, but only the driver of cluster changes asks the check and proposes a map. The map is
 // the one that 'torc remove' or 'torc replace' would propose, so two nodes that both act cannot both succeed.
@@ -20,6 +20,7 @@ public sealed record HealingStatus(long DownSeconds, string Plan)
     public static HealingStatus Idle { get; } = new(0, "");
 }
 
+/// <summary>Call <see cref="Observe"/> about once a second, and then <see cref="Decide"/> or <see cref="Yield"/>.</summary>
 public sealed class SelfHealer
 {
     private const long MicrosPerSecond = 1_000_000;
@@ -27,79 +28,82 @@ public sealed class SelfHealer
     /// <summary>The time from an answer of the check until it is asked again. An older answer is not used.</summary>
     private const long AnswerLifetimeMicros = 30 * MicrosPerSecond;
 
-    private readonly SortedDictionary<ushort, long> _downSinceMicros = [];
-    private long _lastChangeMicros = long.MinValue;
+    /// <summary>A longer gap between observations means that this node was paused, and does not count as waiting.</summary>
+    private const long GapMicrosMax = 5 * MicrosPerSecond;
+
+    private readonly HealingRules _rules = new();
+
+    /// <summary>How long each member has been down, and how much of that came after the last cluster change.</summary>
+    private SortedDictionary<ushort, (long DownMicros, long WaitedMicros)> _outages = [];
+    private long _observedMicros;
     private MachineInquiry? _inquiry;
     private long _lastUnansweredMicros;
 
     public HealingStatus Status { get; private set; } = HealingStatus.Idle;
 
-    /// <summary>Forgets all times. Call it while every member is alive, and after this node was paused.</summary>
-    public void Reset()
+    public bool HasOutage => _outages.Count > 0;
+
+    public void Observe(ClusterMap map, Func<ushort, bool> isAlive, Instant now)
     {
-        _downSinceMicros.Clear();
-        _inquiry = null;
-        Status = HealingStatus.Idle;
+        long elapsed = now.MonotonicMicros - _observedMicros;
+        _observedMicros = now.MonotonicMicros;
+        SortedDictionary<ushort, (long, long)> outages = [];
+        foreach (NodeInfo node in map.Nodes.Where(node => node.State != NodeState.Gone && !isAlive(node.Id)))
+        {
+            // Each change restarts the delay, so that an operator who cancels a removal has time to act.
+            outages[node.Id] = !_outages.TryGetValue(node.Id, out (long Down, long Waited) known) ? (0, 0)
+                : (known.Down + elapsed, map.IsChanging ? 0 : known.Waited + (elapsed > GapMicrosMax ? 0 : elapsed));
+        }
+        _outages = outages;
+        if (elapsed > GapMicrosMax || (_inquiry is not null && !outages.ContainsKey(_inquiry.Node.Id)))
+            Yield();
+        Status = HasOutage
+            ? new HealingStatus(_outages.Values.Max(static outage => outage.DownMicros) / MicrosPerSecond, "")
+            : HealingStatus.Idle;
     }
 
-    /// <summary>Returns the map to propose, or null.</summary>
+    /// <summary>Revokes the inquiry, because this node is not the driver or must not act.</summary>
+    public void Yield()
+    {
+        _inquiry?.Revoke();
+        _inquiry = null;
+    }
+
+    /// <summary>Requires <see cref="HasOutage"/>. Returns the map to propose, or null.</summary>
     /// <param name="cluster">What this node sees.</param>
     /// <param name="delayMicros">How long a node must have been down.</param>
-    /// <param name="check">Null if self-healing is off, or if another node is the driver.</param>
-    public ClusterMap? Step(ClusterSnapshot cluster, long delayMicros, IMachineCheck? check)
+    /// <param name="check">Confirms the loss.</param>
+    public ClusterMap? Decide(ClusterSnapshot cluster, long delayMicros, IMachineCheck check)
     {
-        long now = cluster.Now.MonotonicMicros;
-        Observe(cluster);
-        if (_downSinceMicros.Count == 0)
-        {
-            Reset();
-            return null;
-        }
-        (ushort dead, long sinceMicros) = _downSinceMicros.MinBy(static down => down.Value);
-        // Each change restarts the delay, so that an operator who cancels a removal has time to act.
-        long waitMicros = Math.Max(sinceMicros, _lastChangeMicros) + delayMicros - now;
-        (ClusterMap? next, string plan) = check is null ? (null, "") : Decide(cluster, dead, waitMicros, check);
-        Status = new HealingStatus((now - sinceMicros) / MicrosPerSecond, plan);
-        return next;
-    }
-
-    private void Observe(ClusterSnapshot cluster)
-    {
-        long now = cluster.Now.MonotonicMicros;
-        if (cluster.Map.IsChanging)
-            _lastChangeMicros = now;
-        ushort[] down =
-        [
-            .. cluster.Members
-                .Where(member => !member.IsAlive && cluster.Map.NodeOf(member.Id)!.State != NodeState.Gone)
-                .Select(static member => member.Id),
-        ];
-        foreach (ushort node in _downSinceMicros.Keys.Except(down).ToArray())
-            _downSinceMicros.Remove(node);
-        foreach (ushort node in down)
-            _downSinceMicros.TryAdd(node, now);
-        if (_inquiry is not null && !down.Contains(_inquiry.Node.Id))
-            _inquiry = null;
-    }
-
-    private (ClusterMap? Next, string Plan) Decide(
-        ClusterSnapshot cluster, ushort dead, long waitMicros, IMachineCheck check)
-    {
-        HealingPlan plan = HealingRules.Plan(cluster, dead, check.RebuildsInPlace);
+        ushort dead = _outages.MaxBy(static outage => outage.Value.DownMicros).Key;
+        long waitMicros = delayMicros - _outages[dead].WaitedMicros;
+        HealingPlan plan = _rules.Plan(cluster, dead, check.RebuildsInPlace);
         if (plan is not HealingPlan.Ready ready)
-            return (null, $"Self-healing cannot act, because {((HealingPlan.Blocked)plan).Why}.");
+            return Wait($"Self-healing cannot act, because {((HealingPlan.Blocked)plan).Why}.");
         if (waitMicros > 0)
         {
             long seconds = (waitMicros + MicrosPerSecond - 1) / MicrosPerSecond;
-            return (null, $"In {seconds} s, self-healing will {ready.Action} if its machine is gone.");
+            return Wait($"In {seconds} s, self-healing will {ready.Action} if its machine is gone.");
         }
-        return Ask(check, cluster.Map.NodeOf(dead)!, cluster.Now) switch
+        MachineState machine = Ask(check, cluster.Map.NodeOf(dead)!, cluster.Now);
+        Status = Status with
         {
-            MachineState.Gone => (ready.First, $"The machine is gone, so self-healing will {ready.Action}."),
-            MachineState.NotConfirmed => (null,
-                "Self-healing is waiting, because its check has not confirmed that the machine is gone."),
-            _ => (null, "Self-healing is checking whether the machine is gone."),
+            Plan = machine switch
+            {
+                MachineState.Gone => $"The machine is gone, so self-healing will {ready.Action}.",
+                MachineState.NotConfirmed =>
+                    "Self-healing is waiting, because its check has not confirmed that the machine is gone.",
+                _ => "Self-healing is checking whether the machine is gone.",
+            },
         };
+        return machine == MachineState.Gone ? ready.First : null;
+    }
+
+    private ClusterMap? Wait(string plan)
+    {
+        Yield();
+        Status = Status with { Plan = plan };
+        return null;
     }
 
     private MachineState Ask(IMachineCheck check, NodeInfo node, Instant now)
@@ -109,6 +113,7 @@ public sealed class SelfHealer
                 || now.MonotonicMicros - _lastUnansweredMicros < AnswerLifetimeMicros);
         if (!isCurrent)
         {
+            Yield();
             _inquiry = new MachineInquiry(node);
             check.Begin(_inquiry);
         }

@@ -247,8 +247,6 @@ public sealed class ControlPlane
                     SendGreeting(node, outbox);
             }
         }
-        if (wasPaused)
-            Healing.OnResumed();
         Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
         _gossip.Tick(now, FramesIn(outbox));

@@ -21,27 +21,23 @@ public sealed class SelfHealing
     /// <summary>Thread-safe.</summary>
     public HealingStatus Status => _status;
 
-    /// <summary>Members may have come and gone while this node was paused, so all delays start again.</summary>
-    internal void OnResumed() => _healer.Reset();
-
     /// <summary>Returns the map that should follow the one in use, or null.</summary>
     internal ClusterMap? Step(ClusterMap map, ChangeDriver.IReports reports, Instant now)
     {
         ClusterView view = _node.View;
-        if (view.Map != map || _node.Scaling is not { } scaling)
+        bool areAllAlive = view.Peers.All(static peer => peer.IsAlive);
+        bool isDue = areAllAlive ? _healer.HasOutage : now.MonotonicMicros >= _nextMicros;
+        if (view.Map != map || !isDue)
             return null;
+        _nextMicros = now.MonotonicMicros + StepMicros;
+        _healer.Observe(map, view.IsAlive, now);
+        long delayMicros = _node.Options.SelfHealAfterMs * Instant.MicrosPerMs;
+        bool acts = _healer.HasOutage && delayMicros > 0 && ChangeDriver.IsDriver(map, view.Self, reports);
         ClusterMap? next = null;
-        if (view.Peers.All(static peer => peer.IsAlive))
-        {
-            _healer.Reset();
-        }
-        else if (now.MonotonicMicros >= _nextMicros)
-        {
-            _nextMicros = now.MonotonicMicros + StepMicros;
-            long delayMicros = _node.Options.SelfHealAfterMs * Instant.MicrosPerMs;
-            bool acts = delayMicros > 0 && ChangeDriver.IsDriver(map, view.Self, reports);
-            next = _healer.Step(scaling.Observe(view, now), delayMicros, acts ? Check : null);
-        }
+        if (acts && Check is { } check && _node.Scaling is { } scaling)
+            next = _healer.Decide(scaling.Observe(view, now), delayMicros, check);
+        else
+            _healer.Yield();
         _status = _healer.Status;
         return next;
     }

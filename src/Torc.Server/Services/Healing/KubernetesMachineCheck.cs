@@ -44,7 +44,7 @@ internal sealed class KubernetesMachineCheck(
                 lost.Add(claim);
         }
         if (lost.Count == 0)
-            return new MachineFinding(false, $"the pod {name} is pending, but some machine can mount its volume.");
+            return new MachineFinding(false, $"the pod {name} is pending, but its volume is not lost.");
         await KubernetesSession.Find(core.DeleteNamespacedPodAsync(
             name, session.Namespace, Only(pod), cancellationToken: session.Cancelled));
         return new MachineFinding(true, $"no machine can mount {string.Join(", ", lost)}. Deleted the claim and the "
@@ -80,6 +80,8 @@ internal sealed class KubernetesMachineCheck(
             await core.ReadPersistentVolumeAsync(claim.Spec.VolumeName, cancellationToken: session.Cancelled);
         if (volume.Spec.NodeAffinity?.Required?.NodeSelectorTerms is not { Count: > 0 } terms)
             return false;
+        if (volume.Spec is { Local: null, HostPath: null } && !terms.All(NamesMachine))
+            return false;
         foreach (V1NodeSelectorTerm term in terms)
         {
             V1NodeList machines = await core.ListNodeAsync(
@@ -89,6 +91,13 @@ internal sealed class KubernetesMachineCheck(
         }
         return true;
     }
+
+    /// <summary>
+    /// Whether a term ties a volume to one machine, as CSI drivers for local disks do. A network disk is tied only to a
+    /// zone, and survives while that zone has no machine.
+    /// </summary>
+    private static bool NamesMachine(V1NodeSelectorTerm term) => (term.MatchExpressions ?? []).Any(static condition =>
+        condition.Key.Split('/')[^1] is "hostname" or "node" or "nodename" or "nodeid");
 
     /// <summary>
     /// Leaves out the conditions that a label selector cannot express. More machines then match, which can only keep a

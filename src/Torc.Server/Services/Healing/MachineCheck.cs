@@ -17,6 +17,7 @@ internal readonly record struct MachineFinding(bool IsGone, string Evidence);
 internal abstract partial class MachineCheck(ILogger log, CancellationToken stopping) : IMachineCheck
 {
     private const int EvidenceLengthMax = 300;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private string _logged = "";
 
@@ -41,7 +42,7 @@ internal abstract partial class MachineCheck(ILogger log, CancellationToken stop
 
     internal async Task<MachineFinding> Answer(MachineInquiry inquiry)
     {
-        MachineFinding finding = await TryExamine(inquiry.Node);
+        MachineFinding finding = await TryExamine(inquiry);
         string evidence = finding.Evidence.ReplaceLineEndings(" ");
         evidence = evidence[..Math.Min(evidence.Length, EvidenceLengthMax)];
         string entry = $"{inquiry.Node.Id} {evidence}";
@@ -56,17 +57,23 @@ internal abstract partial class MachineCheck(ILogger log, CancellationToken stop
 
     protected abstract Task<MachineFinding> Examine(NodeInfo node, CancellationToken cancelled);
 
-    private async Task<MachineFinding> TryExamine(NodeInfo node)
+    private async Task<MachineFinding> TryExamine(MachineInquiry inquiry)
     {
         try
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stopping);
             timeout.CancelAfter(Timeout);
-            return await Examine(node, timeout.Token);
+            Task<MachineFinding> running = Examine(inquiry.Node, timeout.Token);
+            while (await Task.WhenAny(running, Task.Delay(PollInterval)) != running)
+            {
+                if (inquiry.IsRevoked)
+                    await timeout.CancelAsync();
+            }
+            return await running;
         }
         catch (OperationCanceledException)
         {
-            return new MachineFinding(false, "the check timed out.");
+            return new MachineFinding(false, inquiry.IsRevoked ? "the check was canceled." : "the check timed out.");
         }
         catch (Exception error)
         {

@@ -78,13 +78,24 @@ public sealed class SelfHealerTests : IMachineCheck
     }
 
     [Fact]
-    public void A_confirmation_is_not_used_once_another_node_has_failed_or_it_is_old()
+    public void A_pause_of_this_node_neither_counts_as_waiting_nor_restarts_the_delay()
+    {
+        Run(DelaySeconds - 10).ShouldBeNull();
+        _seconds += 1_000;
+
+        Run(11).ShouldBeNull();
+        Run(1).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public void An_inquiry_is_revoked_when_another_node_fails()
     {
         _answer = null;
         Run(DelaySeconds + 1).ShouldBeNull();
         _down.Add(2);
-        _inquiries.ShouldHaveSingleItem().Answer(isGone: true);
-        Run(40).ShouldBeNull();
+        Run(1).ShouldBeNull();
+        _inquiries.ShouldHaveSingleItem().IsRevoked.ShouldBeTrue();
+        _inquiries[0].Answer(isGone: true);
         _down.Remove(2);
 
         Run(5).ShouldBeNull();
@@ -162,7 +173,8 @@ public sealed class SelfHealerTests : IMachineCheck
         {
             var now = new Instant(++_seconds * 1_000_000, WallMs: 0);
             var cluster = new ClusterSnapshot(_map, [.. _map.Nodes.Select(See).Select(_alter)], _spares, now);
-            if (_healer.Step(cluster, DelaySeconds * 1_000_000L, this) is { } next)
+            _healer.Observe(_map, node => !_down.Contains(node), now);
+            if (_healer.HasOutage && _healer.Decide(cluster, DelaySeconds * 1_000_000L, this) is { } next)
                 return next;
         }
         return null;

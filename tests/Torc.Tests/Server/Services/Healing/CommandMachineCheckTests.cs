@@ -36,6 +36,18 @@ public sealed class CommandMachineCheckTests
         finding.ShouldBe(new MachineFinding(false, "the check timed out."));
     }
 
+    [Fact]
+    public async Task A_revoked_inquiry_ends_its_command()
+    {
+        var check = new CommandMachineCheck("sleep 100; echo gone; :", NullLogger.Instance, CancellationToken.None);
+        var inquiry = new MachineInquiry(SampleCluster.Node(4));
+        Task<MachineFinding> running = check.Answer(inquiry);
+
+        inquiry.Revoke();
+
+        (await running).ShouldBe(new MachineFinding(false, "the check was canceled."));
+    }
+
     [Theory]
     [InlineData("self-heal-after-seconds=600", "self-healing needs a check of its machine")]
     [InlineData("self-heal-command=check self-heal-stateful-set=torc", "Set only one of them")]
