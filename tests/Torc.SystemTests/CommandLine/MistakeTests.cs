@@ -20,20 +20,21 @@ public sealed class MistakeTests
     [InlineData("serve --partitions=100", "not a power of two")]
     [InlineData("serve --port=7000 --http-port=7000", "is also used as port")]
     [InlineData("serve --config=/nowhere/torc.conf", "/nowhere/torc.conf")]
-    [InlineData("serve --bind=192.0.2.1", "192.0.2.1")]
+    [InlineData("serve --bind=192.0.2.1", "192.0.2.1", ExitCode.Failed)]
     [InlineData("dev --nodes=0", "nodes")]
     [InlineData("status --node=nonsense", "host:port")]
     [InlineData("status -p 1", "Did you mean --node?")]
     [InlineData("config get -n 1 key", "Did you mean --db?")]
     [InlineData("leave 2 -p 1 --at=127.0.0.1:1", "Did you mean --node?")]
     [InlineData("status --timeout=soon", "number of seconds")]
-    public void A_mistake_is_named_in_one_line_with_what_to_do(string commandLine, string hint)
+    public void A_mistake_is_named_in_one_line_with_what_to_do(
+        string commandLine, string hint, int exitCode = ExitCode.Usage)
     {
         using var root = new TemporaryDirectory();
         string[] arguments = commandLine.Split(' ');
         string[] data = arguments[0] is "serve" or "dev" ? [$"--data={root.Sub("data")}"] : [];
 
-        OneLine(ExitCode.Usage, [.. arguments, .. data]).ShouldContain(hint);
+        OneLine(exitCode, [.. arguments, .. data]).ShouldContain(hint);
 
         string[] made = Directory.Exists(root.Sub("data")) ? Directory.GetFileSystemEntries(root.Sub("data")) : [];
         made.Select(Path.GetFileName).ShouldBeSubsetOf(["LOCK"], "nothing is made for a node that does not start");
@@ -52,7 +53,8 @@ public sealed class MistakeTests
         using var listener = new TcpListener(IPAddress.Loopback, taken);
         listener.Start();
 
-        string line = OneLine(ExitCode.Usage, ["serve", $"--data={root.Sub("data")}", .. names.Select((name, place) => $"--{name}={ports + place}")]);
+        string line = OneLine(ExitCode.Failed,
+            ["serve", $"--data={root.Sub("data")}", .. names.Select((name, place) => $"--{name}={ports + place}")]);
 
         line.ShouldContain($"{setting} ");
         line.ShouldContain($"{taken} is in use");
@@ -67,7 +69,9 @@ public sealed class MistakeTests
         using var listener = new TcpListener(IPAddress.Any, ports + 2);
         listener.Start();
 
-        OneLine(ExitCode.Usage, "serve", "--bind=::", "--advertise=127.0.0.1", $"--data={root.Sub("data")}", $"--port={ports}", $"--peer-port={ports + 1}", $"--http-port={ports + 2}")
+        OneLine(ExitCode.Failed, "serve", "--bind=::", "--advertise=127.0.0.1",
+            $"--data={root.Sub("data")}", $"--port={ports}", $"--peer-port={ports + 1}",
+                $"--http-port={ports + 2}")
             .ShouldContain($"{ports + 2} is in use");
     }
 

@@ -84,7 +84,7 @@ public sealed class EncryptionTests : IDisposable
         Refusal(ExitCode.Data).ShouldContain("but no key is configured");
         Refusal(ExitCode.Data, $"--encryption-key-file={_root.Sub("other")}").ShouldMatch("is encrypted with key [0-9a-f]{16}, but .*other has only [0-9a-f]{16}");
         Refusal(ExitCode.Usage, $"--encryption-key-file={_root.Sub("missing")}").ShouldContain("does not exist");
-        Refusal(ExitCode.Usage, "--encryption-key-command=exit 7").ShouldContain("exited with status 7");
+        Refusal(ExitCode.Failed, "--encryption-key-command=exit 7").ShouldContain("exited with status 7");
         Refusal(ExitCode.Usage, FileOption, "--encryption-key-command=true").ShouldContain("both set");
 
         Fingerprint().ShouldBe(before);

@@ -27,7 +27,7 @@ public static class TorcCommands
         }
         catch (SettingException error)
         {
-            return Complain(error.Message, ExitCode.Usage);
+            return Complain(error.Message, error.IsTransient ? ExitCode.Failed : ExitCode.Usage);
         }
         catch (DataDirectoryException error)
         {

@@ -10,6 +10,10 @@ internal static partial class KeySource
 {
     private const int TextLengthMax = 64 << 10;
     private const int ComplaintLengthMax = 200;
+
+    /// <summary>The shell's exit statuses for a command that it could not start.</summary>
+    private const int NotExecutable = 126, NotFound = 127;
+
     private static readonly TimeSpan CommandPatience = TimeSpan.FromSeconds(60);
 
     /// <summary>Throws <see cref="SettingException"/>.</summary>
@@ -59,18 +63,20 @@ internal static partial class KeySource
         {
             process.Kill(entireProcessTree: true);
             if (!isRead || output.Result.Length <= TextLengthMax)
-                throw new SettingException(
-                    $"{setting} did not finish within {patience.TotalSeconds} seconds. Use a command that prints the "
-                    + "keys without asking for input.");
+            {
+                string message = $"{setting} did not finish within {patience.TotalSeconds} seconds. Use a command that "
+                    + "prints the keys without asking for input.";
+                throw new SettingException(message) { IsTransient = true };
+            }
         }
         else if (process.ExitCode != 0)
         {
             string said = complaint.Wait(patience) && complaint.Result.Length > 0
                 ? $" and printed '{complaint.Result}'"
                 : "";
-            throw new SettingException(
-                $"{setting} exited with status {process.ExitCode}{said}. Use a command that prints the keys when the "
-                + "node's user runs it.");
+            string message = $"{setting} exited with status {process.ExitCode}{said}. Use a command that prints the "
+                + "keys when the node's user runs it.";
+            throw new SettingException(message) { IsTransient = process.ExitCode is not (NotExecutable or NotFound) };
         }
         return Parse(output.Result, $"the output of {setting}");
     }

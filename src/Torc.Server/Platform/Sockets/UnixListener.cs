@@ -28,9 +28,12 @@ internal static class UnixListener
         catch (Exception error) when (error is SocketException or IOException or UnauthorizedAccessException)
         {
             socket.Dispose();
-            throw new SettingException(
-                $"unixsocket ({settings.PlaceOf(UnixSocketSettings.File)}): cannot listen on {path}: "
-                + $"{error.Message.TrimEnd('.')}. Correct that, or choose another path.");
+            string message = $"unixsocket ({settings.PlaceOf(UnixSocketSettings.File)}): cannot listen on {path}: "
+                + $"{error.Message.TrimEnd('.')}. Correct that, or choose another path.";
+            throw new SettingException(message)
+            {
+                IsTransient = error is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse },
+            };
         }
     }
 
@@ -43,7 +46,7 @@ internal static class UnixListener
         if (!Libc.IsSocket(path))
             throw new IOException("it exists and is not a socket");
         if (IsInUse(path))
-            throw new IOException("another process is listening on it");
+            throw new SocketException((int)SocketError.AddressAlreadyInUse, "another process is listening on it");
         File.Delete(path);
     }
 

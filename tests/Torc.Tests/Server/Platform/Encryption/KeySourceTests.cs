@@ -49,6 +49,14 @@ public sealed class KeySourceTests : IDisposable
         message.ShouldNotContain('\n');
     }
 
+    [Theory]
+    [InlineData("exit 7", true)]
+    [InlineData("/nowhere/get-key", false)]
+    [InlineData("echo nonsense", false)]
+    public void Only_a_command_that_ran_and_failed_is_worth_a_restart(string command, bool isTransient) =>
+        Should.Throw<SettingException>(() => KeySource.FromCommand(command, "setting", Patience))
+            .IsTransient.ShouldBe(isTransient);
+
     [Fact]
     public void A_command_that_does_not_end_is_ended() =>
         Should.Throw<SettingException>(() => KeySource.FromCommand("sleep 100", "setting", TimeSpan.FromMilliseconds(50))).Message.ShouldContain("did not finish");

@@ -81,8 +81,19 @@ public sealed class ListeningPortsTests
         Refusal("unixsocket", directory.File("missing/torc.sock")).ShouldContain("directory does not exist");
     }
 
-    private static string Refusal(string name, string value) =>
-        Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts((name, value)))).Message;
+    [Fact]
+    public void A_socket_in_use_is_worth_a_restart_and_a_wrong_path_is_not()
+    {
+        using var directory = new TemporaryDirectory();
+        using ListeningPorts taken = ListeningPorts.Take(OnFreePorts(("unixsocket", directory.File("torc.sock"))));
+        Failure("unixsocket", directory.File("torc.sock")).IsTransient.ShouldBeTrue();
+        Failure("unixsocket", directory.File("missing/torc.sock")).IsTransient.ShouldBeFalse();
+    }
+
+    private static string Refusal(string name, string value) => Failure(name, value).Message;
+
+    private static SettingException Failure(string name, string value) =>
+        Should.Throw<SettingException>(() => ListeningPorts.Take(OnFreePorts((name, value))));
 
     private static SettingValues OnFreePorts(params (string Name, string Value)[] others)
     {
