@@ -1,4 +1,5 @@
 using System.Globalization;
+using Torc.Server.Cli.Terminal;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Services.Backups.Destinations;
 using Torc.Server.Services.Backups.Repository;
@@ -97,13 +98,19 @@ internal sealed record BackupChoice(string? Cluster, string? Backup, long? Momen
 
     private async Task<ChosenBackup?> FindMoment(BackupFolder folder, List<string> instead)
     {
-        Period[] periods = [.. (await RecoveryWindows.Periods(folder)).Values.SelectMany(static periods => periods)];
+        using var status = new StatusLine();
+        var archive = new RecoveryWindows(folder, (node, done, all) =>
+        {
+            if (status.IsDue)
+                status.Show("reading the archive", $"{node}, {done} of {all} increments");
+        });
+        Period[] periods = [.. (await archive.Periods()).Values.SelectMany(static periods => periods)];
         long[] moments = MomentMs == long.MaxValue
             ? [.. periods.Select(static period => period.ToMs).Distinct().OrderDescending()]
             : periods.Any(period => period.FromMs < MomentMs && MomentMs <= period.ToMs) ? [MomentMs!.Value] : [];
         foreach (long moment in moments)
         {
-            RestorePoint point = await RecoveryWindows.At(folder, moment);
+            RestorePoint point = await archive.At(moment);
             string newer = moment < moments[0]
                 ? $"later points in time up to {TextOf(moments[0])}, for which the archive has too few replicas"
                 : "";

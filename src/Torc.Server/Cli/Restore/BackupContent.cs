@@ -12,8 +12,6 @@ namespace Torc.Server.Cli.Restore;
 /// <summary>A backup, or a moment, that was fetched and opened: what its cluster held, and what is wrong with it.</summary>
 internal sealed class BackupContent : IDisposable
 {
-    private const string LargeFiles = "/var/tmp";
-
     private readonly RestorePoint _point;
     private readonly List<StagedSegments> _staged = [];
     private readonly List<SavedLog> _logs = [];
@@ -51,41 +49,29 @@ internal sealed class BackupContent : IDisposable
     /// <param name="folder">Of the cluster.</param>
     /// <param name="point">In it.</param>
     /// <param name="keys">Of all nodes.</param>
-    /// <param name="workDirectory">Null: the system's.</param>
-    internal static async Task<BackupContent> Open(BackupFolder folder, RestorePoint point, KeyRing keys, string? workDirectory)
+    internal static async Task<BackupContent> Open(
+        BackupFolder folder, RestorePoint point, KeyRing keys, WorkDirectory work)
     {
         StoredSegment[] segments = [.. point.Nodes.SelectMany(static node => node.Segments)];
         if (segments.Select(static segment => StoredName.Parse(segment.Name)).FirstOrDefault(name => name.IsEncrypted && keys.Find(name.KeyId) is null) is { KeyId: { } lacking })
             throw new DataDirectoryException($"the backup is encrypted with key {lacking}, {keys.WhyMissing()}");
         long bytes = segments.Sum(static segment => (long)segment.Bytes);
-        string directory = WithRoom(workDirectory ?? (Environment.GetEnvironmentVariable("TMPDIR") is null && Directory.Exists(LargeFiles) ? LargeFiles : Path.GetTempPath()), bytes);
         var content = new BackupContent(point);
         try
         {
-            using var progress = new ProgressLine("fetching the backup", bytes);
-            foreach (NodeSnapshot node in point.Nodes)
-            {
-                foreach (ShardSnapshot shard in node.Shards)
-                {
-                    content._staged.Add(new StagedSegments(directory));
-                    await content._staged[^1].Copy(folder, node.Folder, shard.Segments, progress.Add);
-                    var saved = new SavedShard(node.Id, shard.Index, node.Shards.Count, node.SegmentBytes, shard.EndOffset) { Missing = content._staged[^1].Missing };
-                    content._logs.Add(new SavedLog(saved, new EncryptedDisk(content._staged[^1], keys, node.Folder), point.Map.PartitionCount));
-                }
-            }
+            await content.Download(folder, keys, work, bytes);
             return content;
         }
         catch (Exception error)
         {
             content.Dispose();
-            if (error is UnauthorizedAccessException)
-                throw new RestoreException($"{directory} is not writable: choose another directory with --work-dir");
-            if (error is BackupException)
-            {
-                throw new RestoreException($"the backup could not be downloaded: {error.Message.TrimEnd('.')}. "
-                    + "Nothing was changed. Run the command again when the backup destination can be read");
-            }
-            throw;
+            if (error is IOException or UnauthorizedAccessException)
+                throw WorkDirectory.Unwritable(work.Path, error);
+            if (error is not BackupException)
+                throw;
+            string message = $"the backup could not be downloaded: {error.Message.TrimEnd('.')}. Nothing was changed. "
+                + "Run the command again when the backup destination can be read";
+            throw new RestoreException(message) { IsResumable = true };
         }
     }
 
@@ -95,16 +81,22 @@ internal sealed class BackupContent : IDisposable
         _staged.ForEach(static staged => staged.Dispose());
     }
 
-    private static string WithRoom(string directory, long bytes)
+    private async Task Download(BackupFolder folder, KeyRing keys, WorkDirectory work, long bytes)
     {
-        if (!Directory.Exists(directory))
-            throw new RestoreException($"there is no directory {directory}: use --work-dir with an existing directory");
-        long free = new DriveInfo(directory).AvailableFreeSpace;
-        return free > bytes
-            ? directory
-            : throw new RestoreException(
-                $"a copy of the backup needs {ByteSize.Format(bytes)}, but {directory} has only "
-                    + $"{ByteSize.Format(free)} free: choose another directory with --work-dir");
+        (NodeSnapshot Node, ShardSnapshot Shard)[] logs =
+            [.. _point.Nodes.SelectMany(static node => node.Shards.Select(shard => (node, shard)))];
+        _staged.AddRange(logs.Select(log => new StagedSegments(work, log.Node.Folder, log.Shard)));
+        work.Prepare(_staged.SelectMany(static staged => staged.Keys), bytes);
+        using var progress = new ProgressLine("fetching the backup", bytes);
+        foreach (((NodeSnapshot node, ShardSnapshot shard), StagedSegments staged) in logs.Zip(_staged))
+        {
+            await staged.Copy(folder, progress.Add);
+            var saved = new SavedShard(node.Id, shard.Index, node.Shards.Count, node.SegmentBytes, shard.EndOffset)
+            {
+                Missing = staged.Missing,
+            };
+            _logs.Add(new SavedLog(saved, new EncryptedDisk(staged, keys, node.Folder), _point.Map.PartitionCount));
+        }
     }
 
     private static string Describe(IReadOnlyList<Damage> damages) =>

@@ -38,4 +38,8 @@ internal sealed record RestoreOptions
 }
 
 /// <summary>A restore does not begin, or does not go on. The message is for the operator.</summary>
-internal sealed class RestoreException(string message) : Exception(message);
+internal sealed class RestoreException(string message) : Exception(message)
+{
+    /// <summary>The work was cut short, and running the command again continues it.</summary>
+    internal bool IsResumable { get; init; }
+}

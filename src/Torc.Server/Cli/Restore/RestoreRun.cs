@@ -194,7 +194,8 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         }
         catch (Exception error) when (error is RestoreException or RefusedException or IOException or OperationCanceledException)
         {
-            throw new RestoreException($"the restore is not finished: {(error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.'))}. {advice}");
+            string why = error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.');
+            throw new RestoreException($"the restore is not finished: {why}. {advice}") { IsResumable = true };
         }
     }
 

@@ -10,9 +10,14 @@ using Torc.Server.Services.Backups.Repository;
 namespace Torc.Server.Cli.Verbs;
 
 /// <summary><c>torc backup</c>: the words of TORC.BACKUP on the command line. It talks to one node, and needs no way to the place itself.</summary>
-internal sealed class BackupCommand(NodeConnection node, CancellationToken cancelled)
+internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationToken cancelled) : IDisposable
 {
     private const int PollMsMin = 50, PollMsMax = 1_000, ReplyMarginMs = 5_000;
+
+    /// <summary>In a row. The work goes on while the node restarts or cannot read the destination.</summary>
+    private const int FailedPollsMax = 120;
+
+    private NodeConnection? _node;
 
     internal static string[] Examples { get; } =
     [
@@ -53,6 +58,8 @@ internal sealed class BackupCommand(NodeConnection node, CancellationToken cance
         };
     }
 
+    public void Dispose() => _node?.Dispose();
+
     private static Argument<string?> Word(string name, string description, ArgumentArity arity) => new(name) { Description = description, Arity = arity };
 
     private static Command Make(string name, string description, Argument<string?>? word, Func<BackupCommand, ParseResult, string?, Task<int>> run)
@@ -66,9 +73,9 @@ internal sealed class BackupCommand(NodeConnection node, CancellationToken cance
         {
             try
             {
-                using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
-                node.WaitAtLeast(BackupDispatcher.PatienceMs + ReplyMarginMs);
-                return await run(new BackupCommand(node, cancelled), parsed, word is null ? null : parsed.GetValue(word));
+                NodeAccess login = access.Read(parsed);
+                using var backup = new BackupCommand(() => NodeConnection.Open(parsed.GetValue(at)!, login), cancelled);
+                return await run(backup, parsed, word is null ? null : parsed.GetValue(word));
             }
             catch (Exception error) when (error is RefusedException or IOException or OperationCanceledException)
             {
@@ -170,7 +177,7 @@ internal sealed class BackupCommand(NodeConnection node, CancellationToken cance
     {
         for (int pauseMs = PollMsMin; ; pauseMs = Math.Min(PollMsMax, pauseMs + PollMsMin))
         {
-            RespValue backup = Call("LIST", id).Items[0];
+            RespValue backup = await Poll(id);
             bool tells = !isOver(backup) && backup["ended_ms"]!.Integer == 0;
             if (!Console.IsOutputRedirected)
                 Console.Out.Write($"\r\e[K{(tells ? $"{ByteSize.Format(backup["nodes"]!.Items.Sum(static part => part["done_bytes"]!.Integer))} of {Size(backup, "bytes")}" : "")}");
@@ -180,7 +187,35 @@ internal sealed class BackupCommand(NodeConnection node, CancellationToken cance
         }
     }
 
-    private RespValue Call(params ReadOnlySpan<string> words) => node.Call(["TORC.BACKUP", .. words]);
+    private async Task<RespValue> Poll(string id)
+    {
+        for (int failures = 1; ; failures++)
+        {
+            try
+            {
+                return Call("LIST", id).Items[0];
+            }
+            catch (Exception error) when (error is RefusedException or IOException)
+            {
+                string why = $"the progress of backup {id} is unknown: "
+                    + (error is RefusedException refused ? refused.Words : error.Message).TrimEnd('.');
+                if (failures == FailedPollsMax)
+                    throw new IOException($"{why}. The operation may continue; see 'torc backup list'", error);
+                if (failures == 1)
+                    Console.Error.WriteLine($"torc: warning: {why}. Still waiting.");
+                _node?.Dispose();
+                _node = null;
+            }
+            await Task.Delay(PollMsMax, cancelled);
+        }
+    }
+
+    private RespValue Call(params ReadOnlySpan<string> words)
+    {
+        _node ??= connect();
+        _node.WaitAtLeast(BackupDispatcher.PatienceMs + ReplyMarginMs);
+        return _node.Call(["TORC.BACKUP", .. words]);
+    }
 
     private static string Size(RespValue map, string name) => ByteSize.Format(map[name]!.Integer);
 

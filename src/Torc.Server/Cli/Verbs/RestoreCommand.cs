@@ -43,6 +43,9 @@ internal sealed class RestoreCommand
         "With --db: the database to restore into. Default: the same database.");
     private readonly Option<string> _work = VerbOptions.Text("--work-dir", "DIRECTORY",
         "Where to keep a temporary copy of the backup. Default: TMPDIR, or /var/tmp.");
+    private readonly Option<string> _retries = VerbOptions.Text("--retries", "NUMBER",
+        "How often to repeat a request to S3 after a transient failure, with growing pauses. "
+            + $"Default: {RetryPolicy.OfRestore.RetriesMax}, which takes about a minute.");
     private readonly Option<bool> _replace = VerbOptions.Switch("--replace",
         "First delete the data in the cluster, or with --db in the target database.");
     private readonly Option<bool> _users = VerbOptions.Switch("--users",
@@ -63,6 +66,7 @@ internal sealed class RestoreCommand
             "Restore a backup, or a point in time from the archive, into a running cluster, and verify the result.")
         {
             _place, _node, _backup, _moment, _cluster, _keyspace, _into, _replace, _users, _acceptLoss, _plan, _check, _verify, _work,
+            _retries,
         };
         var access = new AccessOptions(command);
         var settings = new SettingOptions(command, [.. SettingTable.All.Except([.. BackupSettings.OfDestination, EncryptionSettings.KeyFile, EncryptionSettings.KeyCommand])]);
@@ -76,20 +80,53 @@ internal sealed class RestoreCommand
         var choice = BackupChoice.Of(parsed.GetValue(_cluster), parsed.GetValue(_backup), parsed.GetValue(_moment));
         SettingValues settings = options.Read(parsed);
         KeyRing keys = KeySource.Read(settings);
+        WorkDirectory? work = null;
         try
         {
-            using IBackupDestination place = BackupDestination.Open(settings, parsed.GetValue(_place));
+            using var status = new StatusLine();
+            using IBackupDestination place =
+                BackupDestination.Open(settings, RetriesOf(parsed, status), parsed.GetValue(_place));
             using RestoreTarget? target = wish.Mode == RestoreMode.Verify ? null : new RestoreTarget(parsed.GetValue(_node)!, access.Read(parsed));
             ChosenBackup chosen = await choice.Find(place, cancelled);
-            using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, parsed.GetValue(_work));
+
+            // A verification is about the files at the destination, so it does not take the copy that a restore left.
+            string purpose = target is null ? $"verify {chosen.Name}" : "restore";
+            work = WorkDirectory.Open(parsed.GetValue(_work), $"{place.Address} {chosen.Folder.Cluster} {purpose}");
+            using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
             var plan = new RestorePlan(wish, chosen, content);
             return await (target is null ? Task.FromResult(plan.Verify(cancelled)) : new RestoreRun(plan, target, cancelled).Run()) ? ExitCode.Done : ExitCode.Failed;
         }
         catch (Exception error) when (error is RestoreException or BackupException or RefusedException or IOException or OperationCanceledException)
         {
             Console.Error.WriteLine($"torc: {(error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.'))}.");
+            bool resumes = error is RestoreException { IsResumable: true } or IOException or OperationCanceledException;
+            if (resumes && work?.TryKeep() == true)
+                Console.Error.WriteLine($"torc: the download is kept in {work.Path}. Delete it if you do not resume.");
             return ExitCode.Failed;
         }
+        finally
+        {
+            work?.Dispose();
+        }
+    }
+
+    /// <summary>Reports retries on standard error, once they have gone on for a while.</summary>
+    private RetryPolicy RetriesOf(ParseResult parsed, StatusLine status)
+    {
+        int retries = RetryPolicy.OfRestore.RetriesMax;
+        if (parsed.GetValue(_retries) is { } text && !(int.TryParse(text, out retries) && retries >= 0))
+            throw new SettingException($"--retries '{text}' is not a count. Use 0 or a positive number.");
+        return new RetryPolicy(retries)
+        {
+            Retrying = error =>
+            {
+                lock (status)
+                {
+                    if (status.IsDue)
+                        status.Show("retrying", error.Message);
+                }
+            },
+        };
     }
 
     private RestoreOptions WishOf(ParseResult parsed)

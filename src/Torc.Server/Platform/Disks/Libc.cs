@@ -109,6 +109,21 @@ internal static partial class Libc
             && (*(ushort*)(result + modeOffset) & typeMask) == socketType;
     }
 
+    [LibraryImport("libc", EntryPoint = "geteuid")]
+    private static partial uint UserId();
+
+    /// <summary>Whether a path is this user's directory, closed to others, and not a symbolic link.</summary>
+    internal static unsafe bool IsPrivateDirectory(string path)
+    {
+        const int workingDirectory = -100, noFollow = 0x100, typeModeAndOwner = 1 | 2 | 8;
+        const int resultBytes = 256, ownerOffset = 20, modeOffset = 28;
+        const int typeMask = 0xF000, directoryType = 0x4000, groupAndOthers = 0x3F;
+        byte* result = stackalloc byte[resultBytes];
+        return Stat(workingDirectory, path, noFollow, typeModeAndOwner, result) == 0
+            && (*(ushort*)(result + modeOffset) & (typeMask | groupAndOthers)) == directoryType
+            && *(uint*)(result + ownerOffset) == UserId();
+    }
+
     [LibraryImport("libc", EntryPoint = "fstatvfs", SetLastError = true)]
     internal static partial int Space(int file, out FileSystemSpace space);
 

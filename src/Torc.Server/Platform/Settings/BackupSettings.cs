@@ -4,6 +4,8 @@ namespace Torc.Server.Platform.Settings;
 
 public enum CredentialsChoice { Settings, Aws }
 
+public enum AddressingChoice { Auto, Path, VirtualHosted }
+
 /// <summary>Where backups go, and what they may cost. The place is not live: who may send CONFIG SET is not to choose where nodes write.</summary>
 public static class BackupSettings
 {
@@ -24,6 +26,18 @@ public static class BackupSettings
     public static readonly Setting<string> Region = Words(Group, "backup-s3-region", "us-east-1",
         "letters, digits and hyphens", "Region of the S3 bucket.", static text =>
         text.Length > 0 && text.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '-'));
+
+    public static readonly Setting<AddressingChoice> Addressing = Choice(Group, "backup-s3-addressing",
+        AddressingChoice.Auto,
+        "Whether the bucket's name is in the URL's path or in its host name (virtual-hosted). With auto, it is in the "
+        + "path if backup-s3-endpoint is set.", ("auto", AddressingChoice.Auto), ("path", AddressingChoice.Path),
+        ("virtual-hosted", AddressingChoice.VirtualHosted));
+
+    public static readonly Setting<string> CaFile = Words(Group, "backup-s3-ca-file", "", "a file",
+        "PEM file with the CA certificates to trust for the S3 server. Empty uses the system's.",
+        static text => !text.Any(char.IsControl))
+        with
+    { IsPath = true };
 
     public static readonly Setting<CredentialsChoice> Credentials = Choice(Group, "backup-s3-credentials",
         CredentialsChoice.Settings,
@@ -54,7 +68,8 @@ public static class BackupSettings
     { IsLive = true };
 
     /// <summary>What a command needs to reach the place.</summary>
-    public static IReadOnlyList<Setting> OfDestination { get; } = [Destination, Endpoint, Region, Credentials, AccessKey, SecretKey];
+    public static IReadOnlyList<Setting> OfDestination { get; } =
+        [Destination, Endpoint, Region, Addressing, CaFile, Credentials, AccessKey, SecretKey];
 
     public static IReadOnlyList<Setting> All { get; } = [.. OfDestination, BytesPerSecondMax, ArchiveIntervalMs, HeldBytesMax];
 

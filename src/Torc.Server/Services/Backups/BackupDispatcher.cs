@@ -149,5 +149,7 @@ internal sealed class BackupDispatcher(BackupHost host, KeyRing keys) : IBackupD
     }
 
     private static async Task<object> ListMoments(BackupFolder folder) =>
-        (await RecoveryWindows.Periods(folder)).SelectMany(static node => node.Value.Select(period => (object)BackupReplies.Period(node.Key, period))).ToList();
+        (await new RecoveryWindows(folder).Periods())
+            .SelectMany(static node => node.Value.Select(period => (object)BackupReplies.Period(node.Key, period)))
+            .ToList();
 }

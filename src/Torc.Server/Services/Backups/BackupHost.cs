@@ -44,7 +44,7 @@ internal sealed class BackupHost : IDisposable
     private BackupHost(NodeHost host, DataDirectory directory, ILogger log)
     {
         (_host, _directory, _log) = (host, directory, log);
-        Destination = BackupDestination.Open(host.Settings.Now);
+        Destination = BackupDestination.Open(host.Settings.Now, RetryPolicy.OfNode);
         _troubles = new BackupProblems(log, _stopping.Token);
         _held = new RetainedSegments([.. Enumerable.Range(0, directory.Identity.ShardCount).Select(directory.ShardPath)], FolderIn(directory), directory.Identity.SegmentBytes,
             taken => Math.Min(host.Settings.Now.Get(BackupSettings.HeldBytesMax), (directory.FreeBytes + taken) / 2));

@@ -14,7 +14,8 @@ namespace Torc.Server.Services.Backups;
 /// </summary>
 internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots snapshots, NodeLogs logs, UploadLedger ledger, BackupProblems troubles) : IDisposable
 {
-    private const int TriesMax = 3;
+    /// <summary>Attempts at a node's part of a backup. Each continues the upload of the one before.</summary>
+    private const int TriesMax = 3, TransientTriesMax = 60;
     private const long BaseIntervalMsMax = 6 * 3_600_000L, IntervalMsMin = 1_000, SweepRetryMs = 60_000;
 
     /// <summary>This node's map may be behind: then a member that has come back with an empty disk looks like a former one.</summary>
@@ -66,6 +67,9 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
 
     private static long IntervalMs(BackupPolicy policy) => policy.KeepMs == 0 ? BaseIntervalMsMax : Math.Clamp(policy.KeepMs / 4, IntervalMsMin, BaseIntervalMsMax);
 
+    private static int TriesMaxAfter(Exception error) =>
+        error is BackupException { IsTransient: true } ? TransientTriesMax : TriesMax;
+
     private NodeOutcome Outcome(SnapshotProgress progress) => NodeOutcome.Of(self, "") with { Bytes = progress.Bytes, SentBytes = progress.SentBytes, Damage = progress.Damage };
 
     private string OutcomeFile(BackupRequest order) => BackupFolder.FileOf(BackupFolder.OutcomesOf(snapshots.Node), order.Id);
@@ -107,7 +111,8 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
             {
                 await folder.Write(BackupFolder.FileOf(BackupFolder.PartsOf(snapshots.Node), order.Id), await snapshots.Take(folder, archives, known.DoubtedMs));
             }
-            catch (Exception error) when (_tries.Count >= TriesMax && !folder.Cancelled.IsCancellationRequested)
+            catch (Exception error)
+                when (_tries.Count >= TriesMaxAfter(error) && !folder.Cancelled.IsCancellationRequested)
             {
                 await Tell(order, NodeOutcome.Of(self, error.Message));
                 throw;
@@ -158,7 +163,7 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
             ledger.Compare(await logs.Look(shard, underLock: null, folder.Cancelled));
         Task Between() => troubles.Watch(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
-        // Pieces of stretches that are sent meanwhile are not in the sweep's list.
+        // Pieces that the archive uploads meanwhile get a later label than SentMs, and so are spared.
         await new RetentionSweep(folder, snapshots.Node, Between).Run(oldestMs, snapshots.Archive is not null, ledger.Pieces, snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
         if (BackupScheduler.RankIn(view) == 0)
         {

@@ -1,7 +1,11 @@
 namespace Torc.Server.Services.Backups.Destinations;
 
-/// <summary>A place does not do what it is asked, or lacks what a backup needs. The message is for the operator.</summary>
-internal class BackupException(string message, Exception? cause = null) : Exception(message, cause);
+/// <summary>A destination fails, or lacks something that a backup needs. The message is for the operator.</summary>
+internal class BackupException(string message, Exception? cause = null) : Exception(message, cause)
+{
+    /// <summary>The same request may succeed later, as after throttling or a broken connection.</summary>
+    internal bool IsTransient { get; init; }
+}
 
-/// <summary>The place has answered, and a file is missing or not as it was written.</summary>
+/// <summary>The destination has answered, and a file is missing or not as it was written.</summary>
 internal sealed class CorruptFileException(string message, Exception? cause = null) : BackupException(message, cause);

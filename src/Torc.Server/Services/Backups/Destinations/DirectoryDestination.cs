@@ -12,16 +12,27 @@ internal sealed class DirectoryDestination(string root) : IBackupDestination
 {
     private const string UnfinishedPrefix = ".unfinished-";
 
+    /// <summary>Large, because each page reads all names again. It limits the files whose size is looked up.</summary>
+    private const int PageFilesMax = 20_000;
+
     /// <summary>An unfinished file of this age was left by a process that died.</summary>
     private static readonly TimeSpan UnfinishedLife = TimeSpan.FromHours(1);
 
     public string Address { get; } = Path.GetFullPath(root);
 
-    public Task<IReadOnlyList<DestinationFile>> List(string folder, CancellationToken cancelled) => TryIfThere<IReadOnlyList<DestinationFile>>(folder, [], static path =>
-        [.. new DirectoryInfo(path).EnumerateFiles()
-            .Where(static file => !file.Name.StartsWith('.'))
-            .Select(Placed).OfType<DestinationFile>()
-            .OrderBy(static file => file.Name, StringComparer.Ordinal)]);
+    public Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled) =>
+        TryIfThere(folder, DestinationPage.Empty, path =>
+        {
+            DestinationFile[] files =
+            [
+                .. Directory.EnumerateFiles(path).Select(static file => Path.GetFileName(file))
+                    .Where(name => !name.StartsWith('.') && string.CompareOrdinal(name, after) > 0)
+                    .Order(StringComparer.Ordinal)
+                    .Select(name => Placed(new FileInfo(Path.Combine(path, name)))).OfType<DestinationFile>()
+                    .Take(PageFilesMax),
+            ];
+            return new DestinationPage(files, IsLast: files.Length < PageFilesMax);
+        });
 
     public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => TryIfThere<IReadOnlyList<string>>(folder, [], static path =>
         [.. new DirectoryInfo(path).EnumerateDirectories().Select(static inner => inner.Name).Order(StringComparer.Ordinal)]);

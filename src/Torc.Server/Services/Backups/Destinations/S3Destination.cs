@@ -1,41 +1,47 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using Amazon;
 using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Torc.Server.Platform.Settings;
+using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Services.Backups.Destinations;
 
 /// <summary>
-/// A prefix of a bucket as a place. It needs only to put, get, list and delete objects, each in one request, which every server for S3 can.
-/// The library looks for credentials by itself only when the settings say so, and never for a region.
+/// A prefix of an S3 bucket. It only puts, gets, lists and deletes single objects, which every S3-compatible server
+/// supports. Each request is sent once; <see cref="RetryingDestination"/> repeats it. The library looks for credentials
+/// by itself only when the settings say so.
 /// </summary>
 internal sealed class S3Destination : IBackupDestination
 {
-    private const int RetriesMax = 2, RetryPauseMs = 100;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(2);
+    private const string NoSuchKey = "NoSuchKey";
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>New connections follow changes in DNS.</summary>
+    private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
+
+    private readonly HttpClient _http;
     private readonly AmazonS3Client _client;
+    private readonly S3Errors _errors;
     private readonly string _bucket, _prefix;
 
+    /// <param name="handler">From <see cref="HandlerFor"/>. It is disposed of with the destination.</param>
     /// <exception cref="SettingException">There are no credentials.</exception>
-    internal S3Destination(string address, SettingValues settings)
+    internal S3Destination(string address, SettingValues settings, SocketsHttpHandler handler)
     {
         string[] parts = address[BackupSettings.S3Scheme.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
-        (_bucket, _prefix) = (parts[0], string.Concat(parts[1..].Select(static part => part + "/")));
+        _bucket = parts[0];
+        _prefix = string.Concat(parts[1..].Select(static part => part + "/"));
         Address = BackupSettings.S3Scheme + string.Join('/', parts);
-        var config = new AmazonS3Config
-        {
-            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
-            MaxErrorRetry = RetriesMax,
-            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED, // The signature covers the content.
-            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-        };
-        if (settings.Get(BackupSettings.Endpoint) is { Length: > 0 } endpoint)
-            (config.ServiceURL, config.AuthenticationRegion, config.ForcePathStyle) = (endpoint, settings.Get(BackupSettings.Region), true);
-        else
-            config.RegionEndpoint = RegionEndpoint.GetBySystemName(settings.Get(BackupSettings.Region));
+        _errors = new S3Errors(Address, settings);
+        _http = new HttpClient(new ReplyBuffer(handler)) { Timeout = Timeout.InfiniteTimeSpan };
+        AmazonS3Config config = ConfigFor(settings);
         (string id, string secret) = (settings.Get(BackupSettings.AccessKey), settings.Get(BackupSettings.SecretKey));
         _client = settings.Get(BackupSettings.Credentials) == CredentialsChoice.Aws ? new AmazonS3Client(config)
             : id.Length > 0 && secret.Length > 0 ? new AmazonS3Client(new BasicAWSCredentials(id, secret), config)
@@ -46,83 +52,207 @@ internal sealed class S3Destination : IBackupDestination
 
     public string Address { get; }
 
-    public async Task<IReadOnlyList<DestinationFile>> List(string folder, CancellationToken cancelled) => (await Look(folder, cancelled)).Files;
-
-    public async Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => (await Look(folder, cancelled)).Folders;
-
-    /// <summary>The library does not try again once a reply has begun. Some servers break it off when the object is replaced meanwhile.</summary>
-    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => Try(async token =>
+    /// <exception cref="SettingException">The CA file cannot be used.</exception>
+    internal static SocketsHttpHandler HandlerFor(SettingValues settings)
     {
-        long start = into.CanSeek ? into.Position : -1;
-        for (int retries = 0; ; retries++)
+        X509ChainPolicy? trust = null;
+        if (settings.Get(BackupSettings.CaFile) is { Length: > 0 } path)
         {
-            bool hasBegun = false;
-            try
+            trust = new X509ChainPolicy
             {
-                using GetObjectResponse response = await _client.GetObjectAsync(_bucket, _prefix + name, token);
-                hasBegun = true;
-                await response.ResponseStream.CopyToAsync(into, token);
-                return true;
-            }
-            catch (AmazonS3Exception error) when (error is { StatusCode: HttpStatusCode.NotFound, ErrorCode: "NoSuchKey" })
-            {
-                return false; // Any other 404 is about the bucket, or comes from a proxy.
-            }
-            catch (Exception error) when (hasBegun && start >= 0 && retries < RetriesMax && error is IOException or AmazonClientException)
-            {
-                into.SetLength(into.Position = start);
-                await Task.Delay(RetryPauseMs, token);
-            }
+                TrustMode = X509ChainTrustMode.CustomRootTrust,
+                RevocationMode = X509RevocationMode.NoCheck,
+            };
+            trust.CustomTrustStore.AddRange(PemFile.Read(BackupSettings.CaFile.Name, path).Certificates());
         }
-    }, cancelled);
-
-    public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => Try(async token =>
-    {
-        using var bytes = new MemoryStream(content.Array!, content.Offset, content.Count, writable: false);
-        return await _client.PutObjectAsync(new PutObjectRequest { BucketName = _bucket, Key = _prefix + name, InputStream = bytes, UseChunkEncoding = false }, token);
-    }, cancelled);
-
-    public Task Delete(string name, CancellationToken cancelled) => Try(token => _client.DeleteObjectAsync(_bucket, _prefix + name, token), cancelled);
-
-    public void Dispose() => _client.Dispose();
-
-    private async Task<(List<DestinationFile> Files, List<string> Folders)> Look(string folder, CancellationToken cancelled)
-    {
-        string prefix = folder.Length == 0 ? _prefix : $"{_prefix}{folder}/";
-        (List<DestinationFile> files, List<string> folders) = ([], []);
-        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = prefix, Delimiter = "/" };
-        do
+        return new SocketsHttpHandler
         {
-            ListObjectsV2Response page = await Try(token => _client.ListObjectsV2Async(request, token), cancelled);
-            files.AddRange((page.S3Objects ?? []).Where(file => file.Key.Length > prefix.Length).Select(file => new DestinationFile(file.Key[prefix.Length..], file.Size ?? 0)));
-            folders.AddRange((page.CommonPrefixes ?? []).Select(inner => inner[prefix.Length..].TrimEnd('/')));
-            request.ContinuationToken = page.IsTruncated == true
-                ? page.NextContinuationToken
-                    ?? throw new BackupException($"{Address} returned a truncated listing without a continuation token")
-                : null;
-        }
-        while (request.ContinuationToken is not null);
-        return ([.. files.OrderBy(static file => file.Name, StringComparer.Ordinal)], [.. folders.Distinct().Order(StringComparer.Ordinal)]);
+            AllowAutoRedirect = false,
+            ConnectTimeout = ConnectTimeout,
+            PooledConnectionLifetime = ConnectionLifetime,
+            SslOptions = { CertificateChainPolicy = trust },
+        };
     }
 
-    /// <summary>The library's own time limit does not cover the body of a reply. What a server says beside its code may quote the request, and is left out.</summary>
-    private async Task<T> Try<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancelled)
+    /// <summary>S3 may return a page without files although more follow.</summary>
+    public async Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(Patience);
+        string prefix = PrefixOf(folder);
+        await foreach (ListObjectsV2Response page in Pages(prefix, after, cancelled))
+        {
+            DestinationFile[] files =
+            [
+                .. (page.S3Objects ?? []).Where(file => file.Key.Length > prefix.Length)
+                    .Select(file => new DestinationFile(file.Key[prefix.Length..], file.Size ?? 0))
+                    .Where(file => string.CompareOrdinal(file.Name, after) > 0)
+                    .OrderBy(static file => file.Name, StringComparer.Ordinal),
+            ];
+            if (files.Length > 0)
+                return new DestinationPage(files, IsLast: page.IsTruncated != true);
+        }
+        return DestinationPage.Empty;
+    }
+
+    public async Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled)
+    {
+        string prefix = PrefixOf(folder);
+        var folders = new SortedSet<string>(StringComparer.Ordinal);
+        await foreach (ListObjectsV2Response page in Pages(prefix, "", cancelled))
+            folders.UnionWith((page.CommonPrefixes ?? []).Select(inner => inner[prefix.Length..].TrimEnd('/')));
+        return [.. folders];
+    }
+
+    public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => IfThere(async token =>
+    {
+        using GetObjectResponse response = await _client.GetObjectAsync(_bucket, _prefix + name, token);
         try
         {
-            return await call(patience.Token);
+            await response.ResponseStream.CopyToAsync(into, token);
         }
-        catch (AmazonServiceException error) when (error.StatusCode != default)
+        catch (AmazonClientException error)
         {
-            throw new BackupException($"{Address} returned {(int)error.StatusCode} {error.ErrorCode}", error);
+            throw new IOException(error.Message, error); // The body does not match its ETag.
         }
-        catch (Exception error) when (!cancelled.IsCancellationRequested)
+    }, cancelled);
+
+    [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the checksum that every S3 server checks.")]
+    public Task Write(string name, ArraySegment<byte> content, CancellationToken cancelled) => Send(async token =>
+    {
+        using var bytes = new MemoryStream(content.Array!, content.Offset, content.Count, writable: false);
+        var request = new PutObjectRequest
         {
-            throw new BackupException(
-                $"cannot reach {Address}: "
-                + $"{(error is OperationCanceledException ? "the request timed out" : error.Message)}", error);
+            BucketName = _bucket,
+            Key = _prefix + name,
+            InputStream = bytes,
+            UseChunkEncoding = false,
+            MD5Digest = Convert.ToBase64String(MD5.HashData(content)),
+        };
+        return await _client.PutObjectAsync(request, token);
+    }, cancelled);
+
+    /// <summary>AWS reports success for a missing object, and Google Cloud Storage reports 404.</summary>
+    public Task Delete(string name, CancellationToken cancelled) =>
+        IfThere(token => _client.DeleteObjectAsync(_bucket, _prefix + name, token), cancelled);
+
+    public void Dispose()
+    {
+        _client.Dispose();
+        _http.Dispose();
+    }
+
+    private AmazonS3Config ConfigFor(SettingValues settings)
+    {
+        string endpoint = settings.Get(BackupSettings.Endpoint);
+        AddressingChoice addressing = settings.Get(BackupSettings.Addressing);
+        var config = new AmazonS3Config
+        {
+            DefaultConfigurationMode = DefaultConfigurationMode.Standard,
+            MaxErrorRetry = 0,
+            HttpClientFactory = new SharedClient(_http),
+            ForcePathStyle = addressing == AddressingChoice.Path
+                || (addressing == AddressingChoice.Auto && endpoint.Length > 0),
+
+            // Many servers reject the library's CRC headers and trailers, so uploads carry Content-MD5 instead.
+            RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
+            ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
+        };
+        if (endpoint.Length > 0)
+        {
+            config.ServiceURL = endpoint;
+            config.AuthenticationRegion = settings.Get(BackupSettings.Region);
         }
+        else
+        {
+            config.RegionEndpoint = RegionEndpoint.GetBySystemName(settings.Get(BackupSettings.Region));
+        }
+        return config;
+    }
+
+    private string PrefixOf(string folder) => folder.Length == 0 ? _prefix : $"{_prefix}{folder}/";
+
+    private async IAsyncEnumerable<ListObjectsV2Response> Pages(
+        string prefix, string after, [EnumeratorCancellation] CancellationToken cancelled)
+    {
+        var request = new ListObjectsV2Request { BucketName = _bucket, Prefix = prefix, Delimiter = "/" };
+        if (after.Length > 0)
+            request.StartAfter = prefix + after;
+        while (true)
+        {
+            ListObjectsV2Response page = await Send(token => _client.ListObjectsV2Async(request, token), cancelled);
+
+            // Every listing says whether it is truncated. Without that, the reply is not a whole listing.
+            if (page.IsTruncated is null || (page.IsTruncated == true && page.NextContinuationToken is null))
+                throw new BackupException($"{Address} returned an incomplete listing") { IsTransient = true };
+            yield return page;
+            if (page.IsTruncated == false)
+                yield break;
+            request.ContinuationToken = page.NextContinuationToken;
+        }
+    }
+
+    /// <summary>False: there is no such object. Any other 404 is about the bucket, or comes from a proxy.</summary>
+    private Task<bool> IfThere(
+        Func<CancellationToken, Task> request, CancellationToken cancelled) => Send(async token =>
+    {
+        try
+        {
+            await request(token);
+            return true;
+        }
+        catch (AmazonS3Exception error) when (error is { StatusCode: HttpStatusCode.NotFound, ErrorCode: NoSuchKey })
+        {
+            return false;
+        }
+    }, cancelled);
+
+    /// <summary>The library's own timeout does not cover the body of a reply.</summary>
+    private async Task<T> Send<T>(Func<CancellationToken, Task<T>> request, CancellationToken cancelled)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        timeout.CancelAfter(RequestTimeout);
+        try
+        {
+            return await request(timeout.Token);
+        }
+        catch (Exception error)
+        {
+            cancelled.ThrowIfCancellationRequested();
+            throw _errors.Explain(error);
+        }
+    }
+
+    /// <summary>
+    /// Reads every reply but an object's content completely before the library sees it. The library parses XML with
+    /// blocking reads that no timeout ends, and a listing that breaks off must never pass for a shorter one.
+    /// </summary>
+    private sealed class ReplyBuffer(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken token)
+        {
+            HttpResponseMessage reply = await base.SendAsync(request, token);
+            if (reply.IsSuccessStatusCode
+                && !request.RequestUri!.Query.Contains("list-type=", StringComparison.Ordinal))
+                return reply;
+            try
+            {
+                await reply.Content.LoadIntoBufferAsync(token);
+                return reply;
+            }
+            catch
+            {
+                reply.Dispose();
+                throw;
+            }
+        }
+    }
+
+    private sealed class SharedClient(HttpClient client) : HttpClientFactory
+    {
+        public override HttpClient CreateHttpClient(IClientConfig clientConfig) => client;
+
+        public override bool UseSDKHttpClientCaching(IClientConfig clientConfig) => false;
+
+        public override bool DisposeHttpClientsAfterUse(IClientConfig clientConfig) => false;
     }
 }

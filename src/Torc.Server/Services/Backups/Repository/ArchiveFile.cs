@@ -1,4 +1,5 @@
 using System.Globalization;
+using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Server.Services.Backups.Repository;
 
@@ -13,20 +14,23 @@ internal readonly record struct ArchiveFile(long FromMs, long ToMs)
 
     internal bool IsBase => FromMs == ToMs;
 
-    internal string PathIn(string node) => BackupFolder.FileOf(BackupFolder.ArchiveOf(node), $"{Digits(ToMs)}-{(IsBase ? BaseWord : Digits(FromMs))}");
+    private string Id => $"{Digits(ToMs)}-{(IsBase ? BaseWord : Digits(FromMs))}";
+
+    internal string PathIn(string node) => BackupFolder.FileOf(BackupFolder.ArchiveOf(node), Id);
 
     internal static string Digits(long ms) => ms.ToString("d13", CultureInfo.InvariantCulture);
 
-    /// <summary>In the order of their ends.</summary>
-    internal static async Task<List<ArchiveFile>> List(BackupFolder folder, string node)
+    /// <summary>In the order of their ends. Pages are requested as the caller reads on.</summary>
+    /// <param name="afterBaseMs">Only the files that end after this time are listed.</param>
+    internal static async IAsyncEnumerable<ArchiveFile> List(BackupFolder folder, string node, long afterBaseMs = 0)
     {
-        var files = new List<ArchiveFile>();
-        foreach (string id in await folder.Ids(BackupFolder.ArchiveOf(node)))
+        string after = new ArchiveFile(afterBaseMs, afterBaseMs).Id + BackupFolder.Ending;
+        await foreach (DestinationFile file in folder.Files(BackupFolder.ArchiveOf(node), after))
         {
-            if (id.Split('-') is [string to, string from] && TryRead(to, out long toMs) && TryRead(from == BaseWord ? to : from, out long fromMs))
-                files.Add(new ArchiveFile(fromMs, toMs));
+            if (BackupFolder.IdOf(file)?.Split('-') is [string to, string from]
+                && TryRead(to, out long toMs) && TryRead(from == BaseWord ? to : from, out long fromMs))
+                yield return new ArchiveFile(fromMs, toMs);
         }
-        return files;
     }
 
     private static bool TryRead(string digits, out long ms) => long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out ms);

@@ -11,7 +11,13 @@ namespace Torc.Server.Services.Backups.Repository;
 internal sealed record BackupFolder(IBackupDestination Place, string Cluster, CancellationToken Cancelled)
 {
     internal const string Bell = "bell", PolicyFile = "policy.json", Orders = "orders", Backups = "backups", Verifications = "verifications", Nodes = "nodes";
-    private const string Ending = ".json";
+    internal const string Ending = ".json";
+
+    /// <summary>For small files, whose time is all latency.</summary>
+    internal const int ParallelRequestsMax = 16;
+
+    /// <summary>Awaited before each page of a listing, so that other work need not wait for a long one.</summary>
+    internal Func<Task> BeforePage { get; init; } = static () => Task.CompletedTask;
 
     internal static string NameOf(ulong clusterId) => clusterId.ToString("x16", CultureInfo.InvariantCulture);
 
@@ -28,26 +34,65 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
 
     internal static string PiecesOf(string node) => $"{Nodes}/{node}/pieces";
 
+    /// <summary>The reverse of <see cref="FileOf"/>; null for any other file.</summary>
+    internal static string? IdOf(DestinationFile file) =>
+        file.Name.EndsWith(Ending, StringComparison.Ordinal) ? file.Name[..^Ending.Length] : null;
+
     /// <summary>The ids of the clusters that have written to a place.</summary>
     internal static async Task<string[]> Clusters(IBackupDestination place, CancellationToken cancelled) =>
         [.. (await place.Folders("", cancelled)).Where(static name => name.Length == 2 * sizeof(ulong) && name.All(char.IsAsciiHexDigitLower))];
 
     internal string PathOf(string name) => $"{Cluster}/{name}";
 
-    internal Task<IReadOnlyList<DestinationFile>> List(string folder) => Place.List(PathOf(folder), Cancelled);
+    /// <summary>The files of a folder that sort after a name. Pages are requested as the caller reads on.</summary>
+    internal async IAsyncEnumerable<DestinationFile> Files(string folder, string after = "")
+    {
+        while (true)
+        {
+            DestinationPage page = await Page(folder, after);
+            foreach (DestinationFile file in page.Files)
+                yield return file;
+            if (page.IsLast)
+                yield break;
+            after = page.Files[^1].Name;
+        }
+    }
+
+    /// <summary>Those of the pieces that a node's folder lacks. Pages that can hold none of them are skipped.</summary>
+    internal async Task<HashSet<SegmentChunk>> MissingPieces(string node, IEnumerable<SegmentChunk> pieces)
+    {
+        SegmentChunk[] wanted = [.. pieces.OrderBy(static piece => piece.Name, StringComparer.Ordinal)];
+        HashSet<SegmentChunk> missing = [];
+        HashSet<DestinationFile> listed = [];
+        DestinationPage? page = null;
+        foreach (SegmentChunk piece in wanted)
+        {
+            while (page is null || (!page.IsLast && string.CompareOrdinal(page.Files[^1].Name, piece.Name) < 0))
+            {
+                string justBefore = piece.Name[..^1], last = page?.Files[^1].Name ?? "";
+                page = await Page(PiecesOf(node), string.CompareOrdinal(justBefore, last) > 0 ? justBefore : last);
+                listed = [.. page.Files];
+            }
+            if (!listed.Contains(new DestinationFile(piece.Name, piece.Bytes)))
+                missing.Add(piece);
+        }
+        return missing;
+    }
 
     internal Task<IReadOnlyList<string>> NodeFolders() => Place.Folders(PathOf(Nodes), Cancelled);
 
     /// <summary>What <see cref="FileOf"/> was given for each file of a folder, in order.</summary>
     internal async Task<string[]> Ids(string folder) =>
-        [.. (await List(folder)).Where(static file => file.Name.EndsWith(Ending, StringComparison.Ordinal)).Select(static file => file.Name[..^Ending.Length]).Order(StringComparer.Ordinal)];
+        [.. (await Files(folder).ToListAsync()).Select(IdOf).OfType<string>().Order(StringComparer.Ordinal)];
 
     /// <summary>Null: there is no such file.</summary>
     internal async Task<T?> Find<T>(string name)
         where T : class
     {
         using var bytes = new MemoryStream();
-        return await Place.Read(PathOf(name), bytes, Cancelled) ? ChecksummedJson.Decode<T>(Content(bytes), PathOf(name)) : null;
+        T? value = null;
+        await ReadChecked(PathOf(name), bytes, content => value = ChecksummedJson.Decode<T>(content, PathOf(name)));
+        return value;
     }
 
     internal async Task<T> Read<T>(string name)
@@ -104,11 +149,12 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     internal async Task<ArraySegment<byte>> ReadPiece(string node, SegmentChunk piece, MemoryStream buffer)
     {
         string name = PathOf($"{PiecesOf(node)}/{piece.Name}");
-        buffer.SetLength(0);
-        if (!await Place.Read(name, buffer, Cancelled))
-            throw new CorruptFileException($"{name} is missing");
-        return buffer.Length == piece.Bytes && piece.Name.EndsWith(ChecksummedJson.Checksum(Content(buffer)),
-            StringComparison.Ordinal) ? Content(buffer) : throw new CorruptFileException($"{name} is damaged");
+        bool isThere = await ReadChecked(name, buffer, content =>
+        {
+            if (!piece.Matches(content))
+                throw new CorruptFileException($"{name} is damaged");
+        });
+        return isThere ? Content(buffer) : throw new CorruptFileException($"{name} is missing");
     }
 
     /// <summary>Writes the file of a segment, as far as it counts. Its name is known to be a plain one of a log when this returns.</summary>
@@ -136,6 +182,32 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         }
         if (done < segment.Bytes)
             throw new CorruptFileException($"{node} has only {done} of the {segment.Bytes} bytes of {segment.Name}");
+    }
+
+    private async Task<DestinationPage> Page(string folder, string after)
+    {
+        await BeforePage();
+        return await Place.ListPage(PathOf(folder), after, Cancelled);
+    }
+
+    /// <summary>A file counts as damaged only if two reads fail its check, because a proxy can spoil a reply.</summary>
+    private async Task<bool> ReadChecked(string path, MemoryStream buffer, Action<ArraySegment<byte>> check)
+    {
+        for (bool isLast = false; ; isLast = true)
+        {
+            buffer.SetLength(0);
+            if (!await Place.Read(path, buffer, Cancelled))
+                return false;
+            try
+            {
+                check(Content(buffer));
+                return true;
+            }
+            catch (CorruptFileException) when (!isLast)
+            {
+                // Read it again.
+            }
+        }
     }
 
     private static ArraySegment<byte> Content(MemoryStream bytes) => new(bytes.GetBuffer(), 0, (int)bytes.Length);

@@ -57,6 +57,7 @@ internal static class ChecksummedJson
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
 [JsonSerializable(typeof(NodeSnapshot))]
 [JsonSerializable(typeof(ArchiveRange))]
+[JsonSerializable(typeof(ArchiveIndex))]
 [JsonSerializable(typeof(BackupRequest))]
 [JsonSerializable(typeof(NodeOutcome))]
 [JsonSerializable(typeof(Manifest))]

@@ -12,6 +12,9 @@ namespace Torc.Server.Services.Backups.Repository;
 internal sealed record SegmentChunk(string Name, int Offset, int Bytes)
 {
     internal int End => Offset + Bytes;
+
+    internal bool Matches(ReadOnlySpan<byte> content) =>
+        content.Length == Bytes && Name.EndsWith(ChecksummedJson.Checksum(content), StringComparison.Ordinal);
 }
 
 /// <param name="Name">As on the node's disk: that of an encrypted one has its key id and salt.</param>

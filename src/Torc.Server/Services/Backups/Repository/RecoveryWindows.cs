@@ -3,45 +3,34 @@ using Torc.Server.Services.Backups.Destinations;
 
 namespace Torc.Server.Services.Backups.Repository;
 
-/// <summary>The moments after <paramref name="FromMs"/>, up to and with <paramref name="ToMs"/>.</summary>
-internal readonly record struct Period(long FromMs, long ToMs);
-
-/// <summary>Reads the continuous archive. A node's log at a moment is its last base before the moment and the stretches since, cut where their marks say.</summary>
-internal static class RecoveryWindows
+/// <summary>
+/// Reads the continuous archive. A node's log at a point in time is its last base before that time and the increments
+/// since, cut where their marks say. An instance reads each node's index once. One task at a time.
+/// </summary>
+/// <param name="onRead">Is told the node's folder, and how many of how many increments are read.</param>
+internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, int>? onRead = null)
 {
     private const int SegmentHeaderBytes = 64;
 
+    /// <summary>Without their marks. The search for the latest complete point needs them several times.</summary>
+    private readonly Dictionary<(string Node, ArchiveFile File), ArchiveRange> _increments = [];
+    private (string Node, ArchiveIndex Index)[]? _indexes;
+
     /// <summary>What each node's archive has, by the node's folder, oldest first. Between two periods is a gap.</summary>
-    internal static async Task<SortedDictionary<string, List<Period>>> Periods(BackupFolder folder)
-    {
-        var nodes = new SortedDictionary<string, List<Period>>(StringComparer.Ordinal);
-        foreach (string node in await folder.NodeFolders())
-        {
-            var periods = new List<Period>();
-            foreach (ArchiveFile file in await ArchiveFile.List(folder, node))
-            {
-                int last = periods.FindIndex(period => period.ToMs >= file.FromMs);
-                if (last >= 0)
-                    periods = [.. periods[..last], periods[last] with { ToMs = file.ToMs }];
-                else if (file.IsBase)
-                    periods.Add(new Period(file.FromMs, file.ToMs));
-            }
-            periods.RemoveAll(static period => period.FromMs == period.ToMs);
-            if (periods.Count > 0)
-                nodes.Add(node, periods);
-        }
-        return nodes;
-    }
+    internal async Task<SortedDictionary<string, List<Period>>> Periods() => new(
+        (await Indexes()).Where(static node => node.Index.Periods.Any())
+            .ToDictionary(static node => node.Node, static node => node.Index.Periods.ToList()),
+        StringComparer.Ordinal);
 
     /// <summary>Every write that was acknowledged before a moment, and none that was sent after it, as far as the nodes' clocks agree.</summary>
-    internal static async Task<RestorePoint> At(BackupFolder folder, long wallMs)
+    internal async Task<RestorePoint> At(long wallMs)
     {
         (List<NodeSnapshot> nodes, Dictionary<string, string> problems) = ([], []);
-        foreach (string node in await folder.NodeFolders())
+        foreach ((string node, ArchiveIndex index) in await Indexes())
         {
             try
             {
-                if (await Find(folder, node, wallMs) is { } copy)
+                if (await Find(node, index, wallMs) is { } copy)
                     nodes.Add(copy);
             }
             catch (CorruptFileException error)
@@ -62,37 +51,81 @@ internal static class RecoveryWindows
         };
     }
 
-    private static async Task<NodeSnapshot?> Find(BackupFolder folder, string node, long wallMs)
+    private async Task<(string Node, ArchiveIndex Index)[]> Indexes()
     {
-        List<ArchiveFile> files = await ArchiveFile.List(folder, node);
-        int start = files.FindLastIndex(file => file.IsBase && file.ToMs < wallMs), end = files.FindIndex(file => !file.IsBase && file.ToMs >= wallMs);
-        if (start < 0 || end < 0 || files[end].FromMs >= wallMs)
+        if (_indexes is not null)
+            return _indexes;
+        var indexes = new List<(string, ArchiveIndex)>();
+        foreach (string[] nodes in (await folder.NodeFolders()).Chunk(BackupFolder.ParallelRequestsMax))
+            indexes.AddRange(nodes.Zip(await Task.WhenAll(nodes.Select(node => ArchiveIndex.Read(folder, node)))));
+        return _indexes = [.. indexes];
+    }
+
+    private async Task<NodeSnapshot?> Find(string node, ArchiveIndex index, long wallMs)
+    {
+        if (!index.Periods.Any(period => period.FromMs < wallMs && wallMs <= period.ToMs))
             return null;
-        NodeSnapshot copy = await folder.Read<NodeSnapshot>(files[start].PathIn(node));
-        Log[] logs = [.. copy.Shards.Select(static shard => new Log(shard))];
-        long reachedMs = copy.TakenMs;
-        foreach (ArchiveFile file in files[(start + 1)..(end + 1)].Where(static file => !file.IsBase))
+
+        // If a base is lost, the increments still lead here from an earlier one.
+        foreach (long baseMs in index.Bases.Where(ms => ms < wallMs).Reverse())
         {
-            if (file.FromMs > reachedMs)
-                return null;
-            ArchiveRange stretch = await Read(folder, node, file);
-            foreach ((Log log, ShardArchiveRange shard) in logs.Zip(stretch.Shards))
-                log.Add(shard, wallMs);
-            copy = copy with { Map = stretch.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? copy.Map };
-            reachedMs = file.ToMs;
+            if (await folder.Find<NodeSnapshot>(new ArchiveFile(baseMs, baseMs).PathIn(node)) is { } start)
+                return await Chain(node, baseMs, wallMs) is { } files ? await Replay(node, start, files, wallMs) : null;
+        }
+        return null;
+    }
+
+    private async Task<NodeSnapshot> Replay(string node, NodeSnapshot copy, List<ArchiveFile> files, long wallMs)
+    {
+        Log[] logs = [.. copy.Shards.Select(static shard => new Log(shard))];
+        int done = 0;
+        foreach (ArchiveFile[] batch in files.Chunk(BackupFolder.ParallelRequestsMax))
+        {
+            ArchiveRange[] increments = await Task.WhenAll(batch.Select(file =>
+                file.ToMs < wallMs && _increments.TryGetValue((node, file), out ArchiveRange? known)
+                    ? Task.FromResult(known)
+                    : Read(node, file)));
+            foreach ((ArchiveFile file, ArchiveRange increment) in batch.Zip(increments))
+            {
+                foreach ((Log log, ShardArchiveRange shard) in logs.Zip(increment.Shards))
+                    log.Add(shard, wallMs);
+                copy = copy with { Map = increment.Maps.LastOrDefault(map => map.AtMs < wallMs)?.Map ?? copy.Map };
+                _increments[(node, file)] =
+                    increment with { Shards = [.. increment.Shards.Select(static shard => shard with { Marks = [] })] };
+            }
+            done += batch.Length;
+            onRead?.Invoke(node, done, files.Count);
         }
         return copy with { TakenMs = wallMs, Shards = [.. logs.Select(log => log.Cut(copy.SegmentBytes))] };
     }
 
-    /// <summary>A stretch in which nothing happened is replaced by a longer one while the node stays idle.</summary>
-    private static async Task<ArchiveRange> Read(BackupFolder folder, string node, ArchiveFile file)
+    /// <summary>The increments that lead from a base to a point in time; null if there is a gap.</summary>
+    private async Task<List<ArchiveFile>?> Chain(string node, long baseMs, long wallMs)
+    {
+        var files = new List<ArchiveFile>();
+        long reachedMs = baseMs;
+        await foreach (ArchiveFile file in ArchiveFile.List(folder, node, baseMs).Where(static file => !file.IsBase))
+        {
+            if (file.FromMs > reachedMs)
+                return null;
+            files.Add(file);
+            reachedMs = file.ToMs;
+            if (reachedMs >= wallMs)
+                return files;
+        }
+        return null;
+    }
+
+    /// <summary>An increment in which nothing happened is replaced by a longer one while the node stays idle.</summary>
+    private async Task<ArchiveRange> Read(string node, ArchiveFile file)
     {
         const int triesMax = 20;
         for (int tries = 1; tries < triesMax; tries++)
         {
-            if (await folder.Find<ArchiveRange>(file.PathIn(node)) is { } stretch)
-                return stretch;
-            file = (await ArchiveFile.List(folder, node)).LastOrDefault(longer => longer.FromMs == file.FromMs && !longer.IsBase, file);
+            if (await folder.Find<ArchiveRange>(file.PathIn(node)) is { } increment)
+                return increment;
+            file = await ArchiveFile.List(folder, node, file.ToMs).Where(static later => !later.IsBase)
+                .TakeWhile(later => later.FromMs == file.FromMs).LastOrDefaultAsync(file);
         }
         return await folder.Read<ArchiveRange>(file.PathIn(node));
     }

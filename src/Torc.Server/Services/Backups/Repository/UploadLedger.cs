@@ -56,12 +56,11 @@ internal sealed class UploadLedger
         return entry;
     }
 
-    /// <summary>Forgets what the place does not have.</summary>
-    internal void Compare(IEnumerable<DestinationFile> pieces)
+    /// <summary>Forgets pieces that the destination does not have, and the later ones of their segments.</summary>
+    internal void Forget(HashSet<SegmentChunk> missing)
     {
-        HashSet<DestinationFile> there = [.. pieces];
         foreach (LedgerEntry entry in _entries.Values)
-            entry.CutAt(entry.Pieces.FindIndex(piece => !there.Contains(new DestinationFile(piece.Name, piece.Bytes))));
+            entry.CutAt(entry.Pieces.FindIndex(missing.Contains));
     }
 
     /// <summary>Forgets the segments that a log has no more.</summary>

@@ -74,11 +74,12 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
     /// <summary>Asks the place before anything is held. The archive catches up first, so that its next stretch has no piece from before the snapshot.</summary>
     private async Task Prepare(BackupFolder folder, bool archives)
     {
-        ledger.Compare(await folder.List(BackupFolder.PiecesOf(Node)));
+        BackupFolder yielding = folder with { BeforePage = () => KeepArchiving(folder) };
+        ledger.Forget(await yielding.MissingPieces(Node, ledger.Pieces));
         if (Archive is { } archive)
             await archive.CatchUp(folder);
         else if (archives)
-            Sender.LatestMs = Math.Max(Sender.LatestMs, (await ArchiveFile.List(folder, Node)).LastOrDefault().ToMs);
+            Sender.LatestMs = Math.Max(Sender.LatestMs, (await ArchiveIndex.Read(folder, Node)).LatestMs);
         else
             Sender.LatestMs = 0;
     }

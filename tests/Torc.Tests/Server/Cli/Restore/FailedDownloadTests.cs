@@ -22,7 +22,8 @@ public sealed class FailedDownloadTests : IDisposable
     public FailedDownloadTests()
     {
         IBackupDestination place = BackupDestination.Open(
-            SettingSources.Read(_server.Settings, new Dictionary<string, string>(), null));
+            SettingSources.Read(_server.Settings, new Dictionary<string, string>(), null),
+            new RetryPolicy(Attempts - 1) { Delay = static (_, _) => Task.CompletedTask });
         _folder = new BackupFolder(place, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
     }
 
@@ -71,8 +72,11 @@ public sealed class FailedDownloadTests : IDisposable
             await _folder.Write(new ArchiveFile(1, 9).PathIn(start.Folder), new ArchiveRange(1, 9, [], [new(0, [], log)]));
         }
 
-        await ShouldFailToDownload(() => RecoveryWindows.At(_folder, 5));
-        (await RecoveryWindows.At(_folder, 5)).Nodes.Select(static node => node.Shards[0].HintsSettledMs).ShouldBe([7L, 7L]);
+        var archive = new RecoveryWindows(_folder);
+        await archive.Periods();
+        await ShouldFailToDownload(() => archive.At(5));
+        (await new RecoveryWindows(_folder).At(5)).Nodes
+            .Select(static node => node.Shards[0].HintsSettledMs).ShouldBe([7L, 7L]);
     }
 
     [Fact]
@@ -93,9 +97,10 @@ public sealed class FailedDownloadTests : IDisposable
     /// <summary>Returns the damage that was found, or the empty string.</summary>
     private async Task<string> Stage(SegmentChunk piece)
     {
-        using var staged = new StagedSegments(_work.Path);
+        using var work = WorkDirectory.Open(_work.Path, "source");
         var segment = new StoredSegment("segment-0000000000000001.torc", 1, piece.Bytes, [piece]);
-        await staged.Copy(_folder, "node", [segment], static _ => { });
+        using var staged = new StagedSegments(work, "node", new ShardSnapshot(0, 0, [], [segment]));
+        await staged.Copy(_folder, static _ => { });
         return string.Concat(staged.Missing.Select(static damage => damage.What));
     }
 }

@@ -15,12 +15,10 @@ public sealed class ArchiveTests : IDisposable
     private static readonly string Node = BackupFolder.NameOf(Map.Nodes[0]);
     private static readonly byte[] Log = [.. Enumerable.Range(0, SegmentBytes).Select(static place => (byte)(place % 251))];
 
-    private readonly TemporaryDirectory _directory = new();
-    private readonly BackupFolder _folder;
+    private readonly BackupFolder _folder =
+        new(new FakeDestination(pageFiles: 2), BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
 
-    public ArchiveTests() => _folder = Samples.FolderIn(_directory);
-
-    public void Dispose() => _directory.Dispose();
+    public void Dispose() => _folder.Place.Dispose();
 
     [Fact]
     public void Marks_say_where_the_log_ended_before_each_millisecond()
@@ -42,7 +40,7 @@ public sealed class ArchiveTests : IDisposable
     public async Task Each_moment_has_what_was_written_before_it_and_a_gap_has_none()
     {
         await WriteArchive();
-        (await RecoveryWindows.Periods(_folder))[Node].ShouldBe([new Period(10, 60), new Period(81, 100)]);
+        (await Periods()).ShouldBe([new Period(10, 60), new Period(81, 100)]);
         (await MomentsThatAreRight()).ShouldBe([.. Enumerable.Range(11, 50), .. Enumerable.Range(82, 19)]);
     }
 
@@ -72,7 +70,7 @@ public sealed class ArchiveTests : IDisposable
         await Sweep(1_000, inLedger.Segments.Single().Pieces);
 
         (await _folder.Ids(BackupFolder.PartsOf(Node))).ShouldBe(["kept", "pending"]);
-        (await ArchiveFile.List(_folder, Node)).ShouldBeEmpty();
+        (await _folder.Ids(BackupFolder.ArchiveOf(Node))).ShouldBeEmpty();
         (await Pieces()).ShouldBe(((NodeSnapshot[])[kept, pending, inLedger]).Select(static copy => copy.Segments.Single().Pieces.Single().Name));
     }
 
@@ -86,21 +84,64 @@ public sealed class ArchiveTests : IDisposable
         (await Pieces()).ShouldBe(before);
     }
 
+    /// <summary>An older version deletes the oldest files and appends new ones, but ignores the index.</summary>
+    [Fact]
+    public async Task An_outdated_or_damaged_index_changes_no_answer()
+    {
+        await WriteArchive();
+        string[] ids = await _folder.Ids(BackupFolder.ArchiveOf(Node));
+        for (int indexed = 1; indexed <= ids.Length; indexed++)
+        {
+            await WriteArchive();
+            await DeleteArchived(ids[indexed..]);
+            await _folder.Delete(ArchiveIndex.PathOf(Node));
+            await (await ArchiveIndex.Read(_folder, Node)).Save(_folder, Node);
+            ArchiveIndex outdated = await _folder.Read<ArchiveIndex>(ArchiveIndex.PathOf(Node));
+            await WriteArchive();
+            for (int deleted = 0; deleted <= ids.Length; deleted++)
+            {
+                await DeleteArchived(ids[..deleted]);
+                await _folder.Place.Write(
+                    _folder.PathOf(ArchiveIndex.PathOf(Node)), "{"u8.ToArray(), _folder.Cancelled);
+                List<Period> listed = await Periods();
+                await outdated.Save(_folder, Node);
+                (await Periods()).ShouldBe(listed, $"{indexed} files indexed, {deleted} deleted");
+            }
+        }
+
+        Task DeleteArchived(string[] some) =>
+            Task.WhenAll(some.Select(id => _folder.Delete(BackupFolder.FileOf(BackupFolder.ArchiveOf(Node), id))));
+    }
+
+    [Fact]
+    public async Task A_base_that_was_lost_after_it_was_indexed_costs_no_moment()
+    {
+        await WriteArchive();
+        await Sweep(0);
+        await _folder.Delete(new ArchiveFile(31, 31).PathIn(Node));
+        (await MomentsThatAreRight()).ShouldBe([.. Enumerable.Range(11, 50), .. Enumerable.Range(82, 19)]);
+    }
+
+    private async Task<List<Period>> Periods() =>
+        (await new RecoveryWindows(_folder).Periods()).GetValueOrDefault(Node) ?? [];
+
     private static int BytesAt(int ms) => 100 + (100 * ((ms + 4) / 10));
 
     private Task Sweep(int oldestMs, IEnumerable<SegmentChunk>? inUse = null) => new RetentionSweep(_folder, Node, static () => Task.CompletedTask).Run(oldestMs, isArchiving: false, inUse ?? [], long.MaxValue);
 
-    private async Task<string[]> Pieces() => [.. (await _folder.List(BackupFolder.PiecesOf(Node))).Select(static file => file.Name)];
+    private async Task<string[]> Pieces() =>
+        [.. (await _folder.Files(BackupFolder.PiecesOf(Node)).ToListAsync()).Select(static file => file.Name)];
 
     private async Task<List<int>> MomentsThatAreRight()
     {
         var right = new List<int>();
+        var archive = new RecoveryWindows(_folder);
         for (int ms = 0; ms <= 110; ms++)
         {
             RestorePoint point;
             try
             {
-                point = await RecoveryWindows.At(_folder, ms);
+                point = await archive.At(ms);
             }
             catch (BackupException error) when (error.Message == "no node's archive covers this point in time")
             {

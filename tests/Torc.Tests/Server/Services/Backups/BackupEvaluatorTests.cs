@@ -189,7 +189,8 @@ public sealed class BackupEvaluatorTests
     {
         public string Address => place.Address;
 
-        public async Task<IReadOnlyList<DestinationFile>> List(string folder, CancellationToken cancelled) => folder == unlisted ? [] : await place.List(folder, cancelled);
+        public async Task<DestinationPage> ListPage(string folder, string after, CancellationToken cancelled) =>
+            folder == unlisted ? DestinationPage.Empty : await place.ListPage(folder, after, cancelled);
 
         public Task<IReadOnlyList<string>> Folders(string folder, CancellationToken cancelled) => place.Folders(folder, cancelled);
 

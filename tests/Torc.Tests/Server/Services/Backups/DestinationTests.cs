@@ -43,7 +43,10 @@ public sealed class DestinationTests
     {
         using var server = new S3StandIn();
         using IBackupDestination place = Open(new(server.Settings) { [setting] = value });
-        (await Should.ThrowAsync<BackupException>(() => place.Read("a", Stream.Null, Token))).Message.ShouldBe($"{place.Address} returned {said}");
+        string message = (await Should.ThrowAsync<BackupException>(() => place.Read("a", Stream.Null, Token))).Message;
+        message.ShouldStartWith($"{place.Address} returned {said}: Refused ");
+        message.ShouldEndWith("Signature=(hidden)");
+        message.ShouldContain("Credential=(hidden),");
     }
 
     [Fact]
@@ -52,7 +55,7 @@ public sealed class DestinationTests
         using var directory = new TemporaryDirectory();
         using var place = new DirectoryDestination(directory.File("unmounted"));
         (await Should.ThrowAsync<BackupException>(() => place.Write("a/b", new byte[1], Token))).Message.ShouldContain("create or mount it");
-        await Should.ThrowAsync<BackupException>(() => place.List("a", Token));
+        await Should.ThrowAsync<BackupException>(() => place.ListPage("a", "", Token));
         Directory.GetFileSystemEntries(directory.Path).ShouldBeEmpty();
     }
 
@@ -62,7 +65,7 @@ public sealed class DestinationTests
         using var directory = new TemporaryDirectory();
         using var place = new DirectoryDestination(directory.Path);
         File.CreateSymbolicLink(directory.File("loop"), "loop");
-        await Should.ThrowAsync<BackupException>(() => place.List("loop", Token));
+        await Should.ThrowAsync<BackupException>(() => place.ListPage("loop", "", Token));
         await Should.ThrowAsync<BackupException>(() => place.Folders("loop", Token));
         await Should.ThrowAsync<BackupException>(() => place.Read("loop/a", Stream.Null, Token));
         await place.Delete("none/a", Token);
@@ -83,6 +86,7 @@ public sealed class DestinationTests
     [InlineData("backup-place", "s3://", "backup-place")]
     [InlineData("backup-s3-endpoint", "http://user:word@127.0.0.1:1", "backup-s3-endpoint")]
     [InlineData("backup-s3-secret-key", "", "requires credentials")]
+    [InlineData("backup-s3-ca-file", "/nowhere/ca.pem", "backup-s3-ca-file: /nowhere/ca.pem does not exist")]
     [InlineData("storage", "memory", "storage = memory has none")]
     public void Wrong_settings_are_named(string setting, string value, string said)
     {
@@ -93,11 +97,13 @@ public sealed class DestinationTests
     [Fact]
     public void No_client_chooses_where_nodes_write() => BackupSettings.OfDestination.ShouldAllBe(static setting => !setting.IsLive);
 
-    private static IBackupDestination Open(Dictionary<string, string> settings) => BackupDestination.Open(SettingSources.Read(settings, new Dictionary<string, string>(), null));
+    private static IBackupDestination Open(Dictionary<string, string> settings) =>
+        BackupDestination.Open(
+            SettingSources.Read(settings, new Dictionary<string, string>(), null), RetryPolicy.OfNode);
 
     private static async Task KeepsFiles(IBackupDestination place)
     {
-        (await place.List("a", Token)).ShouldBeEmpty();
+        (await place.ListPage("a", "", Token)).Files.ShouldBeEmpty();
         (await place.Folders("", Token)).ShouldBeEmpty();
         foreach (string name in (string[])["a/z", "a/b/c", "a/y", "a/x", "a/d/e", "ab/w"])
             await place.Write(name, new byte[] { 9 }, Token);
@@ -105,7 +111,9 @@ public sealed class DestinationTests
         await place.Delete("a/z", Token);
         await place.Delete("a/z", Token);
 
-        (await place.List("a", Token)).ShouldBe([new DestinationFile("x", 1), new DestinationFile("y", 2)]);
+        (await place.ListPage("a", "", Token)).Files
+            .ShouldBe([new DestinationFile("x", 1), new DestinationFile("y", 2)]);
+        (await place.ListPage("a", "x", Token)).Files.ShouldBe([new DestinationFile("y", 2)]);
         (await place.Folders("a", Token)).ShouldBe(["b", "d"]);
         (await place.Folders("", Token)).ShouldBe(["a", "ab"]);
         using var read = new MemoryStream();

@@ -1,27 +1,41 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Xml.Linq;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Torc.Tests.Server.Services.Backups;
 
-/// <summary>One bucket on loopback, with the four requests of S3 that a place makes. It checks whose key signed, for which region, and the hash of the content.</summary>
+/// <summary>
+/// One bucket on loopback, with the four S3 requests that Torc makes and the STS request for a web identity. It checks
+/// the access key, the region and the content's hashes. It is as strict as any real server: it requires Content-MD5 as
+/// a bucket with Object Lock does, and returns 404 for deleting a missing object as Google Cloud Storage does.
+/// </summary>
 internal sealed class S3StandIn : IDisposable
 {
     internal const string Bucket = "bucket", Region = "moon-1", AccessKey = "stand-in-id", SecretKey = "stand-in-secret";
+    internal const string WebIdentityToken = "token-of-the-pod";
 
     private static readonly XNamespace Names = "http://s3.amazonaws.com/doc/2006-03-01/";
     private readonly WebApplication _web;
 
     /// <param name="pageEntries">A list has at most so many.</param>
-    internal S3StandIn(int pageEntries = 1_000)
+    internal S3StandIn(int pageEntries = 1_000, X509Certificate2? certificate = null)
     {
         Environment.SetEnvironmentVariable("AWS_EC2_METADATA_DISABLED", "true"); // also for the nodes that a test starts
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, port =>
+        {
+            if (certificate is not null)
+                port.UseHttps(new HttpsConnectionAdapterOptions { ServerCertificate = certificate });
+        }));
+        builder.WebHost.UseKestrelHttpsConfiguration();
         _web = builder.Build();
         _web.Run(context => Serve(context, pageEntries));
         _web.StartAsync().GetAwaiter().GetResult();
@@ -29,13 +43,20 @@ internal sealed class S3StandIn : IDisposable
 
     internal ConcurrentDictionary<string, byte[]> Objects { get; } = new();
 
+    internal Uri Address => new(_web.Urls.Single());
+
+    internal string LastHost { get; private set; } = "";
+
+    /// <summary>The answer to every request. Without a code it is a page of HTML, as from a proxy.</summary>
+    internal (int Status, string Code, string Message)? Refusal { get; set; }
+
     /// <summary>Every request is answered with 503.</summary>
     internal bool IsDown { get; set; }
 
     /// <summary>Every request is answered with a bare 404, as by a proxy that has no route to the bucket.</summary>
     internal bool IsUnrouted { get; set; }
 
-    /// <summary>So many of the next objects that are read end a byte early.</summary>
+    /// <summary>So many of the next objects or listings that are read end a byte early.</summary>
     internal int RepliesToBreak { get; set; }
 
     /// <summary>The settings that lead here, by name.</summary>
@@ -50,32 +71,75 @@ internal sealed class S3StandIn : IDisposable
 
     public void Dispose() => _web.DisposeAsync().AsTask().GetAwaiter().GetResult();
 
+    private static Task Refuse(HttpResponse response, int status, string code, string message)
+    {
+        response.StatusCode = status;
+        response.Headers["x-amz-bucket-region"] = Region;
+        var error = new XElement("Error", new XElement("Code", code), new XElement("Message", message));
+        return response.WriteAsync(code.Length == 0 ? "<html><body>Bad gateway<br></body></html>" : error.ToString());
+    }
+
+    private static async Task AssumeRole(HttpContext context)
+    {
+        XNamespace sts = "https://sts.amazonaws.com/doc/2011-06-15/";
+        IFormCollection form = await context.Request.ReadFormAsync();
+        bool isValid = form["Action"] == "AssumeRoleWithWebIdentity" && form["WebIdentityToken"] == WebIdentityToken;
+        context.Response.StatusCode = isValid ? 200 : 400;
+        XElement reply = isValid
+            ? new(sts + "AssumeRoleWithWebIdentityResponse", new XElement(sts + "AssumeRoleWithWebIdentityResult",
+                new XElement(sts + "Credentials",
+                    new XElement(sts + "AccessKeyId", AccessKey), new XElement(sts + "SecretAccessKey", SecretKey),
+                    new XElement(sts + "SessionToken", "session"),
+                        new XElement(sts + "Expiration", "2100-01-01T00:00:00Z"))))
+            : new(sts + "ErrorResponse", new XElement(sts + "Error",
+                new XElement(sts + "Code", "InvalidIdentityToken"), new XElement(sts + "Message", "Unknown token.")));
+        await context.Response.WriteAsync(reply.ToString());
+    }
+
+    [SuppressMessage("Security", "CA5351", Justification = "The protocol has it.")]
+    private (int Status, string Code)? Check(HttpRequest request, string bucket, string key, byte[] content)
+    {
+        string signature = request.Headers.Authorization.ToString();
+        return IsDown ? (503, "ServiceUnavailable")
+            : !signature.Contains($"Credential={AccessKey}/", StringComparison.Ordinal)
+                || !signature.Contains($"/{Region}/s3/", StringComparison.Ordinal) ? (403, "InvalidAccessKeyId")
+            : request.Headers["x-amz-content-sha256"] != Convert.ToHexStringLower(SHA256.HashData(content))
+                ? (400, "XAmzContentSHA256Mismatch")
+            : request.Method == "PUT" && request.Headers.ContentMD5 != Convert.ToBase64String(MD5.HashData(content))
+                ? (400, "InvalidRequest")
+            : bucket != Bucket ? (404, "NoSuchBucket")
+            : request.Method != "PUT" && key.Length > 0 && !Objects.ContainsKey(key) ? (404, "NoSuchKey")
+            : null;
+    }
+
     private async Task Serve(HttpContext context, int pageEntries)
     {
         HttpRequest request = context.Request;
+        if (request.Method == "POST")
+        {
+            await AssumeRole(context);
+            return;
+        }
         using var content = new MemoryStream();
         await request.Body.CopyToAsync(content);
-        string[] path = request.Path.Value![1..].Split('/', 2);
-        string key = path.ElementAtOrDefault(1) ?? "", signature = request.Headers.Authorization.ToString();
-        (int Status, string Code)? refusal = IsDown ? (503, "ServiceUnavailable")
-            : !signature.Contains($"Credential={AccessKey}/", StringComparison.Ordinal) || !signature.Contains($"/{Region}/s3/", StringComparison.Ordinal) ? (403, "InvalidAccessKeyId")
-            : request.Headers["x-amz-content-sha256"] != Convert.ToHexStringLower(SHA256.HashData(content.ToArray())) ? (400, "XAmzContentSHA256Mismatch")
-            : path[0] != Bucket ? (404, "NoSuchBucket")
-            : request.Method == "GET" && key.Length > 0 && !Objects.ContainsKey(key) ? (404, "NoSuchKey")
-            : null;
+        LastHost = request.Host.Host;
+        bool isVirtualHosted = request.Host.Host.StartsWith($"{Bucket}.", StringComparison.Ordinal);
+        string[] path = (isVirtualHosted ? Bucket + request.Path.Value : request.Path.Value![1..]).Split('/', 2);
+        string key = path.ElementAtOrDefault(1) ?? "";
+        string after = request.Query["continuation-token"].FirstOrDefault() ?? request.Query["start-after"].ToString();
         if (IsUnrouted)
             context.Response.StatusCode = 404;
-        else if (refusal is (int status, string code))
-        {
-            context.Response.StatusCode = status;
-            await context.Response.WriteAsync(new XElement("Error", new XElement("Code", code), new XElement("Message", signature)).ToString());
-        }
+        else if (Refusal is { } refusal)
+            await Refuse(context.Response, refusal.Status, refusal.Code, refusal.Message);
+        else if (Check(request, path[0], key, content.ToArray()) is (int status, string code))
+            await Refuse(context.Response, status, code, $"Refused {request.Headers.Authorization}");
         else if (request.Method == "PUT")
             Objects[key] = content.ToArray();
         else if (request.Method == "DELETE")
             Objects.TryRemove(key, out _);
         else if (key.Length == 0)
-            await context.Response.WriteAsync(List(request.Query["prefix"].ToString(), request.Query["continuation-token"].ToString(), pageEntries).ToString());
+            await Send(context.Response,
+                Encoding.UTF8.GetBytes($"{List(request.Query["prefix"].ToString(), after, pageEntries)}"));
         else
             await Send(context.Response, Objects.GetValueOrDefault(key, []));
     }

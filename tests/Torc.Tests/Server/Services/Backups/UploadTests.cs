@@ -82,10 +82,11 @@ public sealed class UploadTests : IDisposable
         Open(KeyRing.Empty);
         WriteRounds(1);
         LogExtent[] snapshot = Hold();
-        SegmentChunk lost = (await Send(NewSender(), snapshot))[0].Pieces[0];
+        SegmentChunk[] pieces = [.. (await Send(NewSender(), snapshot)).SelectMany(static segment => segment.Pieces)];
+        SegmentChunk lost = pieces[0];
         await _folder.Delete($"{BackupFolder.PiecesOf(Node)}/{lost.Name}");
 
-        SegmentUploader again = NewSender(await _folder.List(BackupFolder.PiecesOf(Node)));
+        SegmentUploader again = NewSender(await _folder.MissingPieces(Node, pieces));
         await Send(again, snapshot);
         again.SentBytes.ShouldBe(lost.Bytes);
     }
@@ -183,11 +184,10 @@ public sealed class UploadTests : IDisposable
         return snapshot;
     }
 
-    private SegmentUploader NewSender(IEnumerable<DestinationFile>? there = null)
+    private SegmentUploader NewSender(HashSet<SegmentChunk>? missing = null)
     {
         var ledger = new UploadLedger(_directory.File("backup/ledger.json"));
-        if (there is not null)
-            ledger.Compare(there);
+        ledger.Forget(missing ?? []);
         return new SegmentUploader(Node, _held, ledger, Unpaced);
     }
 

@@ -1,0 +1,105 @@
+using System.Text;
+using Microsoft.Win32.SafeHandles;
+using Torc.Server.Platform.Disks;
+using Torc.Server.Platform.Text;
+using Torc.Server.Services.Backups.Repository;
+
+namespace Torc.Server.Cli.Restore;
+
+/// <summary>
+/// The private directory that holds the local copy of a backup. Its name follows from the source, so that the same
+/// command finds the copy after a failure or a kill. There is no journal of the download: a piece's name contains its
+/// checksum, so the copy itself shows which pieces it has.
+/// </summary>
+internal sealed class WorkDirectory : IDisposable
+{
+    private const string LargeFiles = "/var/tmp", LockName = "lock";
+    private const string Advice = "choose another directory with --work-dir";
+    private const int NameDigits = 24;
+
+    private readonly FileStream _lock;
+    private readonly bool _canBeFoundAgain;
+    private bool _isKept;
+
+    private WorkDirectory(string path, bool canBeFoundAgain)
+    {
+        Path = path;
+        _canBeFoundAgain = canBeFoundAgain;
+        if (!OperatingSystem.IsWindows())
+            Directory.CreateDirectory(path, DurableFile.OwnerOnly | UnixFileMode.UserExecute);
+        if (!Libc.IsPrivateDirectory(path))
+            throw new IOException($"other users have access to {path}");
+        _lock = new FileStream($"{path}/{LockName}", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+    }
+
+    internal string Path { get; }
+
+    /// <param name="parent">Null: TMPDIR, or /var/tmp.</param>
+    /// <param name="source">Identifies the runs that may share a copy.</param>
+    internal static WorkDirectory Open(string? parent, string source)
+    {
+        bool hasTmpdir = Environment.GetEnvironmentVariable("TMPDIR") is not null;
+        parent ??= !hasTmpdir && Directory.Exists(LargeFiles) ? LargeFiles : System.IO.Path.GetTempPath();
+        if (!Directory.Exists(parent))
+            throw new RestoreException($"there is no directory {parent}: use --work-dir with an existing directory");
+        string path = System.IO.Path.Combine(parent, $"torc-restore-{NameOf($"{Environment.UserName} {source}")}");
+        try
+        {
+            try
+            {
+                return new WorkDirectory(path, canBeFoundAgain: true);
+            }
+            catch (IOException) when (Directory.Exists(path))
+            {
+                // Another restore is using it, or somebody else made it.
+                return new WorkDirectory($"{path}-{System.IO.Path.GetRandomFileName()}", canBeFoundAgain: false);
+            }
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            throw Unwritable(parent, error);
+        }
+    }
+
+    internal static RestoreException Unwritable(string directory, Exception error) =>
+        new($"the copy of the backup cannot be written to {directory} ({error.Message.TrimEnd('.')}): {Advice}");
+
+    /// <summary>Removes the files that only an earlier run needed, and checks the free space.</summary>
+    internal void Prepare(IEnumerable<string> keys, long bytes)
+    {
+        HashSet<string> wanted = [LockName, .. keys.Select(NameOf)];
+        long room = 0;
+        foreach (FileInfo file in new DirectoryInfo(Path).GetFiles())
+        {
+            if (wanted.Contains(file.Name))
+                room += file.Length;
+            else
+                file.Delete();
+        }
+        room += new DriveInfo(Path).AvailableFreeSpace;
+        if (room <= bytes)
+        {
+            throw new RestoreException($"a copy of the backup needs {ByteSize.Format(bytes)}, but "
+                + $"{System.IO.Path.GetDirectoryName(Path)} has only {ByteSize.Format(room)} free: {Advice}");
+        }
+    }
+
+    /// <param name="key">Comes from the backup, and so is not used as a file name.</param>
+    internal SafeFileHandle OpenFile(string key) =>
+        File.OpenHandle($"{Path}/{NameOf(key)}", FileMode.OpenOrCreate, FileAccess.ReadWrite);
+
+    /// <summary>Keeps the copy for the next run. False if there is nothing that the next run could use.</summary>
+    internal bool TryKeep() =>
+        _isKept = _canBeFoundAgain && new DirectoryInfo(Path).EnumerateFiles().Any(static file => file.Length > 0);
+
+    public void Dispose()
+    {
+        using (_lock)
+        {
+            if (!_isKept && Directory.Exists(Path))
+                Directory.Delete(Path, recursive: true);
+        }
+    }
+
+    private static string NameOf(string key) => ChecksummedJson.Checksum(Encoding.UTF8.GetBytes(key))[..NameDigits];
+}

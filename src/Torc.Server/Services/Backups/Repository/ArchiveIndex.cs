@@ -1,0 +1,85 @@
+using Torc.Server.Services.Backups.Destinations;
+
+namespace Torc.Server.Services.Backups.Repository;
+
+/// <summary>The points in time after <paramref name="FromMs"/>, up to and including <paramref name="ToMs"/>.</summary>
+internal readonly record struct Period(long FromMs, long ToMs);
+
+/// <summary>
+/// A summary of the listing of one node's archive, which grows by 17,280 names a day. The retention sweep stores it, so
+/// that a reader lists only the files after the last base in it. No file appears before a base once that base exists.
+///
+/// The stored index is only a cache. A reader lists the whole archive if it is missing or damaged. Older versions do
+/// not update it, but they only append files and delete the oldest ones, and a reader detects both.
+/// </summary>
+/// <param name="Bases">Their times, oldest first.</param>
+/// <param name="Runs">Each starts at a base, and has no gap. One that has no increment yet is empty.</param>
+internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
+{
+    /// <summary>The time of the newest file, or 0.</summary>
+    internal long LatestMs { get; private set; }
+
+    /// <summary>Oldest first, with a gap between each two.</summary>
+    internal IEnumerable<Period> Periods => Runs.Where(static run => run.FromMs < run.ToMs);
+
+    internal static string PathOf(string node) => $"{BackupFolder.Nodes}/{node}/archive-index.json";
+
+    /// <summary>The index of the archive as it is now.</summary>
+    internal static async Task<ArchiveIndex> Read(BackupFolder folder, string node)
+    {
+        ArchiveIndex index = await Stored(folder, node) ?? new ArchiveIndex([], []);
+        if (index.Bases.Count > 0)
+        {
+            ArchiveFile? oldest = await ArchiveFile.List(folder, node).Select(static file => (ArchiveFile?)file)
+                .FirstOrDefaultAsync();
+            index.DropBefore(oldest?.ToMs ?? long.MaxValue);
+        }
+        index.LatestMs = index.Bases.LastOrDefault();
+        await foreach (ArchiveFile file in ArchiveFile.List(folder, node, afterBaseMs: index.LatestMs))
+            index.Add(file);
+        return index;
+    }
+
+    /// <summary>Drops the bases before a time, and the points in time that depend on them.</summary>
+    internal void DropBefore(long ms)
+    {
+        Bases.RemoveAll(baseMs => baseMs < ms);
+        long firstMs = Bases.FirstOrDefault(long.MaxValue);
+        Runs.RemoveAll(run => run.ToMs < firstMs);
+        if (Runs is [Period first, ..] && first.FromMs < firstMs)
+            Runs[0] = first with { FromMs = firstMs };
+    }
+
+    internal Task Save(BackupFolder folder, string node) =>
+        Bases.Count > 0 ? folder.Write(PathOf(node), this) : folder.Delete(PathOf(node));
+
+    private static async Task<ArchiveIndex?> Stored(BackupFolder folder, string node)
+    {
+        try
+        {
+            return await folder.Find<ArchiveIndex>(PathOf(node));
+        }
+        catch (CorruptFileException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Files come in the order of their names. An increment that continues no run is of no use.</summary>
+    private void Add(ArchiveFile file)
+    {
+        LatestMs = file.ToMs;
+        if (file.IsBase)
+            Bases.Add(file.ToMs);
+        int continued = Runs.FindIndex(run => run.ToMs >= file.FromMs);
+        if (continued >= 0)
+        {
+            Runs.RemoveRange(continued + 1, Runs.Count - continued - 1);
+            Runs[continued] = Runs[continued] with { ToMs = file.ToMs };
+        }
+        else if (file.IsBase)
+        {
+            Runs.Add(new Period(file.FromMs, file.ToMs));
+        }
+    }
+}

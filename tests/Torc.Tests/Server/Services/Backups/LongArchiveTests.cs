@@ -1,0 +1,92 @@
+using Torc.Core.Maps;
+using Torc.Server.Services.Backups.Repository;
+using Torc.Server.Services.Backups.Scheduling;
+
+namespace Torc.Tests.Server.Services.Backups;
+
+/// <summary>
+/// Counts the requests against one node's archive after 30 days: an increment and a piece every five seconds, a base
+/// every six hours, and a gap on the tenth day. Listing either of its two folders takes 519 requests.
+/// </summary>
+public sealed class LongArchiveTests(ITestOutputHelper output)
+{
+    private const long StartMs = 1_790_000_000_000, StepMs = 5_000, BaseMs = 6 * 3_600_000, DayMs = 86_400_000;
+    private const long GapMs = StartMs + (10 * DayMs), EndMs = StartMs + (30 * DayMs);
+    private const int StepsPerBase = (int)(BaseMs / StepMs);
+
+    private static readonly ClusterMap Map = Samples.Map(1);
+    private static readonly NodeSnapshot Snapshot = Samples.Copy(Map, 0);
+    private static readonly string Node = Snapshot.Folder;
+
+    [Fact]
+    public async Task No_operation_lists_the_whole_archive()
+    {
+        using var place = new FakeDestination { Generate = Content };
+        var folder = new BackupFolder(place, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        Append(place, folder, StartMs, EndMs - BaseMs);
+        await Sweep(folder, oldestMs: 0);
+        Append(place, folder, EndMs - BaseMs, EndMs);
+
+        await Measure(place, "status", listsMax: 12, getsMax: 1, async () =>
+            (await new RecoveryWindows(folder).Periods())[Node]
+                .ShouldBe([new Period(StartMs, GapMs - StepMs), new Period(GapMs, EndMs)]));
+
+        place.NeedsCompany = static request => request.StartsWith("GET", StringComparison.Ordinal)
+            && request.Contains("/archive/", StringComparison.Ordinal)
+                && !request.Contains("base", StringComparison.Ordinal);
+        await Measure(place, "two points in time", listsMax: 22, getsMax: StepsPerBase + 5, async () =>
+        {
+            var archive = new RecoveryWindows(folder);
+            foreach (long ms in (long[])[StartMs + (20 * DayMs) - 1, StartMs + (20 * DayMs) - StepMs])
+                (await archive.At(ms)).Nodes.ShouldHaveSingleItem().TakenMs.ShouldBe(ms);
+        });
+
+        SegmentChunk lost = PieceAt(GapMs);
+        SegmentChunk[] ledger =
+            [lost, PieceAt(StartMs + StepMs),
+                .. Enumerable.Range(1, StepsPerBase).Select(static step => PieceAt(EndMs - (step * StepMs)))];
+        await Measure(place, "a snapshot", listsMax: 7, getsMax: 0, async () =>
+            (await folder.MissingPieces(Node, ledger)).ShouldBe([lost]));
+
+        await Measure(place, "a sweep that keeps all", listsMax: 16, getsMax: 1, () => Sweep(folder, oldestMs: 0));
+        place.Count("DELETE").ShouldBe(0);
+
+        const int bases = 120;
+        await Measure(place, "a sweep of six hours", listsMax: 22, getsMax: bases + 1,
+            () => Sweep(folder, StartMs + BaseMs));
+        place.Count("DELETE").ShouldBe((2 * StepsPerBase) - 1);
+        (await new RecoveryWindows(folder).Periods())[Node][0].FromMs.ShouldBe(StartMs + BaseMs);
+    }
+
+    private static Task Sweep(BackupFolder folder, long oldestMs) =>
+        new RetentionSweep(folder, Node, static () => Task.CompletedTask).Run(oldestMs, isArchiving: true, [], EndMs);
+
+    private static SegmentChunk PieceAt(long ms) => new($"{ArchiveFile.Digits(ms)}-00", 0, 1);
+
+    private static void Append(FakeDestination place, BackupFolder folder, long fromMs, long toMs)
+    {
+        for (long ms = fromMs; ms < toMs; ms += StepMs)
+        {
+            if ((ms - StartMs) % BaseMs == 0)
+                place.AddName(folder.PathOf(new ArchiveFile(ms, ms).PathIn(Node)));
+            if (ms + StepMs == GapMs)
+                continue;
+            place.AddName(folder.PathOf(new ArchiveFile(ms, ms + StepMs).PathIn(Node)));
+            place.AddName(folder.PathOf($"{BackupFolder.PiecesOf(Node)}/{PieceAt(ms + StepMs).Name}"));
+        }
+    }
+
+    private static byte[] Content(string name) => name.Contains("base", StringComparison.Ordinal)
+        ? ChecksummedJson.Encode(Snapshot)
+        : ChecksummedJson.Encode(new ArchiveRange(0, 0, [], [new ShardArchiveRange(0, [], Snapshot.Shards[0])]));
+
+    private async Task Measure(FakeDestination place, string operation, int listsMax, int getsMax, Func<Task> run)
+    {
+        place.Requests.Clear();
+        await run();
+        output.WriteLine(
+            $"{operation}: {place.Count("LIST")} LIST, {place.Count("GET")} GET, {place.Count("DELETE")} DELETE");
+        place.Count("LIST").ShouldBeLessThanOrEqualTo(listsMax, operation);
+        place.Count("GET").ShouldBeLessThanOrEqualTo(getsMax, operation);
+    }
+}
