@@ -65,6 +65,35 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         (Calls("prerm", "remove") + Calls("postrm", "remove") + Calls("postrm", "purge")).ShouldNotContain("/var");
     }
 
+    [SystemFact]
+    public void The_single_file_can_assume_the_role_of_a_pod() => Backups.WebIdentityTests.Check(single.Program);
+
+    /// <summary>The script asks a real cluster. A stand-in for systemctl reports an active service.</summary>
+    [SystemFact]
+    public void An_upgrade_is_refused_while_another_node_is_down()
+    {
+        using TorcCluster cluster = TorcCluster.Start(3, "--storage=memory", "--partitions=16");
+        string programs = Directory.CreateDirectory(_work.Sub("bin")).FullName;
+        File.WriteAllText($"{programs}/systemctl", "#!/bin/sh\n");
+        File.WriteAllText($"{programs}/torc", $"#!/bin/sh\nexec dotnet '{TorcProcess.Executable}' \"$@\"\n");
+        Tool.Run("chmod", "-R", "+x", programs).ShouldSucceed();
+        Directory.CreateDirectory($"{Root}/etc/torc");
+        File.WriteAllText($"{Root}/etc/torc/torc.conf",
+            $"# bind = a.example\nbind = 0.0.0.0\nhttp-port = {cluster[0].HttpPort}\n");
+        ToolResult Upgrade(params string[] variables) => Tool.Run("env",
+            [$"PATH={programs}:{Tool.SearchPath}", $"DPKG_ROOT={Root}", .. variables,
+                Checkout.Sub("deploy/debian/control/preinst"), "upgrade"]);
+
+        Wait.UntilHolds(() => Upgrade().ShouldSucceed().Errors.ShouldBeEmpty(), TimeSpan.FromMinutes(2));
+        cluster[2].Kill();
+        ToolResult refused = Upgrade();
+        refused.ExitCode.ShouldBe(1, refused.Errors);
+        refused.Errors.ShouldContain("TORC_FORCE_UPGRADE=1");
+        Upgrade("TORC_FORCE_UPGRADE=1").ShouldSucceed();
+        cluster[0].Kill();
+        Upgrade().ShouldSucceed().Errors.ShouldContain("without a check");
+    }
+
     /// <summary>Starts, uses, reloads and stops it as systemd would; its system calls.</summary>
     private string RunService()
     {
