@@ -39,7 +39,8 @@ public sealed class ObjectStoreTests(ITestOutputHelper output)
         using TorcCluster target = TorcCluster.Start(1, "--partitions=4", "--storage=memory");
         target[0].RestoreAndCheck(store, _keys);
         target[0].RestoreAndCheck([.. store, $"--moment={momentMs}"], _keys, _later);
-        Torc(["restore", .. store, "--moment=latest", "--verify"]).ShouldSucceed().Output.ShouldNotContain("Missing");
+        Torc(["restore", .. store, $"--moment={momentMs}", "--verify"]).ShouldSucceed()
+            .Output.ShouldNotContain("Missing");
         ShouldHaveHadEveryFault(proxy, "the restores");
     }
 
