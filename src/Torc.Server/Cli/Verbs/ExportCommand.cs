@@ -5,6 +5,7 @@ using Torc.Server.Cli.Migration;
 using Torc.Server.Cli.Migration.Target;
 using Torc.Server.Cli.Migration.Text;
 using Torc.Server.Cli.Restore;
+using Torc.Server.Platform.Disks;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Services.Migration;
 
@@ -87,7 +88,7 @@ internal sealed class ExportCommand
             using IExportWriter writer = WriterFor(format, path, file);
             Exporter exporter = Export(cluster, writer, databases, cancelled);
             file.Flush(flushToDisk: true);
-            File.Move(partial, path, overwrite: parsed.GetValue(_replace));
+            DurableFile.Rename(partial, path, overwrite: parsed.GetValue(_replace));
             foreach (string warning in exporter.Warnings)
                 Console.Error.WriteLine($"torc: warning: {warning}.");
             Console.WriteLine($"Exported {RestoreText.Of(exporter.Keys, "key")} to {path}.");

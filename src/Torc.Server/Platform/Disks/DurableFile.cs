@@ -55,6 +55,21 @@ internal static class DurableFile
         }
     }
 
+    /// <summary>Renames a synced file within its directory, and syncs the directory.</summary>
+    internal static void Rename(string from, string to, bool overwrite)
+    {
+        File.Move(from, to, overwrite);
+        try
+        {
+            using LibcDisk directory = LibcDisk.OpenDirectory(Path.GetDirectoryName(Path.GetFullPath(to))!);
+            directory.SyncDirectory();
+        }
+        catch (DiskFailedException error)
+        {
+            throw new IOException(error.Message, error);
+        }
+    }
+
     private static void TryDelete(string file)
     {
         try
