@@ -1,7 +1,6 @@
 using Torc.Commands.Restore.Reading;
 using Torc.Server.Platform.Disks;
 using Torc.Server.Platform.Encryption;
-using Torc.Server.Platform.Text;
 using Torc.Server.Services.Backups.Destinations;
 using Torc.Server.Services.Backups.Repository;
 using Torc.Server.Services.Migration;

@@ -1,4 +1,3 @@
-using Torc.Server.Services.Backups.Destinations;
 using Torc.Server.Services.Backups.Repository;
 using Torc.Server.Services.Backups.Uploads;
 
