@@ -25,7 +25,7 @@ public sealed class SelfHealerTests : IMachineCheck
 
     public bool RebuildsInPlace { get; private set; }
 
-    public void Begin(MachineInquiry inquiry)
+    void IMachineCheck.Begin(MachineInquiry inquiry)
     {
         _inquiries.Add(inquiry);
         if (_answer is { } isGone)
