@@ -34,7 +34,8 @@ module.exports = [
     languageOptions: {
       sourceType: "module",
       globals: Object.fromEntries(
-        "AbortSignal btoa clearTimeout document fetch FormData isSecureContext localStorage location matchMedia Node TextEncoder window".split(" ").map(name => [name, "readonly"])),
+        ("AbortSignal atob btoa clearTimeout crypto document fetch FormData isSecureContext localStorage location "
+          + "matchMedia Node TextDecoder TextEncoder window").split(" ").map(name => [name, "readonly"])),
     },
   },
 ];

@@ -4,7 +4,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Watching;
 
-/// <summary>The dashboard in Chromium; what is done and seen there is in <c>node/dashboard.js</c>.</summary>
+/// <summary>The dashboard in Chromium; the steps are in <c>node/dashboard.js</c> and <c>node/dashboard_data.js</c>.</summary>
 [Trait(Nightly.Trait, Nightly.Browser)]
 public sealed class BrowserTests
 {
@@ -26,5 +26,20 @@ public sealed class BrowserTests
         audit.Where(static line => line.EndsWith("join", StringComparison.Ordinal) || line.EndsWith("start", StringComparison.Ordinal) || line.EndsWith("leave", StringComparison.Ordinal))
             .ShouldBe(["root allowed torc.cluster|join", "root allowed torc.repair|start", "root allowed torc.cluster|leave"]);
         audit.ShouldContain("viewer denied hello");
+    }
+
+    [SystemTheory]
+    [InlineData(1440, "light")]
+    [InlineData(1440, "dark")]
+    [InlineData(390, "light")]
+    [InlineData(390, "dark")]
+    public void A_developer_edits_keys_runs_commands_and_manages_indexes_and_clients(int width, string theme)
+    {
+        using TorcCluster cluster = TorcCluster.Start(3, "--storage=memory", "--partitions=8");
+        string script = Path.Combine(Tool.Scripts, "node", "dashboard_data.js");
+        string[] ports = [$"{cluster[0].HttpPort}", $"{cluster[1].Port}"];
+
+        Tool.RunWithin(TimeSpan.FromMinutes(6), "", "node", [script, Tool.Find("chromium"), .. ports, $"{width}", theme])
+            .ShouldSucceed().Output.Trim().ShouldBe("ok");
     }
 }

@@ -51,6 +51,55 @@ public sealed class DashboardRouteTests : IDisposable
     }
 
     [SystemFact]
+    public void The_data_route_applies_the_guard_the_ACL_rules_and_the_conditions()
+    {
+        using TorcCluster cluster = TorcCluster.Start(1, "--storage=memory", "--partitions=8");
+        _client.BaseAddress = new Uri($"http://127.0.0.1:{cluster[0].HttpPort}");
+        using RespClient client = cluster[0].Connect();
+        client.Text("MSET", "app:1", "old", "other", "hidden").ShouldBe("OK");
+        string get = Data("GET other");
+
+        PostData(get).Code.ShouldBe(403);
+        PostData(get, Mark, ("Origin", "http://other.example")).Code.ShouldBe(403);
+        PostData(get, Mark, ("Host", "rebound.example")).Code.ShouldBe(403);
+        client.Text("CONFIG", "SET", "dashboard-commands", "any").ShouldBe("OK");
+        PostData(get, Mark, ("X-Forwarded-For", "192.0.2.1")).Text.ShouldContain("dashboard-data = any");
+        string[] invalid =
+        [
+            "", "{}", """{"commands":[[]]}""", """{"commands":[null]}""", """{"commands":[[null]]}""",
+            """{"commands":[["not base64"]]}""", """{"commands":[["UElORw=="]],"conditions":[{}]}""",
+        ];
+        invalid.ShouldAllBe(body => PostData(body, Mark).Code == 400);
+        PostData(Data("FLUSHALL"), Mark).Text.ShouldContain("unconfirmed");
+        PostData(Data("SET app:1 new", expected: "stale"), Mark).Text.ShouldContain("changed");
+        client.Text("GET", "app:1").ShouldBe("old");
+
+        // Without MULTI, the command must not run by itself.
+        client.Text("ACL", "SETUSER", "app", "on", ">app-password", "~app:*", "+get", "+set", "+watch").ShouldBe("OK");
+        client.Text("CONFIG", "SET", "requirepass", "long-password").ShouldBe("OK");
+        PostData(get, Mark).Code.ShouldBe(401);
+        PostData(Data("SET app:1 new", expected: "old"), Mark, Login("app:app-password")).Text.ShouldContain("NOPERM");
+        client.Text("GET", "app:1").ShouldBe("old");
+        FirstReply(PostData(get, Mark, Login("app:app-password")).Text).ShouldStartWith("NOPERM");
+        FirstReply(PostData(Data("SET app:1 new", "old"), Mark, Login("default:long-password")).Text).ShouldBe("OK");
+        client.Text("GET", "app:1").ShouldBe("new");
+
+        static string FirstReply(string answer) => Encoding.UTF8.GetString(
+            JsonElement.Parse(answer).GetProperty("replies")[0].GetProperty("bytes").GetBytesFromBase64());
+
+        static string Data(string command, string? expected = null)
+        {
+            string conditions = expected is null
+                ? "null"
+                : $$"""[{"key":{{Words("app:1")}},"command":[{{Words("GET app:1")}}],"expected":[{{Words(expected)}}]}]""";
+            return $$"""{"commands":[[{{Words(command)}}]],"conditions":{{conditions}}}""";
+        }
+
+        static string Words(string text) => string.Join(
+            ',', text.Split(' ').Select(static word => $"\"{Convert.ToBase64String(Encoding.UTF8.GetBytes(word))}\""));
+    }
+
+    [SystemFact]
     public void A_certificate_logs_its_user_in_unless_it_is_a_node_s()
     {
         using var files = new CertificateSet();
@@ -104,9 +153,15 @@ public sealed class DashboardRouteTests : IDisposable
 
     private static (string, string) Login(string login) => ("Authorization", $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes(login))}");
 
-    private (int Code, string Text) Post(string body, params (string Name, string Value)[] headers)
+    private (int Code, string Text) Post(string body, params (string Name, string Value)[] headers) =>
+        PostTo("/dashboard/run", body, headers);
+
+    private (int Code, string Text) PostData(string body, params (string Name, string Value)[] headers) =>
+        PostTo("/dashboard/data", body, headers);
+
+    private (int Code, string Text) PostTo(string path, string body, (string Name, string Value)[] headers)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, "/dashboard/run") { Content = new StringContent(body) };
+        using var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = new StringContent(body) };
         Array.ForEach(headers, header => request.Headers.Add(header.Name, header.Value));
         using HttpResponseMessage response = _client.Send(request);
         using var text = new StreamReader(response.Content.ReadAsStream());

@@ -15,6 +15,9 @@ public sealed class LoadCounts
 
     public long ProcessorMicros { get; set; }
 
+    /// <summary>The only figure that is a level and not a counter.</summary>
+    public long MemoryBytes { get; set; }
+
     public long Requests { get; set; }
 
     public long Failures { get; set; }
@@ -45,7 +48,10 @@ public sealed class LoadCounts
         double micros = Math.Max(MonotonicMicros - earlier.MonotonicMicros, 1);
         return new LoadPoint(
             wallMs, Rate(Requests - earlier.Requests), Rate(Failures - earlier.Failures), CommandCounter.Percentile(latencies, 0.5), CommandCounter.Percentile(latencies, 0.99),
-            Math.Round((ProcessorMicros - earlier.ProcessorMicros) / micros, 3));
+            Math.Round((ProcessorMicros - earlier.ProcessorMicros) / micros, 3))
+        {
+            MemoryBytes = MemoryBytes,
+        };
 
         double Rate(long count) => Math.Round(Math.Max(count, 0) * 1e6 / micros, 1);
     }

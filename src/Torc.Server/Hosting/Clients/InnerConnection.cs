@@ -19,10 +19,13 @@ internal sealed class InnerConnection
     private readonly CallerScheduler _scheduler = new();
     private readonly Pipe _commands;
     private readonly Pipe _replies = new(new PipeOptions(readerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 4 << 20, resumeWriterThreshold: 2 << 20, useSynchronizationContext: false));
-    private readonly RespReplyReader _reader = new(Limits);
+    private readonly RespReplyReader _reader;
 
-    internal InnerConnection(ClientOpener open, ClientRegistry clients, string address, string localAddress, CertificateIdentity? visitor)
+    internal InnerConnection(
+        ClientOpener open, ClientRegistry clients, string address, string localAddress, CertificateIdentity? visitor,
+        RespReplyLimits? limits = null)
     {
+        _reader = new RespReplyReader(limits ?? Limits);
         _commands = new Pipe(new PipeOptions(readerScheduler: _scheduler, pauseWriterThreshold: 0, useSynchronizationContext: false));
         var context = new PipeContext { Transport = new Ends(_commands.Reader, _replies.Writer) };
         context.Features.Set(visitor);
@@ -35,6 +38,9 @@ internal sealed class InnerConnection
     internal ClientConnection Client { get; }
 
     internal Task Ended { get; }
+
+    /// <summary>The connection was closed because a reply exceeded its limits.</summary>
+    internal bool HasRefusedReply { get; private set; }
 
     /// <summary>See <see cref="ISqlHost.Call"/>.</summary>
     internal RespValue[] Call(ReadOnlySpan<byte> commands, int count, Func<bool> isCancelled)
@@ -87,6 +93,7 @@ internal sealed class InnerConnection
             replies[taken++] = reply!;
         _replies.Reader.AdvanceTo(bytes.Start);
         bool isRefused = outcome is not (ReplyOutcome.Reply or ReplyOutcome.NeedMore);
+        HasRefusedReply |= isRefused;
         if (isRefused)
             Client.End("a reply is too large for SQL");
         return taken < replies.Length && (read.IsCanceled || isRefused) ? throw Over() : taken;

@@ -14,6 +14,13 @@ public static class DashboardSettings
         with
     { IsLive = true };
 
+    public static readonly Setting<GuestChoice> Data = Choice("Users", "dashboard-data", GuestChoice.Local,
+        "Like dashboard-commands, but for the dashboard's key browser, console and list of indexes, which can read "
+        + "and write keys. A visitor must pass both settings.",
+        ("local", GuestChoice.Local), ("any", GuestChoice.Any), ("off", GuestChoice.Off))
+        with
+    { IsLive = true };
+
     public static readonly Setting<GuestChoice> Watch = Choice("Users", "http-watch", GuestChoice.Local,
         "Like dashboard-commands, but for /v1/watch, which streams keys and values as server-sent events.",
         ("local", GuestChoice.Local), ("any", GuestChoice.Any), ("off", GuestChoice.Off))

@@ -351,6 +351,7 @@ public static class SettingTable
         .. ValkeySettings.All,
         HotKeySettings.Taming,
         DashboardSettings.Commands,
+        DashboardSettings.Data,
         DashboardSettings.Watch,
         ScriptTimeMaxMs, ScriptMemoryMax, BusyReplyThreshold,
         .. DataTypeSettings.All,

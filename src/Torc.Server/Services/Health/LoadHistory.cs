@@ -4,14 +4,14 @@ using Torc.Node.Clients.Monitoring;
 namespace Torc.Server.Services.Health;
 
 /// <summary>
-/// The last minutes of a node's load, so that who looks sees at once how it came to this. Points lie at multiples of <see cref="StepMs"/>, where those of all nodes
-/// can be added up. One thread looks, any may ask.
+/// The last hour of a node's load, for the dashboard's charts. Points lie at multiples of <see cref="StepMs"/>, so that
+/// the points of all nodes can be added up. One thread records, and any thread may read.
 /// </summary>
 /// <param name="read">Fills in the counters, but for the time.</param>
 internal sealed class LoadHistory(Action<LoadCounts> read)
 {
     internal const int StepMs = 2_000;
-    internal const int PointsMax = 150;
+    internal const int PointsMax = 3_600_000 / StepMs;
     private const int RecentSteps = 5;
 
     private readonly LoadCounts[] _counts = [.. Enumerable.Range(0, RecentSteps + 1).Select(static _ => new LoadCounts())];

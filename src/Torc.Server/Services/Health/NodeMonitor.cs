@@ -19,6 +19,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
     {
         counts.Read(node.Commands, node.Metrics);
         counts.ProcessorMicros = (long)Environment.CpuUsage.TotalTime.TotalMicroseconds;
+        counts.MemoryBytes = Environment.WorkingSet;
     });
 
     private ClusterMap? _map;

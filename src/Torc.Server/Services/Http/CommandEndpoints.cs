@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 using Torc.Node.Clients.Access;
 using Torc.Server.Hosting;
 using Torc.Server.Services.Dashboard;
@@ -15,14 +16,17 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
 {
     internal const string LoginPath = "/dashboard/login";
     internal const string RunPath = "/dashboard/run";
+    internal const string DataPath = "/dashboard/data";
 
     private const int BodyBytesMax = 64 * 1024;
+    private const int DataBodyBytesMax = 4 * 1024 * 1024;
 
     private const int SessionsMax = 4;
+    private const int DataSessionsMax = 8;
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>All that the page runs, and whether on all nodes at once. This is no way to keys.</summary>
+    /// <summary>The commands of <see cref="RunPath"/>, and whether other nodes may be asked to run them.</summary>
     private static readonly Dictionary<string, bool> Commands = new(StringComparer.OrdinalIgnoreCase)
     {
         ["torc.cluster|plan"] = false,
@@ -36,37 +40,49 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         ["torc.hotkeys"] = false,
         ["torc.repair|start"] = true,
         ["slowlog|get"] = true,
+        ["client|list"] = true,
+        ["client|kill"] = true,
     };
 
     private readonly SemaphoreSlim _places = new(SessionsMax);
 
+    /// <summary>Separate, so that slow commands in a console cannot keep an operator from logging in.</summary>
+    private readonly SemaphoreSlim _dataPlaces = new(DataSessionsMax);
+
     private AccessControl Access => host.Parts.Node.Access;
+
+    internal static bool Serves(string? path) => path?.ToLowerInvariant() is LoginPath or RunPath or DataPath;
 
     internal void Map(IEndpointRouteBuilder routes)
     {
         routes.MapPost(LoginPath, context => Serve(context, Introduce));
         routes.MapPost(RunPath, context => Serve(context, Run));
+        routes.MapPost(DataPath, context => Serve(context, RunOnData, usesData: true));
     }
 
-    private async Task Serve(HttpContext context, Func<HttpIdentity, CancellationToken, Task<IResult>> answer)
+    private async Task Serve(
+        HttpContext context, Func<HttpIdentity, CancellationToken, Task<IResult>> answer, bool usesData = false)
     {
         context.Response.Headers.CacheControl = "no-store";
         context.Response.Headers.XContentTypeOptions = "nosniff";
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        patience.CancelAfter(Patience);
+        patience.CancelAfter(usesData ? DataExchange.Timeout : Patience);
         var caller = HttpIdentity.Of(context, host);
         IResult result;
         try
         {
-            result = caller.Visit.Refusal(host.Settings.Now, Access.IsOpen) is { } refusal ? Refused(StatusCodes.Status403Forbidden, refusal)
+            string? refusal = usesData
+                ? caller.Visit.DataRefusal(host.Settings.Now, Access.IsOpen)
+                : caller.Visit.Refusal(host.Settings.Now, Access.IsOpen);
+            result = refusal is not null ? Refused(StatusCodes.Status403Forbidden, refusal)
                 : host is not { IsServing: true, IsStopping: false }
                     ? Refused(StatusCodes.Status503ServiceUnavailable, "The node is starting or shutting down.")
                 : await answer(caller, patience.Token);
         }
         catch (Exception error) when (error is OperationCanceledException or SqlException)
         {
-            result = Refused(StatusCodes.Status503ServiceUnavailable,
-                "The request timed out. The command may have been executed.");
+            string cause = patience.IsCancellationRequested ? "The request timed out" : "The connection was closed";
+            result = Refused(StatusCodes.Status503ServiceUnavailable, $"{cause}. The command may have been executed.");
         }
         await result.ExecuteAsync(context);
     }
@@ -78,18 +94,56 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
 
     private async Task<IResult> Run(HttpIdentity caller, CancellationToken cancelled)
     {
-        CommandRequest? wish = await Read(caller.Context, cancelled);
+        CommandRequest? wish = await Read(caller, DashboardJson.Default.CommandRequest, BodyBytesMax, cancelled);
         if (wish?.Command is not { Count: > 0 } given || given.Contains(null))
             return Refused(StatusCodes.Status400BadRequest, """Send at most 64 KiB of JSON, such as {"command":["SLOWLOG","GET"]}.""");
         string[] words = [.. given.OfType<string>()];
-        if (!(Commands.TryGetValue(words[0], out bool isForAll) || Commands.TryGetValue(string.Join('|', words.Take(2)), out isForAll)) || (wish.OnAllNodes && !isForAll))
+        if (!(Commands.TryGetValue(words[0], out bool isForAll) || Commands.TryGetValue(string.Join('|', words.Take(2)), out isForAll))
+            || ((wish.OnAllNodes || wish.OnNode is not null) && !isForAll))
             return Refused(StatusCodes.Status400BadRequest, "The dashboard cannot run that command. Use torc cli.");
         ClusterStatus cluster = report.Cluster();
+        if (wish.OnNode is { } target && target != cluster.AnsweredBy)
+            return await RunElsewhere(cluster.Nodes.FirstOrDefault(node => node.Id == target), wish, caller, cancelled);
         if (await As(caller, session => session.Run(cluster.AnsweredBy, words), cancelled) is not { } own)
             return Unknown(caller);
         IEnumerable<NodeStatus> others = wish.OnAllNodes && own.Error?.StartsWith("NOPERM", StringComparison.Ordinal) != true ? cluster.Nodes.Where(node => node.Id != own.Node) : [];
-        NodeReply[] answers = await Task.WhenAll(others.Select(node => PassOn(node, wish with { OnAllNodes = false }, caller, cancelled)));
+        NodeReply[] answers = await Task.WhenAll(others.Select(node => PassOn(node, wish, caller, cancelled)));
         return TypedResults.Json([.. answers.Append(own).OrderBy(static answer => answer.Node)], DashboardJson.Default.NodeReplyArray);
+    }
+
+    private async Task<IResult> RunElsewhere(
+        NodeStatus? node, CommandRequest wish, HttpIdentity caller, CancellationToken cancelled)
+    {
+        if (await As(caller, static session => Task.FromResult(session.Login), cancelled) is null)
+            return Unknown(caller);
+        return node is null
+            ? Refused(StatusCodes.Status400BadRequest, $"The cluster has no node {wish.OnNode}.")
+            : TypedResults.Json([await PassOn(node, wish, caller, cancelled)], DashboardJson.Default.NodeReplyArray);
+    }
+
+    /// <summary>The body may be large, so it is read only after the visitor has logged in.</summary>
+    private async Task<IResult> RunOnData(HttpIdentity caller, CancellationToken cancelled)
+    {
+        await _dataPlaces.WaitAsync(cancelled);
+        try
+        {
+            using HttpSession session = caller.Open(host, "dashboard", cancelled, DataExchange.ReplyLimits);
+            if (!await session.TryLogIn(caller.Login))
+                return Unknown(caller);
+            DataRequest? request = await Read(caller, DashboardJson.Default.DataRequest, DataBodyBytesMax, cancelled);
+            if (request is not { IsValid: true })
+            {
+                return Refused(StatusCodes.Status400BadRequest,
+                    $"Send at most 4 MiB of JSON with 1 to {DataRequest.CommandsMax} commands. "
+                    + "Use torc cli for larger values.");
+            }
+            byte[] answer = await new DataExchange(session, host.Parts.Node.Commands, request).Run();
+            return TypedResults.Bytes(answer, "application/json");
+        }
+        finally
+        {
+            _dataPlaces.Release();
+        }
     }
 
     /// <summary>The other node judges for itself, by the same password. A certificate cannot be shown for somebody else.</summary>
@@ -98,7 +152,8 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         if (caller is { Login.Password: null, Certificate.User: not null })
             return new NodeReply(node.Id, null,
                 "A certificate login is valid on one node only. Log in with a password, or open that node's dashboard.");
-        using var body = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(wish, DashboardJson.Default.CommandRequest));
+        using var body = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(
+            new CommandRequest(wish.Command, OnAllNodes: false), DashboardJson.Default.CommandRequest));
         body.Headers.Add(HttpCommandGuard.Mark, "1");
         // Another node on this machine is reached over loopback, and must not take a remote visitor for a local one.
         if (!caller.Visit.IsLocal)
@@ -123,11 +178,16 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         }
     }
 
-    private static async Task<CommandRequest?> Read(HttpContext context, CancellationToken cancelled)
+    private static async Task<T?> Read<T>(
+        HttpIdentity caller, JsonTypeInfo<T> type, int bytesMax, CancellationToken cancelled)
+        where T : class
     {
+        HttpRequest request = caller.Context.Request;
         try
         {
-            return context.Request.ContentLength <= BodyBytesMax ? await JsonSerializer.DeserializeAsync(context.Request.Body, DashboardJson.Default.CommandRequest, cancelled) : null;
+            return request.ContentLength <= bytesMax
+                ? await JsonSerializer.DeserializeAsync(request.Body, type, cancelled)
+                : null;
         }
         catch (Exception error) when (error is JsonException or IOException)
         {

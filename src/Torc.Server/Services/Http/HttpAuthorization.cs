@@ -22,7 +22,8 @@ internal sealed class HttpAuthorization(AccessControl access, LiveSettings live,
     {
         bool dependsOnUsers = context.GetEndpoint() is RouteEndpoint route
             && (route.Metadata.GetMetadata<RequiresCommand>() is not null
-                || route.RoutePattern.RawText is CommandEndpoints.LoginPath or CommandEndpoints.RunPath or WatchEndpoint.Path);
+                || route.RoutePattern.RawText is WatchEndpoint.Path
+                || CommandEndpoints.Serves(route.RoutePattern.RawText));
         var pause = new PauseCheck(barrier, context.Features);
         if (dependsOnUsers && pause.IsDue && !await pause.WaitAndAdmit(CancellationToken.None))
             context.Abort();

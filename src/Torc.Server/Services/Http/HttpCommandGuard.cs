@@ -52,10 +52,19 @@ internal sealed record HttpCommandGuard
     internal string? WatchRefusal(SettingValues settings, bool isOpen) =>
         settings.Get(DashboardSettings.Watch) == GuestChoice.Off
         ? "Watching keys over HTTP is disabled on this node: http-watch is off."
-        : !IsLocal && TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required && TlsSettings.ModeOf(settings, TlsSettings.Http) != TlsMode.Required
-            ? $"This node requires TLS from clients, but its HTTP port does not. See the setting "
-                + $"{TlsSettings.Http.Name}."
-        : GuestRefusal(settings, isOpen, DashboardSettings.Watch);
+        : PlaintextRefusal(settings) ?? GuestRefusal(settings, isOpen, DashboardSettings.Watch);
+
+    /// <summary>Like <see cref="Refusal"/>, plus the conditions for access to keys and to every command.</summary>
+    internal string? DataRefusal(SettingValues settings, bool isOpen) =>
+        Refusal(settings, isOpen) ?? (settings.Get(DashboardSettings.Data) == GuestChoice.Off
+            ? "The key browser and the console are disabled on this node: dashboard-data is off."
+            : PlaintextRefusal(settings) ?? GuestRefusal(settings, isOpen, DashboardSettings.Data));
+
+    private string? PlaintextRefusal(SettingValues settings) =>
+        !IsLocal && TlsSettings.ModeOf(settings, TlsSettings.Clients) == TlsMode.Required
+            && TlsSettings.ModeOf(settings, TlsSettings.Http) != TlsMode.Required
+        ? $"This node requires TLS from clients, but its HTTP port does not. See the setting {TlsSettings.Http.Name}."
+        : null;
 
     private string? GuestRefusal(SettingValues settings, bool isOpen, Setting<GuestChoice> guests)
     {

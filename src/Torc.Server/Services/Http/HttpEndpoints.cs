@@ -57,7 +57,7 @@ public static class HttpEndpoints
                 + Listing);
             return;
         }
-        bool takesCommands = context.Request.Path == CommandEndpoints.LoginPath || context.Request.Path == CommandEndpoints.RunPath;
+        bool takesCommands = CommandEndpoints.Serves(context.Request.Path.Value);
         string[] methods = takesCommands ? [HttpMethods.Post] : Methods;
         if (methods.Contains(context.Request.Method))
         {

@@ -1,5 +1,6 @@
 using System.Net;
 using Torc.Node.Clients.Access;
+using Torc.Protocols.Resp;
 using Torc.Server.Hosting;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Platform.Tls;
@@ -42,9 +43,11 @@ internal sealed record HttpIdentity(HttpContext Context, HttpCaller Login, Certi
     /// <param name="host">Whose client it becomes.</param>
     /// <param name="door">As CLIENT LIST shows it.</param>
     /// <param name="ended">Ends a call that waits.</param>
-    internal HttpSession Open(NodeHost host, string door, CancellationToken ended)
+    /// <param name="limits">Of each reply; null for the largest that a command can have.</param>
+    internal HttpSession Open(NodeHost host, string door, CancellationToken ended, RespReplyLimits? limits = null)
     {
         string own = $"{new IPEndPoint(Context.Connection.LocalIpAddress ?? IPAddress.None, Context.Connection.LocalPort)}";
-        return new HttpSession(new InnerConnection(host.OpenClient, host.Clients, Login.Address, own, Certificate), door, ended);
+        var connection = new InnerConnection(host.OpenClient, host.Clients, Login.Address, own, Certificate, limits);
+        return new HttpSession(connection, door, ended);
     }
 }

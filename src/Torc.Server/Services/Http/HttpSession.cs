@@ -24,6 +24,8 @@ internal sealed class HttpSession : IDisposable
 
     internal Login Login => _connection.Client.Session.Login;
 
+    internal bool HasRefusedReply => _connection.HasRefusedReply;
+
     /// <summary>False: a password is missing or wrong.</summary>
     internal async Task<bool> TryLogIn(HttpCaller caller)
     {
@@ -46,6 +48,15 @@ internal sealed class HttpSession : IDisposable
     {
         using var command = new ByteWriter();
         command.Command(words);
+        return await _connection.CallAsync(command.WrittenMemory);
+    }
+
+    internal async Task<RespValue> Call(byte[][] arguments)
+    {
+        using var command = new ByteWriter();
+        command.ArrayHeader(arguments.Length);
+        foreach (byte[] argument in arguments)
+            command.Bulk(argument);
         return await _connection.CallAsync(command.WrittenMemory);
     }
 

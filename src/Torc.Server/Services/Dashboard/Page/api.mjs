@@ -1,6 +1,6 @@
 // Requests to the node that served the page. A password is kept in this module only, until the page is left.
 
-const PATIENCE_MS = 15_000;
+const PATIENCE_MS = 15_000, DATA_PATIENCE_MS = 35_000;
 
 let authorization = null;
 
@@ -14,7 +14,7 @@ export class Refusal extends Error {
 
 async function ask(path, options = {}, login = authorization) {
   const headers = { "Torc-Dashboard": "1", ...(login && { Authorization: login }) };
-  const response = await fetch(path, { ...options, headers, cache: "no-store", signal: AbortSignal.timeout(PATIENCE_MS) });
+  const response = await fetch(path, { signal: AbortSignal.timeout(PATIENCE_MS), ...options, headers, cache: "no-store" });
   if (response.ok)
     return response.json();
   if (response.status === 401 && login === authorization)
@@ -61,8 +61,20 @@ export function runOnAll(...command) {
 }
 
 /** The reply of this node; its error is thrown. */
-export async function run(...command) {
-  const [{ reply, error }] = await ask("dashboard/run", { method: "POST", body: JSON.stringify({ command }) });
+export function run(...command) {
+  return runOn(undefined, ...command);
+}
+
+/** A request of the key browser or the console; see store.mjs. */
+export function data(request) {
+  const signal = AbortSignal.timeout(DATA_PATIENCE_MS);
+  return ask("dashboard/data", { method: "POST", body: JSON.stringify(request), signal });
+}
+
+/** Like run(), on the node with the given ID. */
+export async function runOn(onNode, ...command) {
+  const body = JSON.stringify({ command, onNode });
+  const [{ reply, error }] = await ask("dashboard/run", { method: "POST", body });
   if (error)
     throw new Refusal(200, error.replace(/^ERR /, ""));
   return reply;

@@ -1,23 +1,31 @@
 // The frame around the pages: which one is open, when it is refreshed, and what its buttons do.
 // A page has view(), and may have load(), whose result view() gets, and the right that load() takes; with isShownWithout, view() does not wait for it.
+// A page that the user types into has mount() instead, which returns {element, onShown}. The frame never redraws that
+// element, and keeps it until another user logs in, so that drafts and the console's history survive.
 
 import * as api from "./api.mjs";
 import * as changes from "./changes.mjs";
-import { h, show } from "./dom.mjs";
+import * as clients from "./clients.mjs";
+import * as consolePage from "./console.mjs";
+import { fill, h, show } from "./dom.mjs";
 import { moment, plural } from "./format.mjs";
 import * as hot from "./hot.mjs";
+import * as indexes from "./indexes.mjs";
+import * as keys from "./keys.mjs";
 import { logIn } from "./login.mjs";
 import * as nodes from "./nodes.mjs";
 import * as overview from "./overview.mjs";
-import { empty, icon, locked, nameOf } from "./parts.mjs";
+import { empty, icon, locked, nameOf, reasonFor } from "./parts.mjs";
 import * as placement from "./placement.mjs";
 import { start } from "./plans.mjs";
 import * as slow from "./slow.mjs";
-import { may, refreshCluster, refreshVisitor, state, STEP_MS } from "./state.mjs";
+import { may, refreshCluster, refreshVisitor, setChartRange, state, STEP_MS } from "./state.mjs";
 
 const PAGES = new Map([
-  ["overview", ["Overview", overview]], ["nodes", ["Nodes", nodes]], ["placement", ["Placement", placement]],
-  ["hot", ["Hot keys", hot]], ["slow", ["Slow", slow]], ["changes", ["Changes", changes]],
+  ["overview", ["Overview", overview]], ["keys", ["Keys", keys]], ["console", ["Console", consolePage]],
+  ["indexes", ["Indexes", indexes]], ["clients", ["Clients", clients]], ["nodes", ["Nodes", nodes]],
+  ["placement", ["Placement", placement]], ["hot", ["Hot keys", hot]], ["slow", ["Slow", slow]],
+  ["changes", ["Changes", changes]],
 ]);
 
 /** A tab that nobody looks at keeps only its title fresh. */
@@ -28,6 +36,10 @@ const LOAD_STEP_MS = 5_000;
 
 const main = document.getElementById("main");
 let timer = 0, isAsking = false, isWantedAgain = false, loadedMs = 0;
+
+const frameContent = document.getElementById("content"), workspace = document.getElementById("workspace");
+const mounted = new Map();
+let mountedUser = null;
 
 function openName() {
   return PAGES.has(location.hash.slice(1)) ? location.hash.slice(1) : "overview";
@@ -73,21 +85,45 @@ function forgetLoaded() {
 function draw() {
   const { cluster, failure } = state, name = openName();
   const severity = failure ? "critical" : cluster?.verdict.severity, isBad = severity === "warning" || severity === "critical";
-  document.title = `${failure ? failureTitle() : cluster?.verdict.headline ?? "Dashboard"} · Torc`;
+  const page = openPage(), lacksOnlyStatus = Boolean(page.mount && state.visitor) && failure?.status === 403;
+  document.title = `${lacksOnlyStatus ? PAGES.get(name)[0] : failure ? failureTitle() : cluster?.verdict.headline ?? "Dashboard"} · Torc`;
   show(document.getElementById("pages"), [...PAGES].map(([id, [title]]) => h("a", { href: `#${id}`, "aria-current": id === name && "page" }, icon(id), title)));
   show(document.getElementById("tools"), tools());
-  show(main, failure && failureBanner(),
+  show(frameContent, failure && !lacksOnlyStatus && failureBanner(),
     !failure && isBad && name !== "overview" && h(`a.note.${severity}`, { href: "#overview" }, icon(severity), `${cluster.verdict.headline}: ${cluster.verdict.findings[0].title}`),
-    cluster && !(failure && name === "overview") && h(failure ? "div.page.stale" : "div.page", { inert: failure !== null }, content(openPage())));
+    page.mount
+      ? cluster && !failure && !state.visitor && locked(state.obstacle ?? "Log in to work with the cluster's data.")
+      : cluster && !(failure && name === "overview")
+        && h(failure ? "div.page.stale" : "div.page", { inert: failure !== null }, content(page)));
+  drawWorkspace(page);
   show(document.getElementById("footer"), cluster && [cluster.clusterId && `Cluster ${cluster.clusterId}`, `epoch ${cluster.epoch}`, plural(cluster.nodes.length, "node"),
     `seen by ${nameOf(cluster.answeredBy).toLowerCase()} at ${moment(state.seenMs)}`].filter(Boolean).join(" · "));
+}
+
+function drawWorkspace(page) {
+  const user = state.visitor?.user ?? null;
+  if (user !== mountedUser && (user !== null || state.obstacle === null)) {
+    mounted.clear();
+    mountedUser = user;
+  }
+  if (!page.mount || user === null) {
+    fill(workspace);
+    return;
+  }
+  if (!mounted.has(page))
+    mounted.set(page, page.mount());
+  const { element, onShown } = mounted.get(page);
+  if (!element.isConnected) {
+    fill(workspace, element);
+    onShown();
+  }
 }
 
 function content(page) {
   if (!page.load || page.isShownWithout)
     return page.view(state.extra?.value);
   if (page.right && !may(page.right))
-    return locked(page.right);
+    return locked(reasonFor(page.right));
   return state.extra?.error ? h("section.card", empty("warning", "This page could not be loaded", state.extra.error.message))
     : state.extra ? page.view(state.extra.value) : h("p.small.centred", "Loading…");
 }
@@ -95,7 +131,7 @@ function content(page) {
 function tools() {
   const { visitor, failure } = state;
   return [
-    h(failure ? "span.live.critical" : "span.live.well", failure ? "Not live" : "Live"),
+    failure?.status !== 403 && h(failure ? "span.live.critical" : "span.live.well", failure ? "Not live" : "Live"),
     h("button.button.quiet", { "data-action": "theme", "aria-label": "Switch between the light and dark theme" }, icon("theme")),
     visitor && !visitor.isGuest && h("span.user", visitor.user),
     api.hasPassword() ? h("button.button", { "data-action": "logout" }, "Log out") : h("button.button", { "data-action": "login" }, "Log in"),
@@ -140,6 +176,11 @@ const ACTIONS = {
     state.hotOrder = order;
     loadedMs = 0;
   },
+  range: ([ms]) => setChartRange(Number(ms)),
+  async disconnect(words) {
+    await clients.disconnect(...words);
+    loadedMs = 0;
+  },
   async change(words) {
     if (await start(words))
       location.hash = "changes";
@@ -163,17 +204,18 @@ document.addEventListener("click", async event => {
   await refresh();
 });
 document.addEventListener("input", event => {
-  if (event.target.dataset.input !== "key")
+  const choice = event.target.dataset.input;
+  if (!choice)
     return;
-  state.key = event.target.value;
+  state[choice] = event.target.value;
   draw();
 });
 document.addEventListener("visibilitychange", refresh);
 window.addEventListener("hashchange", () => {
   forgetLoaded();
-  main.replaceChildren();
-  draw();
+  frameContent.replaceChildren();
   main.focus({ preventScroll: true });
+  draw();
   window.scrollTo(0, 0);
   load();
 });

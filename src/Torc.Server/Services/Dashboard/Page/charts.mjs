@@ -1,24 +1,25 @@
-// Lines over the last minutes, and the ring of nodes.
+// Lines over the last minutes or the last hour, and the ring of nodes.
 
 import { h } from "./dom.mjs";
 import { span } from "./format.mjs";
 import { icon } from "./parts.mjs";
-import { conditionOf, HISTORY_MS, state, STEP_MS } from "./state.mjs";
+import { conditionOf, RECENT_MS, state, STEP_MS } from "./state.mjs";
 
 const WIDTH = 600, HEIGHT = 100, SPAN_MIN_MS = 60_000;
 
-/** The times that all charts show: five minutes, or less while no node has run for so long. */
-function shownTimes() {
+/** The times that a chart shows: its range, or less while no node has run for so long. */
+function shownTimes(rangeMs) {
   const kept = [...state.history.values()].filter(points => points.length > 0);
   const last = Math.max(...kept.map(points => points.at(-1).atMs), 0), first = Math.min(...kept.map(points => points[0].atMs), last);
-  return { last, length: Math.min(Math.max(last - first, SPAN_MIN_MS), HISTORY_MS) };
+  return { last, length: Math.min(Math.max(last - first, SPAN_MIN_MS), rangeMs) };
 }
 
 /** One line for all nodes: [time, what combine makes of their figures]. The newest time is left out until all that answer have told of it. */
 export function combined(figure, combine) {
   const answering = state.cluster.nodes.filter(node => node.vitals?.history.length > 0);
   const until = Math.min(...answering.map(node => node.vitals.history.at(-1).atMs));
-  const byTime = Map.groupBy([...state.history.values()].flat().filter(point => point.atMs <= until), point => point.atMs);
+  const isRecent = point => point.atMs <= until && point.atMs >= until - RECENT_MS;
+  const byTime = Map.groupBy([...state.history.values()].flat().filter(isRecent), point => point.atMs);
   return [...byTime].map(([time, points]) => [time, combine(points.map(figure))]).sort(([one], [other]) => one - other);
 }
 
@@ -29,8 +30,8 @@ function roundUp(value) {
 }
 
 /** Stretches of [x, y], parted where a node has told nothing. */
-function stretches(points, top) {
-  const { last, length } = shownTimes(), found = [];
+function stretches(points, top, rangeMs) {
+  const { last, length } = shownTimes(rangeMs), found = [];
   points.filter(([time]) => time >= last - length).forEach(([time, value], place, shown) => {
     if (place === 0 || time - shown[place - 1][0] > 3 * STEP_MS)
       found.push([]);
@@ -48,17 +49,20 @@ function line(parts, colour) {
 }
 
 export function sparkline(points) {
-  const parts = stretches(points, 1.15 * Math.max(...points.map(([, value]) => value), 1e-3));
+  const parts = stretches(points, 1.15 * Math.max(...points.map(([, value]) => value), 1e-3), RECENT_MS);
   return plot(null, h("path.area", { d: parts.map(part => `M${part[0][0]},${HEIGHT}L${part.join("L")}V${HEIGHT}z`).join("") }), line(parts, "accent"));
 }
 
 /** lines: [{colour, points}]. The scale goes up to least, or further. */
-export function chart(label, lines, format, least) {
-  const top = roundUp(lines.flatMap(({ points }) => points).reduce((most, [, value]) => Math.max(most, value), least));
+export function chart(label, lines, format, least, round = roundUp) {
+  const rangeMs = state.chartRangeMs, { last, length } = shownTimes(rangeMs);
+  const shown = lines.flatMap(({ points }) => points).filter(([time]) => time >= last - length);
+  const top = round(shown.reduce((most, [, value]) => Math.max(most, value), least));
   return h("div.chart",
     h("div.scale", { "aria-hidden": "true" }, h("span", format(top)), h("span", format(top / 2)), h("span", "0")),
-    plot(label, h("path.grid", { d: [0, HEIGHT / 2, HEIGHT].map(y => `M0,${y}H${WIDTH}`).join("") }), lines.map(({ colour, points }) => line(stretches(points, top), colour))),
-    h("div.times", { "aria-hidden": "true" }, h("span", `${span(shownTimes().length / 1000)} ago`), h("span", "now")));
+    plot(label, h("path.grid", { d: [0, HEIGHT / 2, HEIGHT].map(y => `M0,${y}H${WIDTH}`).join("") }),
+      lines.map(({ colour, points }) => line(stretches(points, top, rangeMs), colour))),
+    h("div.times", { "aria-hidden": "true" }, h("span", `${span(length / 1000)} ago`), h("span", "now")));
 }
 
 /** An arc for each node, in the colour of its state, around the sign of the verdict. */

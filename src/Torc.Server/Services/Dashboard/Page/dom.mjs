@@ -2,21 +2,33 @@
 
 const SVG = new Set(["svg", "path", "circle"]);
 
-/** h("p.note", {title: "…"}, "text", [more]): attributes and children that are null, undefined or false are left out. */
+/**
+ * h("p.note", {title: "…"}, "text", [more]): attributes and children that are null, undefined or false are left out.
+ * A function, as in {onclick: save}, becomes a listener. Use fill() for such elements, because show() keeps old ones.
+ */
 export function h(selector, ...rest) {
   const [name, ...classes] = selector.split(".");
   const element = SVG.has(name) ? document.createElementNS("http://www.w3.org/2000/svg", name) : document.createElement(name);
   if (classes.length > 0)
     element.setAttribute("class", classes.join(" "));
   const attributes = rest[0]?.constructor === Object ? rest.shift() : {};
-  for (const [attribute, value] of Object.entries(attributes).filter(([, value]) => isGiven(value)))
-    element.setAttribute(attribute, value === true ? "" : value);
+  for (const [attribute, value] of Object.entries(attributes).filter(([, value]) => isGiven(value))) {
+    if (typeof value === "function")
+      element.addEventListener(attribute.slice("on".length), value);
+    else
+      element.setAttribute(attribute, value === true ? "" : value);
+  }
   element.append(...rest.flat(Infinity).filter(isGiven));
   return element;
 }
 
 function isGiven(value) {
   return value !== null && value !== undefined && value !== false;
+}
+
+/** Replaces the content of an element. */
+export function fill(element, ...content) {
+  element.replaceChildren(...content.flat(Infinity).filter(isGiven));
 }
 
 /** Gives an element new content by changing what differs: focus, selection and scrolling stay where they are. */

@@ -4,18 +4,28 @@ import { chart } from "./charts.mjs";
 import { h } from "./dom.mjs";
 import { bytes, count, micros, NONE, percent, span } from "./format.mjs";
 import { badge, card, changeButton, colourOf, gauge, heading, nodeName, table } from "./parts.mjs";
-import { memberOf, state } from "./state.mjs";
+import { HISTORY_MS, memberOf, RECENT_MS, state } from "./state.mjs";
+
+const RANGES = new Map([[RECENT_MS, "5 minutes"], [HISTORY_MS, "1 hour"]]);
 
 export function view() {
   const { nodes } = state.cluster;
-  const lines = figure => nodes.map(node => ({ colour: colourOf(node.id), points: state.history.get(node.id).map(point => [point.atMs, figure(point)]) }));
-  const charted = (title, figure, format, least) => card(title, chart(`${title} of each node over the last five minutes`, lines(figure), format, least));
+  const points = (node, figure) =>
+    state.history.get(node.id).map(point => [point.atMs, figure(point)]).filter(([, value]) => value !== null);
+  const lines = figure => nodes.map(node => ({ colour: colourOf(node.id), points: points(node, figure) }));
+  const charted = (title, figure, ...scale) =>
+    card(title, chart(`${title} of each node over ${RANGES.get(state.chartRangeMs)}`, lines(figure), ...scale));
   return [
-    heading("Nodes", "Each request is counted on the node that its client is connected to.", h("p.legend", nodes.map(node => nodeName(node.id)))),
+    heading("Nodes", "Each request is counted on the node that its client is connected to.",
+      h("p.legend", nodes.map(node => nodeName(node.id))),
+      h("div.choices", { role: "group", "aria-label": "Time range" }, [...RANGES].map(([ms, name]) =>
+        h("button.button", { "data-action": `range ${ms}`, "aria-pressed": `${ms === state.chartRangeMs}` }, name)))),
     h("div.charts",
       charted("Requests per second", point => point.requests, count, 10),
       charted("Latency, p99", point => point.p99Micros, micros, 1000),
-      charted("CPU usage", point => point.cpuShare, percent, 0.1)),
+      charted("CPU usage", point => point.cpuShare, percent, 0.1),
+      // A node of an older version reports no memory in its history.
+      charted("Memory", point => point.memoryBytes || null, bytes, 1 << 20, most => 2 ** Math.ceil(Math.log2(most)))),
     h("section.card", table(["Node", "State", "#Requests/s", "#p50", "#p99", "#Clients", "#Keys", "#Memory", "#On disk", "#Hints", "Version", ""], nodes.map(row))),
   ];
 }

@@ -3,7 +3,7 @@
 import { combined, ring, sparkline } from "./charts.mjs";
 import { h } from "./dom.mjs";
 import { bytes, count, micros, moment, NONE, percent, plural, span, sum } from "./format.mjs";
-import { badge, changeButton, gauge, icon, nameOf } from "./parts.mjs";
+import { badge, changeButton, fact, gauge, icon, nameOf } from "./parts.mjs";
 import { conditionOf, state } from "./state.mjs";
 import { backupSummary, scalingSummary } from "./upkeep.mjs";
 
@@ -65,7 +65,7 @@ function tiles() {
     tile("Latency, p99", busy.length > 0 ? micros(Math.max(...busy.map(load => load.p99Micros))) : NONE, busy.length > 0 ? "on the slowest node" : "no requests", combined(point => point.p99Micros, figures => Math.max(...figures))),
     tile("CPU usage", percent(average(cpuShares)), `average of ${plural(cpuShares.length, "node")}`,
       combined(point => point.cpuShare, average)),
-    h("section.tile", h("h2", "Keys"), h("p.big", count(Math.round(once * sum(nodes, node => node.keys)))), h("p.small", replication()),
+    h("section.tile", h("h2", h("a", { href: "#keys" }, "Keys")), h("p.big", count(Math.round(once * sum(nodes, node => node.keys)))), h("p.small", replication()),
       h("dl.facts", fact("Data", bytes(once * sum(nodes, node => node.bytes))), fact("Clients", count(sum(nodes, node => node.clients))))));
 }
 
@@ -78,10 +78,6 @@ function replication() {
 
 function tile(title, figure, note, points) {
   return h("section.tile", h("h2", title), h("p.big", figure), h("p.small", note), sparkline(points));
-}
-
-function fact(name, value) {
-  return h("div", h("dt", name), h("dd", value));
 }
 
 function nodeCard(node) {

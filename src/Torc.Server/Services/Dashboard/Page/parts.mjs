@@ -9,6 +9,10 @@ const ICONS = {
   warning: "M12 10v4M12 17.5v.01M12 3l10 18H2z",
   critical: "M9 9l6 6M15 9l-6 6M8 2h8l6 6v8l-6 6H8l-6-6V8z",
   overview: "M2 12h5l3-8 4 16 3-8h5",
+  keys: "M11 13l9-9M17 7l3 3M7.5 12a4.5 4.5 0 1 0 0 9 4.5 4.5 0 0 0 0-9",
+  console: "M4 6l6 6-6 6M13 18h7",
+  indexes: "M16 16l5 5M10.5 3a7.5 7.5 0 1 0 0 15 7.5 7.5 0 0 0 0-15",
+  clients: "M4 21a8 7 0 0 1 16 0M12 3a4 4 0 1 0 0 8 4 4 0 0 0 0-8",
   nodes: "M3 4h18v7H3zM3 14h18v7H3zM7 7.5v.01M7 17.5v.01",
   placement: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",
   hot: "M12 2c1 5 7 7 7 13a7 7 0 0 1-14 0c0-2 1-4 3-6 0 2 1 3 2 3 1-3 0-6 2-10",
@@ -57,6 +61,16 @@ export function gauge(text, share) {
   return h("span.gauge", text, Number.isFinite(share) && h("progress", { value: Math.min(share, 1), "aria-hidden": "true" }));
 }
 
+/** A button for pages that keep their own elements. The label may be [visible text, text for screen readers]. */
+export function button(label, onclick, style = "") {
+  const [text, unseen] = [label].flat();
+  return h(`button.button${style}`, { type: "button", onclick, "aria-label": unseen && `${text} ${unseen}` }, text);
+}
+
+export function fact(name, ...value) {
+  return h("div", h("dt", name), h("dd", value));
+}
+
 /** Opens the plan of a change, given as the words after torc. */
 export function changeButton(label, words, style = "") {
   return h(`button.button${style}`, { "data-action": `change ${words.join(" ")}` }, label);
@@ -72,8 +86,8 @@ export function table(columns, rows) {
 }
 
 /** In the place of what the visitor may not see. */
-export function locked(command) {
-  return h("section.card", empty("lock", "Permission required", reasonFor(command)), h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
+export function locked(reason) {
+  return h("section.card", empty("lock", "Permission required", reason), h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
 }
 
 export function reasonFor(command) {

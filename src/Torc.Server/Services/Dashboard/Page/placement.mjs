@@ -1,9 +1,11 @@
 // Who holds what: the partitions of each node, and those of one key.
 
 import * as api from "./api.mjs";
+import { fromText } from "./bytes.mjs";
 import { h } from "./dom.mjs";
 import { bytes, count, percent, plural } from "./format.mjs";
 import { badge, card, colourOf, heading, nodeName } from "./parts.mjs";
+import { locate } from "./slots.mjs";
 import { state } from "./state.mjs";
 
 export function load(known) {
@@ -36,17 +38,6 @@ function strip({ partitions }, share) {
 }
 
 function holders(ring) {
-  const slot = slotOf(state.key), { partition, replicas } = ring.partitions.find(({ lastSlot }) => slot <= lastSlot);
+  const { slot, partition, replicas } = locate(ring, fromText(state.key));
   return [h("span", `Slot ${slot}, partition ${partition}:`), replicas.map(nodeName)];
-}
-
-/** As Redis Cluster has it: CRC-16/XMODEM of the key, or of what stands between its first braces. */
-function slotOf(key) {
-  let check = 0;
-  for (const byte of new TextEncoder().encode(/^[^{]*\{([^}]+)\}/.exec(key)?.[1] ?? key)) {
-    check ^= byte << 8;
-    for (let bit = 0; bit < 8; bit++)
-      check = ((check << 1) ^ (check & 0x8000 ? 0x1021 : 0)) & 0xffff;
-  }
-  return check % 16_384;
 }

@@ -2,7 +2,8 @@
 
 import * as api from "./api.mjs";
 
-export const HISTORY_MS = 300_000;
+/** The two ranges of the charts. The hour is fetched only on demand, because it has 1,800 points for each node. */
+export const RECENT_MS = 300_000, HISTORY_MS = 3_600_000;
 export const STEP_MS = 2_000;
 
 export const state = {
@@ -21,10 +22,21 @@ export const state = {
   /** Choices on the pages. */
   hotOrder: "REQUESTS",
   key: "",
+  clientFilter: "",
+  chartRangeMs: RECENT_MS,
+  /** The database of the key browser and the console. */
+  database: 0,
+  /** A command that another page offers to the console. */
+  consoleDraft: null,
 };
 
 /** When all nodes that are up last told their history: it is asked for from there on. */
-let wholeMs = 0;
+let wholeMs = 0, isRangeDue = false;
+
+export function setChartRange(ms) {
+  state.chartRangeMs = ms;
+  isRangeDue = true;
+}
 
 export async function refreshVisitor() {
   try {
@@ -36,7 +48,11 @@ export async function refreshVisitor() {
 
 export async function refreshCluster() {
   try {
-    const cluster = await api.status(Math.ceil(Math.min(Date.now() - wholeMs + 3 * STEP_MS, HISTORY_MS) / 1000));
+    const missingMs = Date.now() - wholeMs + 3 * STEP_MS;
+    const wasAway = Date.now() - state.seenMs > RECENT_MS, asksForRange = isRangeDue || wasAway;
+    const wantedMs = asksForRange ? state.chartRangeMs : Math.min(missingMs, RECENT_MS);
+    const cluster = await api.status(Math.ceil(wantedMs / 1000));
+    isRangeDue &&= !asksForRange;
     // Users are in the cluster's map, so rights may have changed with its epoch.
     const mayHaveChanged = state.failure !== null || cluster.epoch !== state.cluster?.epoch;
     Object.assign(state, { cluster, seenMs: Date.now(), failure: null });
@@ -46,6 +62,9 @@ export async function refreshCluster() {
     if (mayHaveChanged)
       await refreshVisitor();
   } catch (error) {
+    // A user who may not see the status may still use the key browser and the console.
+    if (error.status === 403 && state.failure?.status !== 403)
+      await refreshVisitor();
     state.failure = error;
     if (error.status === 401)
       Object.assign(state, { cluster: null, visitor: null });

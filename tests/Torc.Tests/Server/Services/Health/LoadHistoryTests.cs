@@ -34,16 +34,28 @@ public sealed class LoadHistoryTests
     }
 
     [Fact]
-    public void The_recent_load_is_of_ten_seconds_and_five_minutes_are_kept()
+    public void The_recent_load_is_of_ten_seconds_and_an_hour_is_kept()
     {
-        for (int step = 1; step <= 200; step++)
+        for (int step = 1; step <= 2_000; step++)
         {
-            Complete("get", 100, step > 198 ? 100 : 0);
+            Complete("get", 100, step > 1_998 ? 100 : 0);
             Look(2 * step);
         }
         _history.Recent!.Requests.ShouldBe(20);
-        _history.Last(4).Select(static point => (point.AtMs, point.Requests)).ShouldBe([(398_000, 50), (400_000, 50)]);
-        (_history.Last(0).Length, _history.Last(int.MaxValue).Length).ShouldBe((0, LoadHistory.PointsMax));
+        _history.Last(4).Select(static point => (point.AtMs, point.Requests))
+            .ShouldBe([(3_998_000, 50), (4_000_000, 50)]);
+        (_history.Last(0).Length, _history.Last(int.MaxValue).Length).ShouldBe((0, 1_800));
+        _history.Last(3_600)[0].AtMs.ShouldBe(402_000);
+    }
+
+    [Fact]
+    public void A_point_has_the_memory_at_its_end()
+    {
+        var memory = new Queue<long>([500, 700, 600]);
+        var history = new LoadHistory(counts => counts.MemoryBytes = memory.Dequeue());
+        for (int second = 2; second <= 6; second += 2)
+            history.Look(new Instant(second * 1_000_000L, second * 1_000L));
+        history.Last(60).Select(static point => point.MemoryBytes).ShouldBe([700, 600]);
     }
 
     [Fact]

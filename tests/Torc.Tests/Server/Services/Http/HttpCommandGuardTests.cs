@@ -61,6 +61,23 @@ public sealed class HttpCommandGuardTests
         Refusal(Guest with { HasCertificate = true, IsLocal = false }, demand).ShouldBeNull();
     }
 
+    [Fact]
+    public void Access_to_data_needs_both_settings_and_the_TLS_that_clients_need()
+    {
+        HttpCommandGuard remote = Guest with { IsLocal = false };
+        Data(Guest).ShouldBeNull();
+        Data(Guest with { HasMark = false })!.ShouldContain("own page");
+        Data(remote, "protected-mode=no", "dashboard-commands=any")!.ShouldContain("dashboard-data = any");
+        Data(remote, "protected-mode=no", "dashboard-data=any")!.ShouldContain("dashboard-commands = any");
+        Data(remote, "protected-mode=no", "dashboard-commands=any", "dashboard-data=any").ShouldBeNull();
+        Data(RemoteUser, "dashboard-data=off")!.ShouldContain("dashboard-data is off");
+        Data(RemoteUser, "dashboard-commands=off")!.ShouldContain("dashboard-commands is off");
+        Data(RemoteUser, "tls-clients=required", "tls-auth-clients=no", "tls-http=optional")!.ShouldContain("TLS");
+
+        static string? Data(HttpCommandGuard visit, params string[] settings) =>
+            visit.DataRefusal(Settings(settings), isOpen: visit.IsGuest);
+    }
+
     internal static SettingValues Settings(params string[] given) =>
         SettingSources.Read(given.Select(static setting => setting.Split('=', 2)).ToDictionary(static pair => pair[0], static pair => pair[1]), new Dictionary<string, string>(), null);
 

@@ -1,0 +1,137 @@
+using System.Collections.Frozen;
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Server.Services.Dashboard;
+
+/// <summary>What the dashboard must know about a command before it runs it.</summary>
+/// <param name="Refusal">Why the command cannot work in the dashboard, or null.</param>
+/// <param name="IsDestructive">The user must confirm the command.</param>
+/// <param name="HasSecret">The command must stay out of the console's history.</param>
+internal readonly record struct CommandReview(string? Refusal, bool IsDestructive, bool HasSecret);
+
+/// <summary>
+/// Finds the commands that cannot work over a connection that lasts for one HTTP request, and those that deserve a
+/// question first. These rules prevent mistakes; the user's ACL rules decide what the user may do.
+/// </summary>
+internal static partial class CommandRules
+{
+    /// <summary>Leaves a blocking command time to reply before <see cref="DataExchange.Timeout"/>.</summary>
+    private const int WaitSecondsMax = 25;
+
+    internal static readonly FrozenSet<string> Streaming = Names(
+        "subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe monitor sync");
+
+    internal static readonly FrozenSet<string> Stateful = Names(
+        "multi exec discard watch unwatch reset quit readonly readwrite asking replconf torc.consistency script|debug "
+        + "client|reply client|tracking client|caching client|setname client|setinfo client|capa client|no-evict "
+        + "client|no-touch");
+
+    /// <summary>Scripts are included because they can run any of the others.</summary>
+    internal static readonly FrozenSet<string> Destructive = Names(
+        "flushall flushdb swapdb del unlink delex delifeq getdel rename migrate hdel hgetdel lrem ltrim srem zrem "
+        + "zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xackdel xtrim xgroup|destroy xgroup|delconsumer "
+        + "json.del json.forget json.clear json.arrtrim ts.del ts.deleterule ft.drop ft.dropindex ft.del ft.aliasdel "
+        + "ft.sugdel torc.mcdel eval evalsha fcall function|delete function|flush function|restore function|kill "
+        + "script|flush script|kill shutdown client|kill client|pause config|set config|resetstat "
+        + "slowlog|reset commandlog|reset acl|setuser acl|deluser acl|load cluster|forget cluster|reset "
+        + "torc.backup|remove torc.backup|keep torc.cluster|join torc.cluster|leave torc.cluster|remove "
+        + "torc.cluster|replace torc.cluster|weight torc.cluster|copies torc.cluster|keyspace torc.cluster|cancel "
+        + "torc.cluster|recover-voters");
+
+    internal static CommandReview Review(CommandTable commands, byte[][] words)
+    {
+        using var arguments = new CommandBuffer();
+        foreach (byte[] word in words)
+            arguments.Add(word);
+        CommandSpec? container = commands.Find(words[0]);
+        // enable-debug-command = local goes by the client's address, and a visitor behind a proxy has a local one.
+        if (container?.Name == "debug")
+            return new CommandReview("DEBUG is not available in the dashboard. Use torc cli.", false, false);
+        if (commands.FindCalled(arguments, 0) is not { } spec)
+        {
+            bool mayHaveSecret = container?.Subcommands.Any(static command => command.IsSecret is not null) ?? false;
+            return new CommandReview(null, false, mayHaveSecret);
+        }
+        bool hasSecret = spec.IsSecret is { } isSecret
+            && Enumerable.Range(1, words.Length - 1).Any(place => isSecret(arguments, place));
+        return new CommandReview(RefusalOf(spec, words), IsDestructive(commands, spec, words), hasSecret);
+    }
+
+    private static string? RefusalOf(CommandSpec spec, byte[][] words)
+    {
+        string name = spec.Name.Replace('|', ' ').ToUpperInvariant();
+        if (spec.Name is "auth" or "hello")
+            return $"{name} has no effect here. To change the user, log in at the top of the page.";
+        if (spec.Name == "select")
+            return "SELECT has no effect here. Choose the database from the menu, or switch to SQL to run a query.";
+        if (Streaming.Contains(spec.Name))
+            return $"{name} needs a connection that stays open, which the console does not have. Use torc cli.";
+        if (Stateful.Contains(spec.Name))
+            return $"{name} depends on connection state, but each command here gets a new connection. Use torc cli.";
+        if (spec.Name == "torc.sql" && words.Length > 1 && SqlSessionStatement().IsMatch(Text(words[1])))
+        {
+            return "This statement depends on session state, but each statement here gets a new session and commits "
+                + "by itself. Use torc sql.";
+        }
+        return WaitSeconds(spec, words) is 0 or > WaitSecondsMax
+            ? $"{name} can wait for at most {WaitSecondsMax} seconds here, and a timeout of 0 means forever. "
+                + "Give a shorter timeout, or use torc cli."
+            : null;
+    }
+
+    /// <summary>Null if the call does not block, or if its timeout is invalid, which the command reports.</summary>
+    private static double? WaitSeconds(CommandSpec spec, byte[][] words) => spec.Name switch
+    {
+        "xread" => Number(words, After("BLOCK", words, from: 1)) / 1000,
+        "xreadgroup" => Number(words, After("BLOCK", words, from: 4)) / 1000,
+        "torc.watch" => Number(words, After("WAIT", words, from: 2)) is > 0 and var ms ? ms / 1000 : null,
+        "blmpop" or "bzmpop" => Number(words, 1),
+        "wait" or "waitaof" => null,
+        _ => spec.Has(CommandFlags.Blocking) ? Number(words, words.Length - 1) : null,
+    };
+
+    /// <summary>The position of an option's value, or -1. The words after STREAMS are keys, not options.</summary>
+    private static int After(string option, byte[][] words, int from)
+    {
+        for (int place = from; place < words.Length && !Ascii.EqualsIgnoreCase(words[place], "STREAMS"); place++)
+        {
+            if (Ascii.EqualsIgnoreCase(words[place], option))
+                return place + 1;
+        }
+        return -1;
+    }
+
+    private static double? Number(byte[][] words, int place) =>
+        place > 0 && place < words.Length
+        && double.TryParse(words[place], NumberStyles.Float, CultureInfo.InvariantCulture, out double number)
+            ? number
+            : null;
+
+    private static bool IsDestructive(CommandTable commands, CommandSpec spec, byte[][] words) => spec.Name switch
+    {
+        "torc.sql" => words.Length > 1 && SqlChange().IsMatch(Text(words[1])),
+        "torc.request" => words.Length > 2 && commands.FindPublic(words[2]) is { } inner
+            && (Destructive.Contains(inner.Name) || inner.Subcommands.Count > 0),
+        "expire" or "pexpire" or "hexpire" or "hpexpire" => Number(words, 2) <= 0,
+        _ => Destructive.Contains(spec.Name),
+    };
+
+    private static string Text(byte[] word) => Encoding.UTF8.GetString(word);
+
+    private static FrozenSet<string> Names(string names) => names.Split(' ').ToFrozenSet(StringComparer.Ordinal);
+
+    /// <summary>Anywhere in the text, to cover WITH and comments. A match in a string only costs a question.</summary>
+    [GeneratedRegex(
+        @"\b(delete|drop|truncate|update|alter)\b", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex SqlChange();
+
+    [GeneratedRegex(
+        @"^(?>\s+|;|--[^\n]*|/\*.*?\*/)*"
+        + @"(begin|start|commit|end|rollback|abort|savepoint|release|set|reset|declare|fetch|move|close|prepare)\b",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant | RegexOptions.Singleline)]
+    private static partial Regex SqlSessionStatement();
+}

@@ -1,0 +1,112 @@
+// Keys and values are bytes. The page holds them as strings with one character per byte, which compare with === and
+// convert to base64 directly. They become Unicode text only for display, and only if that loses nothing.
+
+import { h } from "./dom.mjs";
+
+/** @typedef {string} Bytes A string whose characters are all below 256. ASCII text is its own Bytes. */
+
+const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const ESCAPES = new Map([["n", "\n"], ["r", "\r"], ["t", "\t"], ["b", "\b"], ["a", "\x07"], ["\\", "\\"]]);
+const SHORT_FORMS = new Map([...ESCAPES].map(([letter, byte]) => [byte, `\\${letter}`]));
+const SHOWN_BYTES_MAX = 200;
+
+/** @type {(text: string) => Bytes} */
+export function fromText(text) {
+  return Array.from(new TextEncoder().encode(text), byte => String.fromCharCode(byte)).join("");
+}
+
+/** @type {(bytes: Bytes) => string | null} Null unless the bytes are valid UTF-8. */
+export function toText(bytes) {
+  try {
+    return decoder.decode(Uint8Array.from(bytes, byte => byte.charCodeAt(0)));
+  } catch {
+    return null;
+  }
+}
+
+function hexOf(byte) {
+  return byte.charCodeAt(0).toString(16).padStart(2, "0");
+}
+
+function escapeAll(bytes) {
+  return Array.from(bytes, byte => SHORT_FORMS.get(byte) ?? `\\x${hexOf(byte)}`).join("");
+}
+
+/** Spells out backslashes and invisible characters, and all bytes beyond ASCII unless they are valid UTF-8. */
+export function escaped(bytes) {
+  return toText(bytes)?.replace(/[\\\p{Cc}\p{Cf}]/gu, letter => escapeAll(fromText(letter)))
+    ?? bytes.replace(/\\|[^ -~]/g, escapeAll);
+}
+
+/** As redis-cli prints a string, and as splitArguments() reads it back. */
+export function quoted(bytes) {
+  return `"${escaped(bytes).replaceAll('"', '\\"')}"`;
+}
+
+function unescaped(bytes, onUnknown) {
+  return bytes.replace(/\\(?:x([\da-fA-F]{2})|(.?))/gs, (_, hex, letter) =>
+    hex ? String.fromCharCode(parseInt(hex, 16)) : ESCAPES.get(letter) ?? onUnknown(letter));
+}
+
+function rejectEscape(letter) {
+  throw new Error(`\\${escaped(letter)} is not an escape sequence. Write \\\\ for a backslash, or \\xff for a byte.`);
+}
+
+function fromHex(text) {
+  const digits = text.replace(/\s/g, "");
+  if (digits.length % 2 !== 0 || /[^\da-f]/i.test(digits))
+    throw new Error("Hex needs two digits from 0 to f for each byte.");
+  return digits.replace(/../g, pair => String.fromCharCode(parseInt(pair, 16)));
+}
+
+/** Browsers drop or rewrite control characters in form fields; for example, a textarea turns CR LF into LF. */
+function editableText(bytes, isMultiline) {
+  const text = toText(bytes);
+  return text === null || (isMultiline ? /[^\P{Cc}\n\t]/u : /\p{Cc}/u).test(text) ? null : text;
+}
+
+/** The notations in which bytes can be edited. write() returns null if a notation cannot hold the bytes. */
+export const NOTATIONS = {
+  Text: { write: editableText, read: fromText },
+  Escaped: { write: escaped, read: text => unescaped(fromText(text), rejectEscape) },
+  Hex: { write: bytes => Array.from(bytes, hexOf).join(" "), read: fromHex },
+};
+
+/** The first bytes of a value, without splitting a UTF-8 character. */
+export function head(bytes, lengthMax) {
+  return bytes.length <= lengthMax ? bytes : bytes.slice(0, lengthMax + 1).replace(/[\xc0-\xff][\x80-\xbf]{0,3}$/, "");
+}
+
+/** Ordinary text as it is, and anything else quoted. Text that starts with a quote is quoted too, to tell the two. */
+export function label(bytes, lengthMax = SHOWN_BYTES_MAX) {
+  const start = head(bytes, lengthMax), text = toText(start);
+  const isPlain = text !== null && !/^$|^["\s]|\s$|[\p{Cc}\p{Cf}]/u.test(start === bytes ? text : `${text}…`);
+  return (isPlain ? text : quoted(start)) + (start === bytes ? "" : "…");
+}
+
+/** label() as an element. */
+export function shown(bytes, lengthMax) {
+  const text = label(bytes, lengthMax);
+  return h(text.startsWith('"') ? "code.key.escaped" : "code.key", text);
+}
+
+/** For messages and reports, which may have several lines. */
+export function readable(bytes) {
+  return toText(bytes) ?? escaped(bytes);
+}
+
+/**
+ * Splits a command line as redis-cli does: "…" takes escape sequences, and '…' takes only \'.
+ * @type {(line: string) => Bytes[]}
+ */
+export function splitArguments(line) {
+  const word = /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
+  const bytes = fromText(line.trim()), words = [];
+  while (word.lastIndex < bytes.length) {
+    const [, bare, double = "", single = ""] = word.exec(bytes) ?? [];
+    if (bare === undefined)
+      throw new Error("Unbalanced quotes. Close each quote, and put a space after the closing quote.");
+    words.push(bare + unescaped(double, letter => letter) + single.replaceAll("\\'", "'"));
+  }
+  return words;
+}

@@ -1,0 +1,152 @@
+// How the key browser reads and changes the elements of each kind of collection. elements.mjs shows them.
+//
+// A change to an element carries the condition that the element is still as it was shown. No change rewrites the whole
+// key, so the TTL and the elements on other pages are never affected.
+
+import { shown } from "./bytes.mjs";
+import { h } from "./dom.mjs";
+import { moment } from "./format.mjs";
+import { bytesField, textField } from "./forms.mjs";
+import { rangePage, scanPage } from "./pager.mjs";
+import { pairs, read } from "./store.mjs";
+
+/**
+ * @typedef {import("./store.mjs").Command} Command
+ * @typedef {import("./store.mjs").Condition} Condition
+ * @typedef {import("./forms.mjs").Field} Field
+ * @typedef {object} Collection Functions that build commands take the key's name first.
+ * @property {string} noun What an element is called. An element is an array whose first item identifies it.
+ * @property {string[]} columns
+ * @property {(key: import("./store.mjs").Key, cursor: any, count: number) => Promise<import("./pager.mjs").Page>} page
+ * @property {(element: any[]) => any[]} cells
+ * @property {() => Field[]} newFields Their values are passed to add(), append() and absent().
+ * @property {(name: string, ...values: string[]) => Command} add Creates the key if necessary.
+ * @property {(name: string, ...values: string[]) => Command} [append] Never creates the key, so needs no transaction.
+ * @property {(name: string, ...values: string[]) => Condition} [absent] The new element does not exist yet.
+ * @property {(element: any[]) => Field[]} fields Their values are passed to edit().
+ * @property {(name: string, element: any[], ...values: string[]) => Command[]} [edit]
+ * @property {(name: string, element: any[]) => Command[]} remove
+ * @property {(name: string, element: any[]) => Condition} [unchanged]
+ */
+
+const MULTILINE = { rows: 6 }, FIXED = { readonly: true }, STREAM_FIELDS_SHOWN_MAX = 10;
+
+/** @type {Collection} */
+export const hash = {
+  noun: "field",
+  columns: ["Field", "Value"],
+  async page({ database, name }, cursor, count) {
+    const { items, next } = await scanPage(database, from => ["HSCAN", name, from], cursor, count);
+    return { items: pairs(items), next };
+  },
+  cells: ([field, value]) => [shown(field), shown(value)],
+  newFields: () => [bytesField("Field"), bytesField("Value", "", MULTILINE)],
+  add: (name, field, value) => ["HSET", name, field, value],
+  absent: (name, field) => [["HEXISTS", name, field], ["0"]],
+  fields: ([, value]) => [bytesField("Value", value, MULTILINE)],
+  // HSET would remove the field's own TTL.
+  edit: (name, [field], value) => [["HSETEX", name, "KEEPTTL", "FIELDS", 1, field, value]],
+  remove: (name, [field]) => [["HDEL", name, field]],
+  unchanged: (name, [field, value]) => [["HGET", name, field], [value]],
+};
+
+/** @type {Collection} */
+export const list = {
+  noun: "element",
+  columns: ["Index", "Value"],
+  page: ({ database, name }, cursor, count) =>
+    rangePage((first, last) => read(database, "LRANGE", name, first, last), cursor, count),
+  cells: ([index, value]) => [`${index}`, shown(value)],
+  newFields: () => [bytesField("Value", "", MULTILINE)],
+  add: (name, value) => ["RPUSH", name, value],
+  append: (name, value) => ["RPUSHX", name, value],
+  fields: ([, value]) => [bytesField("Value", value, MULTILINE)],
+  edit: (name, [index], value) => [["LSET", name, index, value]],
+  // No command removes by index, so the element first gets a value that no other element has.
+  remove(name, [index]) {
+    const marker = `removed-${crypto.getRandomValues(new Uint32Array(4)).join("-")}`;
+    return [["LSET", name, index, marker], ["LREM", name, 1, marker]];
+  },
+  unchanged: (name, [index, value]) => [["LINDEX", name, index], [value]],
+};
+
+/** @type {Collection} */
+export const set = {
+  noun: "member",
+  columns: ["Member"],
+  async page({ database, name }, cursor, count) {
+    const { items, next } = await scanPage(database, from => ["SSCAN", name, from], cursor, count);
+    return { items: items.map(member => [member]), next };
+  },
+  cells: ([member]) => [shown(member)],
+  newFields: () => [bytesField("Member", "", MULTILINE)],
+  add: (name, member) => ["SADD", name, member],
+  absent: (name, member) => [["SISMEMBER", name, member], ["0"]],
+  fields: ([member]) => [bytesField("Member", member, MULTILINE)],
+  // Adding comes first, because a set that is empty for a moment loses its TTL.
+  edit: (name, [old], member) => [["SADD", name, member], ...(member === old ? [] : [["SREM", name, old]])],
+  remove: (name, [member]) => [["SREM", name, member]],
+  unchanged: (name, [member]) => [["SISMEMBER", name, member], ["1"]],
+};
+
+/** @type {Collection} */
+export const sortedSet = {
+  noun: "member",
+  columns: ["Member", "Score"],
+  async page({ database, name }, cursor, count) {
+    const range = (first, last) => read(database, "ZRANGE", name, first, last, "WITHSCORES");
+    const { items, next } = await rangePage(range, cursor, count);
+    return { items: items.map(([, element]) => element), next };
+  },
+  cells: ([member, score]) => [shown(member), score],
+  newFields: () => [bytesField("Member"), textField("Score", "0")],
+  add: (name, member, score) => ["ZADD", name, score, member],
+  absent: (name, member) => [["ZSCORE", name, member], []],
+  fields: ([member, score]) => [textField("Score", score), bytesField("Member", member, FIXED)],
+  edit: (name, [member], score) => [["ZADD", name, score, member]],
+  remove: (name, [member]) => [["ZREM", name, member]],
+  unchanged: (name, [member, score]) => [["ZSCORE", name, member], [score]],
+};
+
+/** Newest first. One element more is read, and its ID or timestamp is where the next page starts. */
+function newestFirst(found, count) {
+  return { items: found.slice(0, count), next: found[count]?.[0] ?? null };
+}
+
+function withTime(text, ms) {
+  const isDate = !Number.isNaN(new Date(ms).getTime());
+  return [h("code", text), isDate && h("span.small.below", moment(ms))];
+}
+
+/** @type {Collection} The entries of a stream cannot be changed, only added and removed. */
+export const stream = {
+  noun: "entry",
+  columns: ["ID", "Fields"],
+  page: async ({ database, name }, cursor, count) =>
+    newestFirst(await read(database, "XREVRANGE", name, cursor ?? "+", "-", "COUNT", count + 1), count),
+  cells: ([id, fields]) => [withTime(id, parseInt(id, 10)), [
+    pairs(fields).slice(0, STREAM_FIELDS_SHOWN_MAX).map(([field, value]) => h("div", shown(field), ": ", shown(value))),
+    fields.length > 2 * STREAM_FIELDS_SHOWN_MAX && "…",
+  ]],
+  newFields: () => [bytesField("Field"), bytesField("Value", "", MULTILINE), textField("ID (* for the next)", "*")],
+  add: (name, field, value, id) => ["XADD", name, id, field, value],
+  append: (name, field, value, id) => ["XADD", name, "NOMKSTREAM", id, field, value],
+  fields: ([, fields]) => pairs(fields).map(([field, value]) =>
+    bytesField(shown(field).textContent, value, { rows: 2, ...FIXED })),
+  remove: (name, [id]) => [["XDEL", name, id]],
+};
+
+/** @type {Collection} */
+export const timeSeries = {
+  noun: "sample",
+  columns: ["Timestamp", "Value"],
+  page: async ({ database, name }, cursor, count) =>
+    newestFirst(await read(database, "TS.REVRANGE", name, "-", cursor ?? "+", "COUNT", count + 1), count),
+  cells: ([time, value]) => [withTime(time, Number(time)), value],
+  newFields: () => [textField("Value"), textField("Timestamp in milliseconds (* for now)", "*")],
+  add: (name, value, time) => ["TS.ADD", name, time, value, "ON_DUPLICATE", "BLOCK"],
+  fields: ([, value]) => [textField("Value", value)],
+  edit: (name, [time], value) => [["TS.ADD", name, time, value, "ON_DUPLICATE", "LAST"]],
+  remove: (name, [time]) => [["TS.DEL", name, time, time]],
+  unchanged: (name, [time, value]) => [["TS.RANGE", name, time, time], [time, value]],
+};

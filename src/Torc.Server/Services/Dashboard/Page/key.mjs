@@ -1,0 +1,135 @@
+// One key in the key browser: its facts, its value, and the actions on the key as a whole.
+
+import * as api from "./api.mjs";
+import { shown } from "./bytes.mjs";
+import { problem } from "./dialog.mjs";
+import { fill, h } from "./dom.mjs";
+import { bytes, NONE, span } from "./format.mjs";
+import { bytesField, confirm, menuField, submit, submitFields, ttlField } from "./forms.mjs";
+import { button, empty, fact, nodeName } from "./parts.mjs";
+import { locate } from "./slots.mjs";
+import { state } from "./state.mjs";
+import { read, readAll, write, writeIf } from "./store.mjs";
+import { typeOf, TYPES } from "./types.mjs";
+
+const TITLE_BYTES_MAX = 1_000;
+const GONE = "The key no longer exists.", TAKEN = "A key with this name already exists. Choose another name.";
+
+let knownRing = null;
+
+/** Null if the user may not see the placement. */
+async function ring() {
+  if (!knownRing || knownRing.epoch !== state.cluster?.epoch)
+    knownRing = await api.ring().catch(() => null);
+  return knownRing;
+}
+
+/**
+ * @param {import("./store.mjs").Key} key
+ * @param {(name: string | null) => void} onReplaced Opens the key with this name, or none, and reloads the list.
+ */
+export function keyView(key, onReplaced) {
+  const { database, name } = key;
+  const facts = h("dl.facts"), value = h("div.stack", h("p.small", "Loading…"));
+  let type = null, ttlMs = -1;
+
+  async function loadFacts() {
+    const [lengthTitle, lengthCommand, lengthField] = typeOf(type).length ?? [];
+    const commands = [["PTTL", name], ["MEMORY", "USAGE", name], ...(lengthCommand ? [[lengthCommand, name]] : [])];
+    const [figures, placement] = await Promise.all([readAll(database, commands).catch(() => []), ring()]);
+    // A figure that the user may not ask for is left out.
+    const [ttl, size, length] = figures.map(figure => figure instanceof Error ? null : figure);
+    if (ttl === "-2")
+      return onReplaced(null);
+    ttlMs = Number(ttl ?? -1);
+    fill(facts,
+      fact("Type", typeOf(type).title),
+      fact("TTL", !ttl ? NONE : ttlMs < 0 ? "No expiry" : span(ttlMs / 1000)),
+      fact("Size", size ? bytes(Number(size)) : NONE),
+      lengthTitle && fact(lengthTitle, (lengthField ? length?.get(lengthField) : length) ?? NONE),
+      fact("Replicas", placement ? locate(placement, name).replicas.map(nodeName) : NONE));
+  }
+
+  async function load() {
+    try {
+      type = await read(database, "TYPE", name);
+      if (type === "none") {
+        fill(facts);
+        fill(value, empty("keys", GONE, "It has expired, or a client has deleted it."));
+        return;
+      }
+      const [content] = await Promise.all([typeOf(type).view({ ...key, type }, loadFacts), loadFacts()]);
+      fill(value, content);
+    } catch (error) {
+      fill(value, problem(error.message));
+    }
+  }
+
+  async function setTtl() {
+    const field = ttlField(ttlMs < 0 ? "" : `${Math.ceil(ttlMs / 1000)}`);
+    const isSet = await submitFields("Set the TTL", [field], "Save", async seconds => {
+      if (seconds === "")
+        await write(database, "PERSIST", name);
+      else if (await write(database, "EXPIRE", name, seconds) === "0")
+        throw new Error(GONE);
+    });
+    if (isSet)
+      await loadFacts();
+  }
+
+  async function rename() {
+    let renamed = name;
+    await submitFields("Rename the key", [bytesField("Name", name)], "Rename", async wanted => {
+      if (wanted !== name && await write(database, "RENAMENX", name, wanted) === "0")
+        throw new Error(TAKEN);
+      renamed = wanted;
+    });
+    if (renamed !== name)
+      onReplaced(renamed);
+  }
+
+  async function remove() {
+    const text = [shown(name), ` will be deleted from database ${database}. This cannot be undone.`];
+    if (await confirm("Delete this key?", text, "Delete", () => write(database, "DEL", name)))
+      onReplaced(null);
+  }
+
+  load();
+  return [
+    h("div.spread", h("h2", shown(name, TITLE_BYTES_MAX)), h("div.choices",
+      button("Reload", load, ".slim"), button("TTL…", setTtl, ".slim"), button("Rename…", rename, ".slim"),
+      button("Delete…", remove, ".slim.risky"))),
+    facts,
+    value,
+  ];
+}
+
+/** Asks for a new key and creates it, without ever replacing one. Returns its name, or null. */
+export async function createKey(database) {
+  const creatable = [...TYPES].filter(([, type]) => type.add).map(([name, type]) => [name, type.title]);
+  const nameField = bytesField("Name"), ttl = ttlField(), typeField = menuField("Type", creatable, showFields);
+  const valueFields = h("div.stack");
+  let fields = [];
+
+  function showFields() {
+    fields = TYPES.get(typeField.menu.value).newFields();
+    fill(valueFields, fields.map(field => field.element));
+  }
+
+  async function create() {
+    const name = nameField.read(), seconds = ttl.read(), type = typeField.menu.value;
+    if (name === "")
+      throw new Error("Enter a name for the key.");
+    const command = TYPES.get(type).add(name, ...fields.map(field => field.read()));
+    if (type !== "string") {
+      const commands = [command, ...(seconds ? [["EXPIRE", name, seconds]] : [])];
+      await writeIf({ database, name }, { conditions: [[["TYPE", name], ["none"]]], commands, conflict: TAKEN });
+    } else if (await write(database, ...command, "NX", ...(seconds ? ["EX", seconds] : [])) === null) {
+      throw new Error(TAKEN);
+    }
+  }
+
+  showFields();
+  const content = [nameField.element, typeField.element, valueFields, ttl.element];
+  return await submit(`New key in database ${database}`, content, "Create", create) ? nameField.read() : null;
+}

@@ -1,0 +1,68 @@
+// The data types that the key browser knows, by the name that TYPE returns.
+
+import { readable } from "./bytes.mjs";
+import * as collections from "./collections.mjs";
+import { h } from "./dom.mjs";
+import { jsonField, jsonView, stringView } from "./editors.mjs";
+import { elementsView } from "./elements.mjs";
+import { bytesField } from "./forms.mjs";
+import { colourOf, fact } from "./parts.mjs";
+import { read } from "./store.mjs";
+
+/**
+ * @typedef {object} Type
+ * @property {string} title
+ * @property {(key: import("./store.mjs").Key, onChanged: () => void) => any} view May be asynchronous.
+ * @property {[title: string, command: string, field?: string]} [length] The field is for a command that returns a map.
+ * @property {() => import("./forms.mjs").Field[]} [newFields] Their values are passed to add().
+ * @property {(name: string, ...values: string[]) => import("./store.mjs").Command} [add] Creates a key.
+ */
+
+function collectionType(title, collection, ...length) {
+  const { newFields, add } = collection;
+  return { title, length, newFields, add, view: (key, onChanged) => elementsView(collection, key, onChanged) };
+}
+
+async function bloomView({ database, name }) {
+  const figures = await read(database, "BF.INFO", name);
+  return [
+    h("dl.facts", [...figures].map(([title, figure]) => fact(title, figure ?? "none"))),
+    h("p.small", "A Bloom filter cannot list its items. Use BF.EXISTS and BF.ADD in the console."),
+  ];
+}
+
+/** @type {Map<string, Type>} */
+export const TYPES = new Map([
+  ["string", {
+    title: "String",
+    length: ["Bytes", "STRLEN"],
+    view: stringView,
+    newFields: () => [bytesField("Value", "", { rows: 6 })],
+    add: (name, value) => ["SET", name, value],
+  }],
+  ["hash", collectionType("Hash", collections.hash, "Fields", "HLEN")],
+  ["list", collectionType("List", collections.list, "Elements", "LLEN")],
+  ["set", collectionType("Set", collections.set, "Members", "SCARD")],
+  ["zset", collectionType("Sorted set", collections.sortedSet, "Members", "ZCARD")],
+  ["stream", collectionType("Stream", collections.stream, "Entries", "XLEN")],
+  ["ReJSON-RL", {
+    title: "JSON",
+    view: jsonView,
+    newFields: () => [jsonField()],
+    add: (name, json) => ["JSON.SET", name, "$", json],
+  }],
+  ["TSDB-TYPE", collectionType("Time series", collections.timeSeries, "Samples", "TS.INFO", "totalSamples")],
+  ["MBbloom--", { title: "Bloom filter", view: bloomView }],
+]);
+
+/** @returns {Type} */
+export function typeOf(name) {
+  const view = () => h("p.small", "The dashboard has no viewer for this type. Use its commands in the console.");
+  return TYPES.get(name) ?? { title: readable(name), view };
+}
+
+/** @param {string | null} name Null if the user may not read the key. */
+export function typeBadge(name) {
+  const GREY = 6, place = [...TYPES.keys()].indexOf(name);
+  return h(`span.type.${colourOf(place < 0 ? GREY : place)}`, name === null ? "No access" : typeOf(name).title);
+}

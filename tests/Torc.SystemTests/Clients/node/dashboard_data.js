@@ -1,0 +1,541 @@
+// The key browser, the console, and the lists of indexes and clients, in an empty cluster of three nodes:
+//
+//     node dashboard_data.js CHROMIUM HTTP-PORT CLIENT-PORT-OF-NODE-1 WIDTH light|dark
+//
+// DASHBOARD_FILES names a folder from which the browser gets the scripts and the style sheet, so that you can change
+// them without rebuilding the server. DASHBOARD_SCREENSHOTS names a folder for a picture of each page.
+"use strict";
+/* global document, window */
+const assert = require("node:assert/strict");
+const path = require("node:path");
+const Redis = require("ioredis");
+const { chromium } = require("playwright-core");
+
+const [executablePath, httpPort, clientPort, width, colorScheme] = process.argv.slice(2);
+const { DASHBOARD_FILES, DASHBOARD_SCREENSHOTS } = process.env;
+const origin = `http://127.0.0.1:${httpPort}`;
+const QUIET = [
+  "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking", "--disable-component-update",
+  "--disable-sync",
+];
+const MARKUP = "<img/src=x/onerror=alert(1)><b>bold</b>";
+const PATIENCE_MS = 30000;
+
+let page, redis;
+
+const connect = (options) => new Redis({ port: Number(clientPort), host: "127.0.0.1", ...options });
+const range = (length, make) => Array.from({ length }, (_, place) => make(place));
+const dialog = () => page.locator("dialog[open] form:not([inert])");
+const detail = () => page.getByRole("region", { name: "Key", exact: true });
+const keyList = () => page.getByRole("region", { name: "Keys", exact: true });
+const newest = () => page.locator(".entry").first();
+const field = (within, name) => within.getByLabel(name, { exact: true });
+const click = (within, name) => within.getByRole("button", { name, exact: true }).click();
+const see = (within, text) => within.getByText(text).first().waitFor();
+const dialogClosed = () => page.locator("dialog[open]").waitFor({ state: "detached" });
+
+async function go(name) {
+  await page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
+  await page.getByRole("heading", { name, exact: true, level: 1 }).waitFor();
+}
+
+/** Nothing is wider than the window, every field has a label, and no stored text has become an element. */
+async function inspect(name) {
+  assert.deepEqual(await page.evaluate(() => ({
+    width: document.documentElement.scrollWidth,
+    dialogOverflow: document.querySelector("dialog").scrollWidth - document.querySelector("dialog").clientWidth,
+    unlabelled: [...document.querySelectorAll("input, select, textarea")]
+      .filter((input) => input.labels.length === 0 && !input.ariaLabel).map((input) => input.outerHTML),
+    markup: document.querySelectorAll(":is(main, dialog) :is(img, b)").length,
+    isDark: parseInt(window.getComputedStyle(document.body).backgroundColor.slice("rgb(".length), 10) < 128,
+  })), { width: Number(width), dialogOverflow: 0, unlabelled: [], markup: 0, isDark: colorScheme === "dark" }, name);
+  if (DASHBOARD_SCREENSHOTS)
+    await page.screenshot({ path: path.join(DASHBOARD_SCREENSHOTS, `${name}-${width}-${colorScheme}.png`) });
+}
+
+async function search(pattern) {
+  await field(page, "Pattern").fill(pattern);
+  await page.keyboard.press("Enter");
+}
+
+async function open(pattern, shownAs = pattern) {
+  await search(pattern);
+  await keyList().getByText(shownAs, { exact: true }).click();
+  await see(detail(), "Replicas");
+}
+
+/** Fills in the open dialog and sends it. With a problem, expects that message and then gives the dialog up. */
+async function answer(values, verb, problem) {
+  for (const [name, value] of Object.entries(values))
+    await field(dialog(), name).fill(value);
+  await click(dialog(), verb);
+  if (problem) {
+    await see(dialog(), problem);
+    await click(dialog(), "Not now");
+  }
+  await dialogClosed();
+}
+
+async function act(name, values, verb, problem) {
+  await click(detail(), name);
+  await answer(values, verb, problem);
+}
+
+async function save(name, value, outcome = /^Saved$/) {
+  await field(detail(), name).fill(value);
+  await click(detail(), "Save");
+  await see(detail(), outcome);
+}
+
+/** The texts of all pages, which it turns until Next is disabled. */
+async function allPages(within, read) {
+  const texts = [];
+  for (let number = 1; ; number++) {
+    await see(within, new RegExp(`^Page ${number}$`));
+    texts.push(await read());
+    if (await within.getByRole("button", { name: "Next" }).getAttribute("aria-disabled") === "true")
+      return texts;
+    await click(within, "Next");
+  }
+}
+
+async function run(line, outcome) {
+  await field(page, "Command or statement").fill(line);
+  await page.keyboard.press("Enter");
+  if (outcome) {
+    await page.waitForFunction(() => document.querySelector("textarea").value === "");
+    await see(newest(), outcome);
+  }
+}
+
+async function logIn(user, password) {
+  await click(page.locator("#tools"), "Log in");
+  await answer({ User: user, Password: password }, "Log in");
+  await see(page.locator("#tools"), user);
+}
+
+async function newcomerSeesTheKey() {
+  await redis.set("user:1", "ada lovelace");
+  await page.goto(origin);
+  await go("Keys");
+  assert.equal(await field(detail(), "Value").inputValue(), "ada lovelace");
+  await see(detail(), "No expiry");
+  assert.deepEqual((await detail().locator(".node-name").allInnerTexts()).sort(), ["Node 0", "Node 1", "Node 2"]);
+  await inspect("string");
+
+  // From the pattern to a saved value, with the keyboard only.
+  await search("user:*");
+  await see(keyList(), "user:1");
+  for (const target of [keyList().getByRole("button"), field(detail(), "Value")]) {
+    await target.waitFor();
+    for (let tabs = 0; !await target.evaluate((element) => element === document.activeElement); tabs++) {
+      assert.ok(tabs < 12, "the keyboard does not reach the control");
+      await page.keyboard.press("Tab");
+    }
+    await page.keyboard.press("Enter");
+  }
+  await page.keyboard.press("Control+A");
+  await page.keyboard.type("grace");
+  await page.keyboard.press("Tab");
+  await page.keyboard.press("Enter");
+  await see(detail(), /^Saved$/);
+  assert.equal(await redis.get("user:1"), "grace");
+}
+
+async function createEveryType() {
+  for (const [type, name, values] of [
+    ["String", "greeting", { Value: "grüße" }],
+    ["Hash", "profile:ada", { Field: "name", Value: "Ada" }],
+    ["List", "jobs", { Value: "same" }],
+    ["Set", "tags", { Member: "old" }],
+    ["Sorted set", "scores", { Member: "ada", Score: "0.1" }],
+    ["Stream", "events", { Field: "kind", Value: "login", "ID (* for the next)": "1-18446744073709551615" }],
+    ["JSON", "order:7", { Document: '{"id":9007199254740993,"items":[{"name":"a, b: {c}"}],"paid":false}' }],
+    ["Time series", "temperature", { Value: "20.5", "Timestamp in milliseconds (* for now)": "1700000000000" }],
+  ]) {
+    await click(page, "New key…");
+    await field(dialog(), "Type").selectOption({ label: type });
+    await inspect("new-key");
+    await answer({ Name: name, ...values, "TTL in seconds": "5000" }, "Create");
+    await see(detail().getByRole("heading"), name);
+    await see(detail().locator(".facts"), type);
+  }
+  for (const type of ["String", "List"]) {
+    await click(page, "New key…");
+    await field(dialog(), "Type").selectOption({ label: type });
+    await answer({ Name: "jobs", Value: "other" }, "Create", "already exists");
+  }
+}
+
+async function editEveryType() {
+  await open("greeting");
+  await save("Value", "line 1\nline 2 ✓");
+  assert.equal(await redis.get("greeting"), "line 1\nline 2 ✓");
+
+  await redis.call("HEXPIRE", "profile:ada", 4000, "FIELDS", 1, "name");
+  await open("profile:ada");
+  await act("Edit field name", { Value: "Ada Lovelace" }, "Save");
+  await act("Add field…", { Field: "born", Value: "1815" }, "Add");
+  await act("Add field…", { Field: "city", Value: "London" }, "Add");
+  await act("Add field…", { Field: "born", Value: "1" }, "Add", "already exists");
+  await search("");
+  await see(keyList(), "temperature");
+  await page.evaluate(() => window.innerWidth > 1000 && window.scrollTo(0, 0));
+  await inspect("keys");
+  await act("Remove field city", {}, "Remove");
+  assert.deepEqual(await redis.hgetall("profile:ada"), { name: "Ada Lovelace", born: "1815" });
+  assert.ok((await redis.call("HTTL", "profile:ada", "FIELDS", 1, "name"))[0] > 3000);
+
+  await redis.rpush("jobs", "middle", "same");
+  await open("jobs");
+  await act("Edit element 1", { Value: "edited" }, "Save");
+  await act("Remove element 2", {}, "Remove");
+  await act("Add element…", { Value: "last" }, "Add");
+  assert.deepEqual(await redis.lrange("jobs", 0, -1), ["same", "edited", "last"]);
+
+  await open("tags");
+  await act("Edit member old", { Member: "new" }, "Save");
+  await act("Add member…", { Member: "second" }, "Add");
+  await act("Add member…", { Member: "third" }, "Add");
+  await act("Remove member second", {}, "Remove");
+  assert.deepEqual((await redis.smembers("tags")).sort(), ["new", "third"]);
+
+  await open("scores");
+  await act("Edit member ada", { Score: "2.25" }, "Save");
+  await act("Add member…", { Member: "bob", Score: "many" }, "Add", "not a valid float");
+  await act("Add member…", { Member: "bob", Score: "-inf" }, "Add");
+  assert.deepEqual(await redis.zrange("scores", 0, -1, "WITHSCORES"), ["bob", "-inf", "ada", "2.25"]);
+  await act("Remove member bob", {}, "Remove");
+  assert.equal(await redis.zcard("scores"), 1);
+
+  await open("events");
+  await act("Add entry…", { Field: "kind", Value: "logout" }, "Add");
+  await see(detail(), "logout");
+  await inspect("stream");
+  await act("Remove entry 1-18446744073709551615", {}, "Remove");
+  assert.deepEqual((await redis.xrange("events", "-", "+")).map(([, fields]) => fields), [["kind", "logout"]]);
+
+  await open("order:7");
+  const json = await field(detail(), "Document").inputValue();
+  await save("Document", "{", "invalid JSON");
+  await save("Document", json.replace("false", "null"));
+  await save("Document", json.replace("false", "true"));
+  await inspect("json");
+  const stored = '{"id":9007199254740993,"items":[{"name":"a, b: {c}"}],"paid":true}';
+  assert.equal(await redis.call("JSON.GET", "order:7"), stored);
+
+  await open("temperature");
+  await act("Edit sample 1700000000000", { Value: "21.5" }, "Save");
+  await act("Add sample…", { Value: "3", "Timestamp in milliseconds (* for now)": "5" }, "Add");
+  assert.deepEqual(await redis.call("TS.RANGE", "temperature", "-", "+"), [[5, "3"], [1700000000000, "21.5"]]);
+  await act("Remove sample 5", {}, "Remove");
+  assert.equal((await redis.call("TS.RANGE", "temperature", "-", "+")).length, 1);
+
+  for (const name of ["greeting", "profile:ada", "jobs", "tags", "scores", "events", "order:7", "temperature"]) {
+    const ttl = await redis.ttl(name);
+    assert.ok(ttl > 4000 && ttl <= 5000, `${name} has the TTL ${ttl}`);
+  }
+
+  await redis.call("BF.ADD", "seen", "a");
+  await open("seen");
+  await see(detail(), "Number of items inserted");
+  await redis.call("FT.SUGADD", "suggestions", "a", 1);
+  await open("suggestions");
+  await see(detail(), "no viewer for this type");
+}
+
+async function changesOfOthersAreKept() {
+  await open("greeting");
+  await field(detail(), "Value").waitFor();
+  await redis.set("greeting", "theirs");
+  await save("Value", "mine", "has changed since it was loaded");
+  assert.deepEqual([await redis.get("greeting"), await field(detail(), "Value").inputValue()], ["theirs", "mine"]);
+
+  await open("order:7");
+  await field(detail(), "Document").waitFor();
+  await redis.call("JSON.SET", "order:7", "$.paid", '"theirs"');
+  await save("Document", "{}", "has changed since it was loaded");
+  assert.equal(await redis.call("JSON.GET", "order:7", "$.paid"), '["theirs"]');
+
+  await open("profile:ada");
+  await click(detail(), "Edit field born");
+  await redis.hset("profile:ada", "born", "theirs");
+  await answer({ Value: "mine" }, "Save", "has changed since it was loaded");
+  assert.equal(await redis.hget("profile:ada", "born"), "theirs");
+
+  await open("jobs");
+  await click(detail(), "Remove element 0");
+  await redis.lpush("jobs", "theirs");
+  await answer({}, "Remove", "has changed since it was loaded");
+  assert.equal(await redis.llen("jobs"), 4);
+  await click(detail(), "Add element…");
+  await redis.del("jobs");
+  await answer({ Value: "mine" }, "Add", "no longer exists");
+  assert.equal(await redis.exists("jobs"), 0);
+}
+
+async function changeWholeKeys() {
+  await open("greeting");
+  await act("TTL…", { "TTL in seconds": "900" }, "Save");
+  assert.ok(Math.abs(await redis.ttl("greeting") - 800) <= 100);
+  await act("TTL…", { "TTL in seconds": "" }, "Save");
+  assert.equal(await redis.ttl("greeting"), -1);
+  await act("Rename…", { Name: "user:1" }, "Rename", "already exists");
+  await act("Rename…", { Name: "welcome" }, "Rename");
+  assert.deepEqual(await redis.mget("greeting", "welcome", "user:1"), [null, "theirs", "grace"]);
+  await see(detail().getByRole("heading"), "welcome");
+  await click(detail(), "Delete…");
+  await inspect("delete");
+  await page.keyboard.press("Enter"); // the focus is on "Not now"
+  await dialogClosed();
+  assert.equal(await redis.exists("welcome"), 1);
+  await act("Delete…", {}, "Delete");
+  assert.equal(await redis.exists("welcome"), 0);
+
+  await redis.multi().select(3).set("elsewhere", "3").select(0).exec();
+  await field(page, "Database").selectOption("3");
+  await open("elsewhere");
+  await save("Value", "three");
+  assert.equal((await redis.multi().select(3).get("elsewhere").select(0).exec())[1][1], "three");
+  await field(page, "Database").selectOption("0");
+}
+
+async function bytesAndMarkupSurvive() {
+  const name = Buffer.from("bin:\xff\x00", "latin1"), everyByte = Buffer.from(range(256, (byte) => byte));
+  await redis.set(name, everyByte);
+  await open("bin:*", '"bin:\\xff\\x00"');
+  await save("Value", `${await field(detail(), "Value").inputValue()}\\xfe`);
+  assert.deepEqual(await redis.getBuffer(name), Buffer.concat([everyByte, Buffer.from([0xfe])]));
+  await field(detail(), "Notation of Value").selectOption("Text");
+  await see(detail(), "not plain text");
+  await inspect("binary");
+  await field(detail(), "Notation of Value").selectOption("Hex");
+  await save("Value", "c3 2", "two digits");
+  await save("Value", "c3 28");
+  assert.deepEqual(await redis.getBuffer(name), Buffer.from([0xc3, 0x28]));
+
+  for (const [key, value] of [["crlf", "a\r\nb\\n"], ["bom", "\ufeff\n x \n"]]) {
+    await redis.set(key, value);
+    await open(key);
+    await save("Value", `${await field(detail(), "Value").inputValue()}!`);
+    assert.equal(await redis.get(key), `${value}!`);
+  }
+
+  await redis.hset(MARKUP + "x".repeat(100), MARKUP, MARKUP, name, everyByte);
+  await open("<img*", MARKUP + "x".repeat(100));
+  await see(detail().getByRole("table"), MARKUP);
+  await click(detail(), `Remove field ${MARKUP}`);
+  await see(dialog(), MARKUP);
+  await inspect("markup");
+  await answer({}, "Remove");
+  await act('Edit field "bin:\\xff\\x00"', { Value: "\\x80" }, "Save");
+  assert.deepEqual(await redis.hgetBuffer(MARKUP + "x".repeat(100), name), Buffer.from([0x80]));
+}
+
+async function largeThingsArePaged() {
+  const names = range(600, (place) => `many:${1000 + place}`), few = names.slice(0, 120);
+  await redis.mset(names.flatMap((name) => [name, "1"]));
+  await search("many:*");
+  const pages = await allPages(keyList(), () => keyList().locator("code").allInnerTexts());
+  assert.ok(pages.length > 3);
+  assert.deepEqual(pages.flat().sort(), names);
+  await click(keyList(), "Previous");
+  await see(keyList(), pages.at(-2)[0]);
+  await field(page, "Pattern").fill("");
+  await field(page, "Type").selectOption({ label: "Sorted set" });
+  await see(keyList(), "scores");
+  assert.deepEqual(await keyList().locator("code").allInnerTexts(), ["scores"]);
+  await field(page, "Type").selectOption({ label: "All types" });
+
+  await redis.hset("big:hash", names.flatMap((name) => [name, "1"]));
+  await redis.sadd("big:set", names);
+  await redis.rpush("big:list", few);
+  await redis.zadd("big:zset", few.flatMap((name) => [1, name]));
+  await Promise.all(few.map((name, place) => redis.xadd("big:stream", `${1000 + place}-0`, name, "1")));
+  await Promise.all(few.map((_, place) => redis.call("TS.ADD", "big:series", 1000 + place, 1)));
+  for (const [key, expected] of Object.entries({
+    hash: names, set: names, list: range(120, String), zset: few,
+    stream: range(120, (place) => `${1000 + place}-0`), series: range(120, (place) => `${1000 + place}`),
+  })) {
+    await open(`big:${key}`);
+    const found = await allPages(detail(), () => detail().locator("td:first-child").allInnerTexts());
+    assert.ok(found.length > 1, key);
+    assert.deepEqual(found.flat().map((text) => text.split("\n")[0]).sort(), expected.toSorted(), key);
+  }
+
+  const text = range(24000, (place) => `${place} ✓ é `).join("");
+  await redis.set("big:string", text);
+  await open("big:string");
+  assert.equal((await allPages(detail(), () => detail().locator("textarea").inputValue())).join(""), text);
+  assert.equal(await detail().getByRole("button", { name: "Save" }).count(), 0);
+
+  await redis.call("JSON.SET", "big:json", "$", JSON.stringify({ 'a"b': range(60, () => "x".repeat(5000)), n: 1 }));
+  await open("big:json");
+  await click(detail(), 'Open ["a\\"b"]');
+  await click(detail(), "Next");
+  await click(detail(), "Open [55]");
+  await save("Document", '"short"');
+  assert.deepEqual(await redis.call("JSON.STRLEN", "big:json", `$['a"b'][54:57]`), [5000, 5, 5000]);
+}
+
+async function useTheConsole() {
+  await go("Console");
+  await inspect("console-empty");
+  await run(String.raw`SET "a b\xff\n" 'it\'s \n'`, /^OK$/);
+  assert.equal(await redis.get(Buffer.from("a b\xff\n", "latin1")), "it's \\n");
+  await run('GET "open');
+  await see(page.getByRole("alert"), "Unbalanced quotes");
+  await run("INCRBY counter 9223372036854775807", "(integer) 9223372036854775807");
+  await run(`ECHO ${MARKUP}`, `"${MARKUP}"`);
+  await run(`NOSUCH${MARKUP}`, "unknown command");
+  await inspect("console-markup");
+  await run("SUBSCRIBE news", "connection that stays open");
+  await run("BLPOP queue 0", "at most 25 seconds");
+  await run("MULTI", "connection state");
+  await redis.rpush("long", range(1500, String));
+  await run("LRANGE long 0 -1", "Only the first 1,000 lines");
+  await redis.setrange("huge", 5 << 20, "x");
+  await run("GET huge", "too large for the dashboard");
+
+  await run("AUTH hunter2", "log in at the top");
+  await run("ACL SETUSER app on >hunter2 ~user:* +@read +select");
+  await see(dialog(), "arguments hidden");
+  await answer({}, "Run");
+  await see(newest(), /^OK$/);
+  assert.doesNotMatch(await page.content(), /hunter2/);
+  await field(page, "Command or statement").press("ArrowUp");
+  assert.equal(await field(page, "Command or statement").inputValue(), "GET huge");
+
+  await run("flushall");
+  await answer({}, "Not now");
+  await run("DEL counter");
+  await dialog().waitFor();
+  assert.equal(await redis.exists("counter"), 1);
+  await answer({}, "Run");
+  await see(newest(), "(integer) 1");
+  assert.equal(await redis.exists("counter"), 0);
+}
+
+async function searchAndQuery() {
+  await click(page, "Clear history");
+  for (const [id, user, device] of [["a1", "ada", "phone"], ["b2", "bob", "phone"], ["c3", "ada", "laptop"]])
+    await redis.hset(`sess:${id}`, { user, device });
+  await run("FT.CREATE sessions ON HASH PREFIX 1 sess: SCHEMA user TAG device TAG", /^OK$/);
+  const cells = async () => (await newest().locator("tr").allInnerTexts()).map((row) => row.split("\t"));
+  await run("FT.SEARCH sessions @user:{bob}", "1 of 1 result");
+  assert.deepEqual(await cells(), [["id", "user", "device"], ["sess:b2", "bob", "phone"]]);
+  await run("FT.AGGREGATE sessions * GROUPBY 1 @user REDUCE COUNT 0 AS sessions SORTBY 2 @user ASC", "2 of 2");
+  assert.deepEqual(await cells(), [["user", "sessions"], ["ada", "2"], ["bob", "1"]]);
+  await field(page, "Language").selectOption("SQL");
+  await run("SELECT device, count(*) FROM sess GROUP BY device ORDER BY 1", /^SELECT 2$/);
+  assert.deepEqual(await cells(), [["device", "count"], ["laptop", "1"], ["phone", "2"]]);
+  await inspect("console");
+  await run("DELETE FROM sess WHERE device = 'laptop'");
+  await dialog().waitFor();
+  assert.equal(await redis.exists("sess:c3"), 1);
+  await answer({}, "Run");
+  await see(newest(), "DELETE 1");
+  assert.equal(await redis.exists("sess:c3"), 0);
+
+  await go("Indexes");
+  await see(page.getByRole("table"), "sess:*");
+  assert.equal(await page.locator("td[data-name=Documents]").innerText(), "2");
+  await inspect("indexes");
+  await click(page, "Search sessions");
+  await field(page, "Command or statement").press("Enter");
+  await see(newest(), "sess:a1");
+  await go("Indexes");
+  await click(page, "Drop sessions");
+  await answer({}, "Drop");
+  await see(page, "No indexes");
+  assert.deepEqual([await redis.call("FT._LIST"), await redis.exists("sess:a1")], [[], 1]);
+}
+
+async function killAClient() {
+  const victim = connect({ connectionName: MARKUP, retryStrategy: () => null });
+  try {
+    const address = /addr=(\S+)/.exec(await victim.client("INFO"))[1];
+    await go("Clients");
+    await see(page.getByRole("table"), MARKUP);
+    await inspect("clients");
+    await field(page, "Filter").fill("onerror");
+    assert.equal(await page.locator("tbody tr").count(), 1);
+    await click(page, `Kill client ${address}`);
+    await see(dialog(), "Node 1 will close");
+    assert.equal(await victim.ping(), "PONG");
+    await answer({}, "Kill");
+    await assert.rejects(victim.ping());
+    await see(page, "No connection matches");
+  } finally {
+    victim.disconnect();
+  }
+}
+
+async function seeAnHourOfMemory() {
+  await go("Nodes");
+  await Promise.all([page.waitForResponse(/seconds=3600$/), click(page, "1 hour")]);
+  const lines = page.getByRole("img", { name: "Memory of each node over 1 hour" }).locator(".line[d*=L]");
+  await lines.nth(2).waitFor({ state: "attached" });
+  await inspect("nodes");
+}
+
+/** The user may read user:* and nothing else, not even the cluster's status. */
+async function restrictedUser() {
+  await redis.call("ACL", "SETUSER", "root", "on", ">root-password", "~*", "&*", "+@all");
+  await redis.auth("root", "root-password");
+  await go("Console");
+  await redis.call("ACL", "SETUSER", "default", "off");
+  await see(page, /Log in (to|as)/);
+  assert.equal(await page.locator(".entry").count(), 0);
+  await logIn("app", "hunter2");
+  await run("GET user:1", '"grace"');
+  assert.equal(await page.locator(".entry").count(), 1);
+  await run("GET crlf", "NOPERM");
+  await go("Keys");
+  await search("profile:*");
+  await keyList().getByText("No access").click();
+  await see(detail(), "NOPERM");
+  assert.doesNotMatch(await page.content(), /Ada Lovelace/);
+  await open("user:1");
+  await save("Value", "mine", "NOPERM");
+  await inspect("restricted");
+  await act("Delete…", {}, "Delete", "NOPERM");
+  assert.equal(await redis.get("user:1"), "grace");
+}
+
+const STEPS = [
+  newcomerSeesTheKey, createEveryType, editEveryType, changesOfOthersAreKept, changeWholeKeys, bytesAndMarkupSurvive,
+  largeThingsArePaged, useTheConsole, searchAndQuery, killAClient, seeAnHourOfMemory, restrictedUser,
+];
+
+async function main() {
+  const browser = await chromium.launch({ executablePath, args: QUIET });
+  redis = connect();
+  try {
+    const viewport = { width: Number(width), height: Number(width) < 1000 ? 844 : 900 }, problems = [];
+    page = await browser.newPage({ viewport, colorScheme });
+    page.setDefaultTimeout(PATIENCE_MS);
+    page.on("pageerror", (error) => problems.push(error.stack));
+    page.on("console", (line) => line.text().startsWith("Failed to load resource") || problems.push(line.text()));
+    page.on("request", (request) => request.url().startsWith(`${origin}/`) || problems.push(request.url()));
+    if (DASHBOARD_FILES) {
+      await page.route(/\.(mjs|css)$/, (route) =>
+        route.fulfill({ path: path.join(DASHBOARD_FILES, path.basename(route.request().url())) }));
+    }
+    for (const step of STEPS) {
+      await step().catch(async (error) => {
+        problems.push(`${step.name}: ${error.stack}`, (await page.locator("body").innerText()).slice(0, 3000));
+      });
+      assert.ok(problems.length === 0, problems.join("\n"));
+    }
+    console.log("ok");
+  } finally {
+    redis.disconnect();
+    await browser.close();
+  }
+}
+
+main().catch((error) => {
+  console.error(error.message);
+  process.exitCode = 1;
+});
