@@ -4,7 +4,7 @@ using Torc.SystemTests.Processes;
 
 namespace Torc.SystemTests.Watching;
 
-/// <summary>The dashboard in Chromium; the steps are in <c>node/dashboard.js</c> and <c>node/dashboard_data.js</c>.</summary>
+/// <summary>The dashboard in Chromium; the steps are in <c>node/dashboard*.js</c>.</summary>
 [Trait(Nightly.Trait, Nightly.Browser)]
 public sealed class BrowserTests
 {
@@ -37,9 +37,9 @@ public sealed class BrowserTests
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--storage=memory", "--partitions=8");
         string script = Path.Combine(Tool.Scripts, "node", "dashboard_data.js");
-        string[] ports = [$"{cluster[0].HttpPort}", $"{cluster[1].Port}"];
+        string[] arguments = [$"{cluster[0].HttpPort}", $"{cluster[1].Port}", $"{width}", theme];
 
-        Tool.RunWithin(TimeSpan.FromMinutes(6), "", "node", [script, Tool.Find("chromium"), .. ports, $"{width}", theme])
+        Tool.RunWithin(TimeSpan.FromMinutes(6), "", "node", [script, Tool.Find("chromium"), .. arguments])
             .ShouldSucceed().Output.Trim().ShouldBe("ok");
     }
 }

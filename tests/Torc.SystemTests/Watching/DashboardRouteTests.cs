@@ -89,9 +89,10 @@ public sealed class DashboardRouteTests : IDisposable
 
         static string Data(string command, string? expected = null)
         {
+            string key = Words("app:1");
             string conditions = expected is null
                 ? "null"
-                : $$"""[{"key":{{Words("app:1")}},"command":[{{Words("GET app:1")}}],"expected":[{{Words(expected)}}]}]""";
+                : $$"""[{"key":{{key}},"command":[{{Words("GET app:1")}}],"expected":[{{Words(expected)}}]}]""";
             return $$"""{"commands":[[{{Words(command)}}]],"conditions":{{conditions}}}""";
         }
 

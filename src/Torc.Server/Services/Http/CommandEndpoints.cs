@@ -98,7 +98,8 @@ internal sealed class CommandEndpoints(NodeHost host, INodeReport report, Cluste
         if (wish?.Command is not { Count: > 0 } given || given.Contains(null))
             return Refused(StatusCodes.Status400BadRequest, """Send at most 64 KiB of JSON, such as {"command":["SLOWLOG","GET"]}.""");
         string[] words = [.. given.OfType<string>()];
-        if (!(Commands.TryGetValue(words[0], out bool isForAll) || Commands.TryGetValue(string.Join('|', words.Take(2)), out isForAll))
+        if (!(Commands.TryGetValue(words[0], out bool isForAll)
+                || Commands.TryGetValue(string.Join('|', words.Take(2)), out isForAll))
             || ((wish.OnAllNodes || wish.OnNode is not null) && !isForAll))
             return Refused(StatusCodes.Status400BadRequest, "The dashboard cannot run that command. Use torc cli.");
         ClusterStatus cluster = report.Cluster();

@@ -180,7 +180,7 @@ async function editEveryType() {
   await act("Add field…", { Field: "born", Value: "1" }, "Add", "already exists");
   await search("");
   await see(keyList(), "temperature");
-  await page.evaluate(() => window.innerWidth > 1000 && window.scrollTo(0, 0));
+  await detail().focus();
   await inspect("keys");
   await act("Remove field city", {}, "Remove");
   assert.deepEqual(await redis.hgetall("profile:ada"), { name: "Ada Lovelace", born: "1815" });
@@ -359,9 +359,14 @@ async function largeThingsArePaged() {
   })) {
     await open(`big:${key}`);
     const found = await allPages(detail(), () => detail().locator("td:first-child").allInnerTexts());
-    assert.ok(found.length > 1, key);
+    assert.ok(found.length > 1 && found.every((rows) => rows.length <= 100), key);
     assert.deepEqual(found.flat().map((text) => text.split("\n")[0]).sort(), expected.toSorted(), key);
   }
+
+  await redis.rpush("big:elements", ["a", "b", "c"].map((letter) => letter.repeat(1500000)));
+  await open("big:elements");
+  const letters = await allPages(detail(), () => detail().locator("td[data-name=Value]").allInnerTexts());
+  assert.deepEqual(letters.map((rows) => rows.map((row) => row[0])), [["a"], ["b", "c"]]);
 
   const text = range(24000, (place) => `${place} ✓ é `).join("");
   await redis.set("big:string", text);
@@ -524,7 +529,7 @@ async function main() {
     }
     for (const step of STEPS) {
       await step().catch(async (error) => {
-        problems.push(`${step.name}: ${error.stack}`, (await page.locator("body").innerText()).slice(0, 3000));
+        problems.push(`${step.name}: ${error.stack}`, (await page.locator("body").innerText()).slice(0, 1500));
       });
       assert.ok(problems.length === 0, problems.join("\n"));
     }

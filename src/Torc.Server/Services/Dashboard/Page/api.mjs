@@ -14,7 +14,8 @@ export class Refusal extends Error {
 
 async function ask(path, options = {}, login = authorization) {
   const headers = { "Torc-Dashboard": "1", ...(login && { Authorization: login }) };
-  const response = await fetch(path, { signal: AbortSignal.timeout(PATIENCE_MS), ...options, headers, cache: "no-store" });
+  const signal = AbortSignal.timeout(PATIENCE_MS);
+  const response = await fetch(path, { signal, ...options, headers, cache: "no-store" });
   if (response.ok)
     return response.json();
   if (response.status === 401 && login === authorization)

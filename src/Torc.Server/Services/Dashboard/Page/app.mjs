@@ -86,7 +86,8 @@ function draw() {
   const { cluster, failure } = state, name = openName();
   const severity = failure ? "critical" : cluster?.verdict.severity, isBad = severity === "warning" || severity === "critical";
   const page = openPage(), lacksOnlyStatus = Boolean(page.mount && state.visitor) && failure?.status === 403;
-  document.title = `${lacksOnlyStatus ? PAGES.get(name)[0] : failure ? failureTitle() : cluster?.verdict.headline ?? "Dashboard"} · Torc`;
+  const headline = failure && !lacksOnlyStatus ? failureTitle() : cluster?.verdict.headline;
+  document.title = `${headline ?? "Dashboard"} · Torc`;
   show(document.getElementById("pages"), [...PAGES].map(([id, [title]]) => h("a", { href: `#${id}`, "aria-current": id === name && "page" }, icon(id), title)));
   show(document.getElementById("tools"), tools());
   show(frameContent, failure && !lacksOnlyStatus && failureBanner(),

@@ -129,12 +129,14 @@ export function mount() {
 
   return {
     element: h("div.page",
-      heading("Console", "Run commands, searches and SQL as the user who is logged in.", button("Clear history", clear)),
+      heading("Console", "Run commands, searches and SQL as the user who is logged in.",
+        button("Clear history", clear)),
       h("form.card.stack", { onsubmit },
         h("label.field.editor", h("span", "Command or statement"), input),
         failure,
         h("div.toolbar", languages.element, databases.element,
-          h("p.small.grow", { id: "console-keys" }, "Enter runs, Shift+Enter adds a line, ↑ and ↓ recall the history."),
+          h("p.small.grow", { id: "console-keys" },
+            "Enter runs, Shift+Enter adds a line, ↑ and ↓ recall the history."),
           run)),
       introduction, entries),
     onShown() {

@@ -58,8 +58,8 @@ function longStringView(database, name) {
     // A page ends before a UTF-8 character that would be split, so that text stays readable.
     const split = found.length > PAGE_BYTES ? /[\xc0-\xff][\x80-\xbf]{1,3}$/.exec(found.slice(-4))?.[0].length : 0;
     const part = found.slice(0, split ? -split : PAGE_BYTES);
-    return { first, part, next: found.length > PAGE_BYTES ? first + part.length : null };
-  }, ({ first, part }) =>
+    return { items: [{ first, part }], next: found.length > PAGE_BYTES ? first + part.length : null };
+  }, ({ items: [{ first, part }] }) =>
     bytesField(`Bytes ${first} to ${first + part.length - 1}`, part, { rows: ROWS, readonly: true }).element);
   pages.reload();
   return [notice(`This value is read-only here, because it is larger than ${bytes(EDITED_BYTES_MAX)}.`), pages.element];

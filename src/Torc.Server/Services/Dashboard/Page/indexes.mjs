@@ -32,9 +32,10 @@ function cells(info) {
   if (info instanceof Error)
     return [h("span.small.key", info.message), NONE, NONE, NONE, NONE];
   const definition = info.get("index_definition");
+  const prefixes = definition.get("prefixes").map(prefix => h("div", shown(`${prefix}*`)));
   const field = attribute => h("div", shown(attribute.get("attribute")), " ", h("span.small", attribute.get("type")));
   return [
-    [definition.get("prefixes").map(prefix => h("div", shown(`${prefix}*`))), h("span.small", definition.get("key_type"))],
+    [prefixes, h("span.small", definition.get("key_type"))],
     info.get("attributes").map(field),
     count(Number(info.get("num_docs"))),
     bytes(Math.round(Number(info.get("total_index_memory_sz_mb")) * 2 ** 20)),

@@ -27,8 +27,9 @@ async function ring() {
 /**
  * @param {import("./store.mjs").Key} key
  * @param {(name: string | null) => void} onReplaced Opens the key with this name, or none, and reloads the list.
+ * @param {() => void} onTtlChanged
  */
-export function keyView(key, onReplaced) {
+export function keyView(key, onReplaced, onTtlChanged) {
   const { database, name } = key;
   const facts = h("dl.facts"), value = h("div.stack", h("p.small", "Loading…"));
   let type = null, ttlMs = -1;
@@ -74,7 +75,7 @@ export function keyView(key, onReplaced) {
         throw new Error(GONE);
     });
     if (isSet)
-      await loadFacts();
+      await Promise.all([loadFacts(), onTtlChanged()]);
   }
 
   async function rename() {

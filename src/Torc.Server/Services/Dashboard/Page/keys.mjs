@@ -70,12 +70,15 @@ export function mount() {
     const opened = database, isStillOpen = () => openName === name && database === opened;
     fill(detail, name === null
       ? empty("keys", "No key is open", "Choose a key to see and edit its value.")
-      : keyView({ database, name }, other => isStillOpen() && replace(other)));
+      : keyView({ database, name }, other => isStillOpen() && replace(other), () => pages.reload()));
   }
 
   function choose(name) {
     open(name);
     detail.focus();
+    // On a narrow screen the key is below the list.
+    if (detail.offsetTop > list.offsetTop)
+      detail.scrollIntoView();
   }
 
   function replace(name) {

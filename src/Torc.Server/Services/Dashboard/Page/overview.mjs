@@ -65,7 +65,8 @@ function tiles() {
     tile("Latency, p99", busy.length > 0 ? micros(Math.max(...busy.map(load => load.p99Micros))) : NONE, busy.length > 0 ? "on the slowest node" : "no requests", combined(point => point.p99Micros, figures => Math.max(...figures))),
     tile("CPU usage", percent(average(cpuShares)), `average of ${plural(cpuShares.length, "node")}`,
       combined(point => point.cpuShare, average)),
-    h("section.tile", h("h2", h("a", { href: "#keys" }, "Keys")), h("p.big", count(Math.round(once * sum(nodes, node => node.keys)))), h("p.small", replication()),
+    h("section.tile", h("h2", h("a", { href: "#keys" }, "Keys")),
+      h("p.big", count(Math.round(once * sum(nodes, node => node.keys)))), h("p.small", replication()),
       h("dl.facts", fact("Data", bytes(once * sum(nodes, node => node.bytes))), fact("Clients", count(sum(nodes, node => node.clients))))));
 }
 

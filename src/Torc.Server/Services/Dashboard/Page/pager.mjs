@@ -7,7 +7,9 @@ import { read } from "./store.mjs";
 
 /** @typedef {{items: any[], next: any}} Page next is the cursor of the following page, or null after the last. */
 
-const PAGE_ITEMS = 50, SCAN_CALLS_MAX = 20, SCAN_COUNT_MAX = 1_000;
+/** COUNT is only a hint to a scan, so a longer result is split into pages of SHOWN_MAX items. */
+const PAGE_ITEMS = 50, SHOWN_MAX = 100;
+const SCAN_CALLS_MAX = 20, SCAN_COUNT_MAX = 1_000;
 
 /**
  * @param {(cursor: any, count: number) => Promise<Page>} load Gets a null cursor for the first page.
@@ -15,38 +17,44 @@ const PAGE_ITEMS = 50, SCAN_CALLS_MAX = 20, SCAN_COUNT_MAX = 1_000;
  * @returns {{element: HTMLElement, reload: () => Promise<void>}} The first reload() loads the first page.
  */
 export function pager(load, view) {
-  let cursors = [null], next = null, turn = 0;
+  // The start of each page up to the current one, and of the following page.
+  let starts = [{ cursor: null, skip: 0 }], next = null, loaded = null, turn = 0;
   const body = h("div.stack", h("p.small", "Loading…")), footer = h("div.stack");
   const element = h("div.stack", { tabindex: -1 }, body, footer);
   const position = h("span.small", { role: "status" });
-  const previous = button("Previous", () => cursors.length > 1 && go(cursors.slice(0, -1)), ".slim");
-  const following = button("Next", () => next !== null && go([...cursors, next]), ".slim");
+  const previous = button("Previous", () => starts.length > 1 && go(starts.slice(0, -1)), ".slim");
+  const following = button("Next", () => next !== null && go([...starts, next]), ".slim");
   const controls = h("div.spread", position, h("div.choices", previous, following));
 
-  async function go(wanted) {
-    const ownTurn = ++turn, cursor = wanted.at(-1);
-    // Elements may be so large that only one fits in a reply.
-    const page = await load(cursor, PAGE_ITEMS)
+  /** Elements may be so large that only one fits in a reply. */
+  function fetchPage(cursor) {
+    return load(cursor, PAGE_ITEMS)
       .catch(error => error.code === "too-large" ? load(cursor, 1) : Promise.reject(error))
-      .catch(error => ({ error, next: null }));
+      .catch(error => ({ error, items: [], next: null }));
+  }
+
+  async function go(wanted, isReload = false) {
+    const ownTurn = ++turn, { cursor, skip } = wanted.at(-1), end = skip + SHOWN_MAX;
+    const page = !isReload && cursor === starts.at(-1).cursor ? loaded : await fetchPage(cursor);
     if (ownTurn !== turn)
       return;
-    [cursors, next] = [wanted, page.next];
+    [starts, loaded] = [wanted, page];
+    next = page.items.length > end ? { cursor, skip: end } : page.next === null ? null : { cursor: page.next, skip: 0 };
     const hadFocus = body.contains(document.activeElement);
-    fill(body, page.error ? problem(page.error.message) : view(page));
+    fill(body, page.error ? problem(page.error.message) : view({ ...page, items: page.items.slice(skip, end) }));
     if (hadFocus)
       element.focus({ preventScroll: true });
-    fill(position, `Page ${cursors.length}`);
+    fill(position, `Page ${starts.length}`);
     // Unlike "disabled", this lets a button keep the keyboard focus.
-    previous.setAttribute("aria-disabled", cursors.length === 1);
+    previous.setAttribute("aria-disabled", starts.length === 1);
     following.setAttribute("aria-disabled", next === null);
-    if (cursors.length === 1 && next === null)
+    if (starts.length === 1 && next === null)
       fill(footer);
     else if (!footer.contains(controls))
       fill(footer, controls);
   }
 
-  return { element, reload: () => go(cursors) };
+  return { element, reload: () => go(starts, true) };
 }
 
 /**

@@ -87,7 +87,8 @@ export function table(columns, rows) {
 
 /** In the place of what the visitor may not see. */
 export function locked(reason) {
-  return h("section.card", empty("lock", "Permission required", reason), h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
+  return h("section.card", empty("lock", "Permission required", reason),
+    h("p.centred", h("button.button.primary", { "data-action": "login" }, "Log in")));
 }
 
 export function reasonFor(command) {

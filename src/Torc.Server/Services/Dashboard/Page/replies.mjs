@@ -32,13 +32,13 @@ function warning(text) {
   return h("p.note.warning", icon("warning"), text);
 }
 
-/** cellOf(row, place) is called only for the cells that are shown. */
-function tableView(columns, rows, cellOf) {
+function tableView(columns, rows, valueOf) {
   const visible = columns.slice(0, COLUMNS_MAX);
+  const rowView = row => h("tr", visible.map((_, place) => h("td", cell(valueOf(row, place)))));
   return rows.length > 0 && columns.length > 0 && [
     scrolling(h("table",
       h("thead", h("tr", visible.map(column => h("th", { scope: "col" }, label(column))))),
-      h("tbody", rows.slice(0, ROWS_MAX).map(row => h("tr", visible.map((_, place) => h("td", cellOf(row, place)))))))),
+      h("tbody", rows.slice(0, ROWS_MAX).map(rowView)))),
     rows.length > ROWS_MAX && warning(`Only the first ${ROWS_MAX} of ${count(rows.length)} rows are shown. Use LIMIT.`),
     columns.length > COLUMNS_MAX && warning(`Only the first ${COLUMNS_MAX} of ${columns.length} columns are shown.`),
   ];
@@ -55,7 +55,7 @@ function sqlView(result) {
   const isBoolean = result.get("types").map(type => type === "boolean");
   const valueOf = (row, place) => isBoolean[place] && row[place] !== null ? `${row[place] === "1"}` : row[place];
   return [
-    tableView(result.get("columns"), result.get("rows"), (row, place) => cell(valueOf(row, place))),
+    tableView(result.get("columns"), result.get("rows"), valueOf),
     result.get("notices").map(notice => warning(readable(notice))),
     h("p.small", readable(result.get("done"))),
   ];
@@ -67,8 +67,9 @@ function searchView(result) {
   const namesOf = maps => [...new Set(maps.flatMap(map => [...map.keys()]))];
   const properties = namesOf(rows).filter(name => name !== "extra_attributes" && name !== "values");
   const columns = [...properties, ...namesOf(rows.map(fieldsOf))];
+  const valueOf = (row, place) => (place < properties.length ? row : fieldsOf(row)).get(columns[place]);
   return [
-    tableView(columns, rows, (row, place) => cell((place < properties.length ? row : fieldsOf(row)).get(columns[place]))),
+    tableView(columns, rows, valueOf),
     result.get("warning")?.map(text => warning(readable(text))),
     h("p.small", `${count(rows.length)} of ${plural(Number(result.get("total_results")), "result")}`),
   ];

@@ -35,7 +35,7 @@ async function bloomView({ database, name }) {
 export const TYPES = new Map([
   ["string", {
     title: "String",
-    length: ["Bytes", "STRLEN"],
+    length: ["Length", "STRLEN"],
     view: stringView,
     newFields: () => [bytesField("Value", "", { rows: 6 })],
     add: (name, value) => ["SET", name, value],
