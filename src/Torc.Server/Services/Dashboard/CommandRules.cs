@@ -19,7 +19,7 @@ internal readonly record struct CommandReview(string? Refusal, bool IsDestructiv
 /// </summary>
 internal static partial class CommandRules
 {
-    /// <summary>Leaves a blocking command time to reply before <see cref="DataExchange.Timeout"/>.</summary>
+    /// <summary>Leaves a blocking command time to reply before the HTTP request times out.</summary>
     private const int WaitSecondsMax = 25;
 
     internal static readonly FrozenSet<string> Streaming = Names(

@@ -363,10 +363,11 @@ async function largeThingsArePaged() {
     assert.deepEqual(found.flat().map((text) => text.split("\n")[0]).sort(), expected.toSorted(), key);
   }
 
-  await redis.rpush("big:elements", ["a", "b", "c"].map((letter) => letter.repeat(1500000)));
+  for (const letter of "abcdef")
+    await redis.rpush("big:elements", letter.repeat(800000));
   await open("big:elements");
   const letters = await allPages(detail(), () => detail().locator("td[data-name=Value]").allInnerTexts());
-  assert.deepEqual(letters.map((rows) => rows.map((row) => row[0])), [["a"], ["b", "c"]]);
+  assert.deepEqual(letters.map((rows) => rows.map((row) => row[0])), [["a"], [..."bcdef"]]);
 
   const text = range(24000, (place) => `${place} ✓ é `).join("");
   await redis.set("big:string", text);
@@ -399,8 +400,7 @@ async function useTheConsole() {
   await run("MULTI", "connection state");
   await redis.rpush("long", range(1500, String));
   await run("LRANGE long 0 -1", "Only the first 1,000 lines");
-  await redis.setrange("huge", 5 << 20, "x");
-  await run("GET huge", "too large for the dashboard");
+  await run("LRANGE big:elements 0 -1", "too large for the dashboard");
 
   await run("AUTH hunter2", "log in at the top");
   await run("ACL SETUSER app on >hunter2 ~user:* +@read +select");
@@ -409,7 +409,7 @@ async function useTheConsole() {
   await see(newest(), /^OK$/);
   assert.doesNotMatch(await page.content(), /hunter2/);
   await field(page, "Command or statement").press("ArrowUp");
-  assert.equal(await field(page, "Command or statement").inputValue(), "GET huge");
+  assert.equal(await field(page, "Command or statement").inputValue(), "LRANGE big:elements 0 -1");
 
   await run("flushall");
   await answer({}, "Not now");

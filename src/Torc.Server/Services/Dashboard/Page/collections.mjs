@@ -5,7 +5,6 @@
 
 import { shown } from "./bytes.mjs";
 import { h } from "./dom.mjs";
-import { moment } from "./format.mjs";
 import { bytesField, textField } from "./forms.mjs";
 import { rangePage, scanPage } from "./pager.mjs";
 import { pairs, read } from "./store.mjs";
@@ -30,6 +29,7 @@ import { pairs, read } from "./store.mjs";
  */
 
 const MULTILINE = { rows: 6 }, FIXED = { readonly: true }, STREAM_FIELDS_SHOWN_MAX = 10;
+const DATE_STYLE = { dateStyle: "medium", timeStyle: "medium" };
 
 /** @type {Collection} */
 export const hash = {
@@ -114,8 +114,8 @@ function newestFirst(found, count) {
 }
 
 function withTime(text, ms) {
-  const isDate = !Number.isNaN(new Date(ms).getTime());
-  return [h("code", text), isDate && h("span.small.below", moment(ms))];
+  const date = new Date(ms), isDate = !Number.isNaN(date.getTime());
+  return [h("code", text), isDate && h("span.small.below", date.toLocaleString("en-GB", DATE_STYLE))];
 }
 
 /** @type {Collection} The entries of a stream cannot be changed, only added and removed. */
