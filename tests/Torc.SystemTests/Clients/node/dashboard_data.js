@@ -351,8 +351,10 @@ async function largeThingsArePaged() {
   await redis.sadd("big:set", names);
   await redis.rpush("big:list", few);
   await redis.zadd("big:zset", few.flatMap((name) => [1, name]));
-  await Promise.all(few.map((name, place) => redis.xadd("big:stream", `${1000 + place}-0`, name, "1")));
-  await Promise.all(few.map((_, place) => redis.call("TS.ADD", "big:series", 1000 + place, 1)));
+  for (const [place, name] of few.entries()) {
+    await redis.xadd("big:stream", `${1000 + place}-0`, name, "1");
+    await redis.call("TS.ADD", "big:series", 1000 + place, 1);
+  }
   for (const [key, expected] of Object.entries({
     hash: names, set: names, list: range(120, String), zset: few,
     stream: range(120, (place) => `${1000 + place}-0`), series: range(120, (place) => `${1000 + place}`),
