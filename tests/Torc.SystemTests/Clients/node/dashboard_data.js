@@ -270,7 +270,19 @@ async function changesOfOthersAreKept() {
   assert.equal(await redis.llen("jobs"), 4);
   await click(detail(), "Add element…");
   await redis.del("jobs");
-  await answer({ Value: "mine" }, "Add", "no longer exists");
+  let release;
+  const released = new Promise((resolve) => (release = resolve));
+  await field(dialog(), "Value").fill("mine");
+  await click(dialog(), "Add");
+  await see(dialog(), "no longer exists");
+
+  // The page closes the vanished key only after the user has moved on to the pattern.
+  await page.route(/data$/, (route) => released.then(() => route.continue()), { times: 1 });
+  await answer({}, "Not now");
+  await field(page, "Pattern").focus();
+  release();
+  await see(detail(), "No key is open");
+  assert.ok(await field(page, "Pattern").evaluate((input) => input === document.activeElement));
   assert.equal(await redis.exists("jobs"), 0);
 }
 

@@ -81,8 +81,12 @@ export function mount() {
       detail.scrollIntoView();
   }
 
+  /** This may happen after the user has moved on to the pattern, which must then keep the focus. */
   function replace(name) {
-    choose(name);
+    if (document.activeElement.closest("[role=search]"))
+      open(name);
+    else
+      choose(name);
     pages.reload();
   }
 
