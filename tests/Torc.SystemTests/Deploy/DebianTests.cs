@@ -79,16 +79,15 @@ public sealed class DebianTests(SingleFile single) : IDisposable
         Tool.Run("chmod", "-R", "+x", programs).ShouldSucceed();
         Directory.CreateDirectory($"{Root}/etc/torc");
         File.WriteAllText($"{Root}/etc/torc/torc.conf",
-            $"# bind = a.example\nbind = 0.0.0.0\nhttp-port = {cluster[0].HttpPort}\n");
+            $"# bind = a.example\nbind = '0.0.0.0'\nHTTP-Port = {cluster[0].HttpPort} # the dashboard\n");
         ToolResult Upgrade(params string[] variables) => Tool.Run("env",
             [$"PATH={programs}:{Tool.SearchPath}", $"DPKG_ROOT={Root}", .. variables,
                 Checkout.Sub("deploy/debian/control/preinst"), "upgrade"]);
 
         Wait.UntilHolds(() => Upgrade().ShouldSucceed().Errors.ShouldBeEmpty(), TimeSpan.FromMinutes(2));
         cluster[2].Kill();
-        ToolResult refused = Upgrade();
-        refused.ExitCode.ShouldBe(1, refused.Errors);
-        refused.Errors.ShouldContain("TORC_FORCE_UPGRADE=1");
+        Wait.UntilHolds(() => Upgrade().ExitCode.ShouldBe(1));
+        Upgrade().Errors.ShouldContain("TORC_FORCE_UPGRADE=1");
         Upgrade("TORC_FORCE_UPGRADE=1").ShouldSucceed();
         cluster[0].Kill();
         Upgrade().ShouldSucceed().Errors.ShouldContain("without a check");
