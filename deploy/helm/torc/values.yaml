@@ -14,7 +14,7 @@ image:
 replicas: 3
 
 # Number of replicas of each key. That many pods create the cluster, and any others wait for "torc join".
-# It applies only to a new cluster; "torc copies" changes it later.
+# Keep this value after the installation, and use "torc copies" to change the number of replicas.
 replicationFactor: 3
 
 # An existing Secret with the keys cluster-secret and password. Empty uses the name of the StatefulSet.

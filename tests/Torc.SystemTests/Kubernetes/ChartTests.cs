@@ -23,6 +23,8 @@ public sealed class ChartTests
     [InlineData("tls.certManager.enabled=true", "requires tls.enabled")]
     [InlineData("settings.requirepass=secret", "would be stored in a ConfigMap")]
     [InlineData("settings.port=6380", "settings.port is set by the chart")]
+    [InlineData("settings.tls-http=off", "settings.tls-http is set by the chart")]
+    [InlineData("backup.place=/backups", "mount a volume that all pods share")]
     [InlineData("settings.io-uring=false", "Put on, off, yes or no in quotes")]
     public void An_invalid_value_is_refused(string value, string error)
     {

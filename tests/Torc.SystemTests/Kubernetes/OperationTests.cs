@@ -82,6 +82,9 @@ public sealed class OperationTests : IDisposable
 
         _cluster.Follow("Upgrading and changing settings");
         _cluster.Get("statefulset/torc", ".spec.replicas").ShouldBe("4");
+        const string upgrade = "helm upgrade torc deploy/helm/torc --values my-values.yaml --set";
+        _cluster.Try($"{upgrade} autoscaling.enabled=false").Errors.ShouldContain("would stop torc-3");
+        _cluster.Try($"{upgrade} replicationFactor=2").Errors.ShouldContain("replicationFactor must stay 3");
         _cluster.Choose(values + "\nstorage: {size: 50Gi}");
         _cluster.Try("helm upgrade torc deploy/helm/torc --values my-values.yaml").Errors
             .ShouldContain("storage.size cannot change from 20Gi to 50Gi");

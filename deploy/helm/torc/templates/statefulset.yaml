@@ -9,6 +9,7 @@ metadata:
   {{- include "torc.metadata" . | nindent 2 }}
   annotations:
     torc/storage-size: {{ .Values.storage.size }}
+    torc/replication-factor: {{ .Values.replicationFactor | quote }}
 spec:
   serviceName: {{ $name }}-peers
   replicas: {{ include "torc.replicas" . }}

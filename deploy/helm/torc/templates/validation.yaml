@@ -22,10 +22,15 @@
   {{- fail "backup.s3 has no effect unless backup.place is s3://BUCKET/PREFIX." }}
 {{- end }}
 
+{{- if and (hasPrefix "/" $values.backup.place) (not $values.extraVolumeMounts) }}
+  {{- fail "backup.place is a directory, so mount a volume that all pods share there, with extraVolumeMounts." }}
+{{- end }}
+
 {{- $secrets := list "requirepass" "requirepass-previous" "cluster-secret" "cluster-secret-previous"
     "backup-s3-access-key" "backup-s3-secret-key" }}
 {{- $reserved := concat (include "torc.derivedSettings" . | fromYaml | keys) (list "port" "peer-port" "http-port"
-    "cluster-port" "advertise" "first-nodes" "seeds" "tls-mode" "tls-cert-file" "tls-key-file" "tls-ca-cert-file") }}
+    "cluster-port" "advertise" "first-nodes" "seeds" "tls-mode" "tls-cert-file" "tls-key-file" "tls-ca-cert-file"
+    "tls-http" "tls-auth-http") }}
 {{- range $setting, $value := $values.settings }}
   {{- if has $setting $secrets }}
     {{- fail (printf "settings.%s would be stored in a ConfigMap. Use secretName or backup.s3.secretName." $setting) }}
@@ -41,5 +46,20 @@
   {{- if and $size (ne $size $values.storage.size) }}
     {{- fail (cat "storage.size cannot change from" $size "to" $values.storage.size "in an existing StatefulSet."
         "Enlarge its volume claims, run 'kubectl delete statefulset" $name "--cascade=orphan', and upgrade again.") }}
+  {{- end }}
+  {{- $factor := get (.metadata.annotations | default dict) "torc/replication-factor" }}
+  {{- if and $factor (ne $factor (toString $values.replicationFactor)) }}
+    {{- fail (cat "replicationFactor must stay" $factor "because it names the pods that created the cluster."
+        "Use 'torc copies' to change the number of replicas.") }}
+  {{- end }}
+  {{- /* A node that has left the cluster is not ready, so a ready pod is still a member. */}}
+  {{- range untilStep (include "torc.replicas" $ | atoi) (int .spec.replicas) 1 }}
+    {{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name .) }}
+    {{- range dig "status" "conditions" list $pod }}
+      {{- if and (eq .type "Ready") (eq .status "True") }}
+        {{- fail (cat "This upgrade would stop" $pod.metadata.name "while it holds data."
+            "Raise replicas, or run 'torc leave' for its node first.") }}
+      {{- end }}
+    {{- end }}
   {{- end }}
 {{- end }}
