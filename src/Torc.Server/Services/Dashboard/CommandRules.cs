@@ -30,7 +30,7 @@ internal static partial class CommandRules
         + "client|reply client|tracking client|caching client|setname client|setinfo client|capa client|no-evict "
         + "client|no-touch");
 
-    /// <summary>Scripts are included because they can run any of the others.</summary>
+    /// <summary>Scripts can run any of the others, and an absolute expiry time may be in the past.</summary>
     internal static readonly FrozenSet<string> Destructive = Names(
         "flushall flushdb swapdb del unlink delex delifeq getdel rename migrate hdel hgetdel lrem ltrim srem zrem "
         + "zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xackdel xtrim xgroup|destroy xgroup|delconsumer "
@@ -40,7 +40,7 @@ internal static partial class CommandRules
         + "slowlog|reset commandlog|reset acl|setuser acl|deluser acl|load cluster|forget cluster|reset "
         + "torc.backup|remove torc.backup|keep torc.cluster|join torc.cluster|leave torc.cluster|remove "
         + "torc.cluster|replace torc.cluster|weight torc.cluster|copies torc.cluster|keyspace torc.cluster|cancel "
-        + "torc.cluster|recover-voters");
+        + "torc.cluster|recover-voters expireat pexpireat hexpireat hpexpireat");
 
     internal static CommandReview Review(CommandTable commands, byte[][] words)
     {
@@ -115,10 +115,17 @@ internal static partial class CommandRules
     {
         "torc.sql" => words.Length > 1 && SqlChange().IsMatch(Text(words[1])),
         "torc.request" => words.Length > 2 && commands.FindPublic(words[2]) is { } inner
-            && (Destructive.Contains(inner.Name) || inner.Subcommands.Count > 0),
+            && (inner.Name == spec.Name || inner.Subcommands.Count > 0 || IsDestructive(commands, inner, words[2..])),
         "expire" or "pexpire" or "hexpire" or "hpexpire" => Number(words, 2) <= 0,
+        "getex" or "hgetex" => HasOption(words, "EXAT") || HasOption(words, "PXAT"),
+        "copy" or "restore" => HasOption(words, "REPLACE"),
+        "ts.alter" => HasOption(words, "RETENTION"),
+        "torc.backup|archive" => HasOption(words, "OFF"),
         _ => Destructive.Contains(spec.Name),
     };
+
+    private static bool HasOption(byte[][] words, string option) =>
+        words.Skip(2).Any(word => Ascii.EqualsIgnoreCase(word, option));
 
     private static string Text(byte[] word) => Encoding.UTF8.GetString(word);
 

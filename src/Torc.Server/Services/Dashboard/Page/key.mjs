@@ -67,6 +67,7 @@ export function keyView(key, onReplaced, onTtlChanged) {
   }
 
   async function setTtl() {
+    await loadFacts(); // or saving the dialog unchanged would extend the key's life
     const field = ttlField(ttlMs < 0 ? "" : `${Math.ceil(ttlMs / 1000)}`);
     const isSet = await submitFields("Set the TTL", [field], "Save", async seconds => {
       if (seconds === "")

@@ -51,6 +51,13 @@ public sealed class CommandRulesTests
     [InlineData("EXPIRE a 0", true)]
     [InlineData("TORC.REQUEST id HDEL a b", true)]
     [InlineData("TORC.REQUEST id INCR a", false)]
+    [InlineData("EXPIREAT a 1", true)]
+    [InlineData("GETEX a EXAT 1", true)]
+    [InlineData("TORC.REQUEST id EXPIRE a 0", true)]
+    [InlineData("TS.ALTER a RETENTION 1", true)]
+    [InlineData("COPY a b REPLACE", true)]
+    [InlineData("TORC.BACKUP ARCHIVE OFF", true)]
+    [InlineData("COPY a b", false)]
     [InlineData("EXPIRE a 10", false)]
     [InlineData("GET del", false)]
     public void Destructive_commands_need_confirmation(string line, bool isDestructive) =>
