@@ -126,8 +126,12 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
         client.Call("DBSIZE").Integer.ShouldBeGreaterThan(0);
         string[] options = Regex.Match(interrupted,
             "To resume, run torc restore with (.*) and without --replace").Groups[1].Value.Split(' ');
+        string download = Regex.Match(interrupted, @"the download is kept in (\S+)\. Delete").Groups[1].Value;
+        backedUp.Restore.Run(node, exitCode: 0, [.. options, "--plan"]);
+        Directory.Exists(download).ShouldBeTrue(interrupted);
 
         backedUp.Restore.Prove(node, options).ShouldContain("This restore was interrupted.");
+        Directory.Exists(download).ShouldBeFalse();
         BackedUpCluster.Look(node).ShouldBe(_expected);
 
         // As if it had come half of the way.

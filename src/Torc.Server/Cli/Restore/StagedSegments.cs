@@ -20,13 +20,13 @@ internal sealed class StagedSegments(WorkDirectory directory, string node, Shard
         [.. _missing.OrderBy(static damage => damage.File, StringComparer.Ordinal)
             .ThenBy(static damage => damage.Offset)];
 
-    /// <summary>Of its files in the work directory.</summary>
+    /// <summary>The keys of its files in the work directory.</summary>
     internal IEnumerable<string> Keys => shard.Segments.Select(KeyOf);
 
     public long FreeBytes => 0;
 
     /// <param name="folder">Of the cluster.</param>
-    /// <param name="onCopied">Is told bytes, from any thread.</param>
+    /// <param name="onCopied">Called with the number of bytes copied, from any thread.</param>
     internal Task Copy(BackupFolder folder, Action<long> onCopied)
     {
         foreach (StoredSegment segment in shard.Segments)

@@ -30,9 +30,15 @@ internal sealed class WorkDirectory : IDisposable
         if (!Libc.IsPrivateDirectory(path))
             throw new IOException($"other users have access to {path}");
         _lock = new FileStream($"{path}/{LockName}", FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
+        HasEarlierCopy = HasData;
     }
 
     internal string Path { get; }
+
+    /// <summary>An interrupted run has left a download here.</summary>
+    internal bool HasEarlierCopy { get; }
+
+    private bool HasData => new DirectoryInfo(Path).EnumerateFiles().Any(static file => file.Length > 0);
 
     /// <param name="parent">Null: TMPDIR, or /var/tmp.</param>
     /// <param name="source">Identifies the runs that may share a copy.</param>
@@ -89,8 +95,7 @@ internal sealed class WorkDirectory : IDisposable
         File.OpenHandle($"{Path}/{NameOf(key)}", FileMode.OpenOrCreate, FileAccess.ReadWrite);
 
     /// <summary>Keeps the copy for the next run. False if there is nothing that the next run could use.</summary>
-    internal bool TryKeep() =>
-        _isKept = _canBeFoundAgain && new DirectoryInfo(Path).EnumerateFiles().Any(static file => file.Length > 0);
+    internal bool TryKeep() => _isKept = _canBeFoundAgain && HasData;
 
     public void Dispose()
     {

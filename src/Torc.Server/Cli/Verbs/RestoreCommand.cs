@@ -94,13 +94,16 @@ internal sealed class RestoreCommand
             work = WorkDirectory.Open(parsed.GetValue(_work), $"{place.Address} {chosen.Folder.Cluster} {purpose}");
             using BackupContent content = await BackupContent.Open(chosen.Folder, chosen.Point, keys, work);
             var plan = new RestorePlan(wish, chosen, content);
-            return await (target is null ? Task.FromResult(plan.Verify(cancelled)) : new RestoreRun(plan, target, cancelled).Run()) ? ExitCode.Done : ExitCode.Failed;
+            bool isDone = target is null ? plan.Verify(cancelled) : await new RestoreRun(plan, target, cancelled).Run();
+            if (wish.Mode is RestoreMode.Plan or RestoreMode.Check && work.HasEarlierCopy)
+                work.TryKeep();
+            return isDone ? ExitCode.Done : ExitCode.Failed;
         }
         catch (Exception error) when (error is RestoreException or BackupException or RefusedException or IOException or OperationCanceledException)
         {
             Console.Error.WriteLine($"torc: {(error is OperationCanceledException ? "interrupted" : error.Message.TrimEnd('.'))}.");
             bool resumes = error is RestoreException { IsResumable: true } or IOException or OperationCanceledException;
-            if (resumes && work?.TryKeep() == true)
+            if (work is not null && (resumes || work.HasEarlierCopy) && work.TryKeep())
                 Console.Error.WriteLine($"torc: the download is kept in {work.Path}. Delete it if you do not resume.");
             return ExitCode.Failed;
         }

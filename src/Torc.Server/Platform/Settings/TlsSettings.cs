@@ -25,7 +25,7 @@ public static class TlsSettings
         "TLS mode for links between nodes, on which both sides present a certificate. required closes existing "
         + "unencrypted links.");
     public static readonly Setting<TlsMode> Http =
-        ModeOfPort("tls-http", "Like tls-auth-clients, but for the HTTP port.");
+        ModeOfPort("tls-http", "TLS mode for the HTTP port.");
     public static readonly Setting<string> CertificateFile = PemFile("tls-cert-file",
         "The node's certificate, followed by any intermediate certificates. The certificate, key and CA files are "
         + "reloaded when they change.");

@@ -43,7 +43,7 @@ internal sealed record HttpIdentity(HttpContext Context, HttpCaller Login, Certi
     /// <param name="host">Whose client it becomes.</param>
     /// <param name="door">As CLIENT LIST shows it.</param>
     /// <param name="ended">Ends a call that waits.</param>
-    /// <param name="limits">Of each reply; null for the largest that a command can have.</param>
+    /// <param name="limits">The limits of each reply; null for the largest that a command can have.</param>
     internal HttpSession Open(NodeHost host, string door, CancellationToken ended, RespReplyLimits? limits = null)
     {
         string own = $"{new IPEndPoint(Context.Connection.LocalIpAddress ?? IPAddress.None, Context.Connection.LocalPort)}";

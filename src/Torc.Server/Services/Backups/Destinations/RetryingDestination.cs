@@ -11,7 +11,7 @@ internal sealed record RetryPolicy(int RetriesMax)
     /// <summary>About a minute.</summary>
     internal static RetryPolicy OfRestore { get; } = new(11);
 
-    /// <summary>Is told each failure that is retried, from any thread.</summary>
+    /// <summary>Called with each failure that is retried, from any thread.</summary>
     internal Action<BackupException>? Retrying { get; init; }
 
     internal Func<int, CancellationToken, Task> Delay { get; init; } = Task.Delay;

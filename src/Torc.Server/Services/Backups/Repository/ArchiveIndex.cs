@@ -12,8 +12,8 @@ internal readonly record struct Period(long FromMs, long ToMs);
 /// The stored index is only a cache. A reader lists the whole archive if it is missing or damaged. Older versions do
 /// not update it, but they only append files and delete the oldest ones, and a reader detects both.
 /// </summary>
-/// <param name="Bases">Their times, oldest first.</param>
-/// <param name="Runs">Each starts at a base, and has no gap. One that has no increment yet is empty.</param>
+/// <param name="Bases">The times of the bases, oldest first.</param>
+/// <param name="Runs">Each run starts at a base and has no gap. A run without increments is empty.</param>
 internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
 {
     /// <summary>The time of the newest file, or 0.</summary>
@@ -65,7 +65,7 @@ internal sealed record ArchiveIndex(List<long> Bases, List<Period> Runs)
         }
     }
 
-    /// <summary>Files come in the order of their names. An increment that continues no run is of no use.</summary>
+    /// <summary>Files come in the order of their names. An increment that continues no run is ignored.</summary>
     private void Add(ArchiveFile file)
     {
         LatestMs = file.ToMs;

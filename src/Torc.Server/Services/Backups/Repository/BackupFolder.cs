@@ -58,7 +58,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
         }
     }
 
-    /// <summary>Those of the pieces that a node's folder lacks. Pages that can hold none of them are skipped.</summary>
+    /// <summary>The pieces that a node's folder lacks. Pages that can hold none of them are skipped.</summary>
     internal async Task<HashSet<SegmentChunk>> MissingPieces(string node, IEnumerable<SegmentChunk> pieces)
     {
         SegmentChunk[] wanted = [.. pieces.OrderBy(static piece => piece.Name, StringComparer.Ordinal)];

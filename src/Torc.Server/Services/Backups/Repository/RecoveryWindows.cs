@@ -7,7 +7,7 @@ namespace Torc.Server.Services.Backups.Repository;
 /// Reads the continuous archive. A node's log at a point in time is its last base before that time and the increments
 /// since, cut where their marks say. An instance reads each node's index once. One task at a time.
 /// </summary>
-/// <param name="onRead">Is told the node's folder, and how many of how many increments are read.</param>
+/// <param name="onRead">Called with the node's folder, the number of increments read, and their total.</param>
 internal sealed class RecoveryWindows(BackupFolder folder, Action<string, int, int>? onRead = null)
 {
     private const int SegmentHeaderBytes = 64;

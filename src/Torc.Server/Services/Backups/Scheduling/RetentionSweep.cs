@@ -72,12 +72,23 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
             return [];
         long keptFromMs = index.Bases.Count == 0 || (!isArchiving && index.LatestMs <= oldestMs)
             ? index.LatestMs + 1
-            : index.Bases.LastOrDefault(ms => ms <= oldestMs, index.Bases[0]);
+            : await OldestNeededBase(index.Bases, oldestMs);
         index.DropBefore(keptFromMs);
         await index.Save(_folder, node);
         await Remove(ArchiveFile.List(_folder, node).TakeWhile(file => file.ToMs < keptFromMs)
             .Select(file => file.PathIn(node)));
         return index.Bases;
+    }
+
+    /// <summary>The index may name a base that was lost, and a restore then starts from an earlier one.</summary>
+    private async Task<long> OldestNeededBase(List<long> bases, long oldestMs)
+    {
+        foreach (long ms in bases.Skip(1).Where(ms => ms <= oldestMs).Reverse())
+        {
+            if (await _folder.Find<NodeSnapshot>(new ArchiveFile(ms, ms).PathIn(node)) is not null)
+                return ms;
+        }
+        return bases[0];
     }
 
     /// <summary>A listing may be out of date, and a removed snapshot is gone for good.</summary>

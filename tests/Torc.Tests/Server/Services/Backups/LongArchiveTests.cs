@@ -58,6 +58,21 @@ public sealed class LongArchiveTests(ITestOutputHelper output)
         (await new RecoveryWindows(folder).Periods())[Node][0].FromMs.ShouldBe(StartMs + BaseMs);
     }
 
+    [Fact]
+    public async Task A_sweep_keeps_the_base_before_one_that_was_lost()
+    {
+        using var place = new FakeDestination { Generate = Content };
+        var folder = new BackupFolder(place, BackupFolder.NameOf(7), TestContext.Current.CancellationToken);
+        const long lostMs = StartMs + BaseMs;
+        Append(place, folder, StartMs, lostMs + BaseMs + StepMs);
+        await Sweep(folder, oldestMs: 0);
+        await folder.Delete(new ArchiveFile(lostMs, lostMs).PathIn(Node));
+
+        await Sweep(folder, oldestMs: lostMs + StepMs);
+
+        (await new RecoveryWindows(folder).At(lostMs + (2 * StepMs))).Nodes.ShouldHaveSingleItem();
+    }
+
     private static Task Sweep(BackupFolder folder, long oldestMs) =>
         new RetentionSweep(folder, Node, static () => Task.CompletedTask).Run(oldestMs, isArchiving: true, [], EndMs);
 
