@@ -64,6 +64,7 @@ public sealed class ValueTests : IDisposable
     [InlineData("date '9999-12-31' + 1 > date '2000-01-01'", "22008")]
     [InlineData("'2024-01-31 24:30:00'::timestamp", "22008")]
     [InlineData("interval '1.5' day", "0A000")]
+    [InlineData("interval '-.98'", "22007")]
     [InlineData("to_char(now(), 'RM')", "0A000")]
     [InlineData("to_char(1, '9EEEE')", "0A000")]
     [InlineData("to_date('2024-02-30', 'YYYY-MM-DD')", "22008")]
