@@ -2,6 +2,7 @@ using System.Text;
 using Torc.Base;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node;
 using Torc.Node.Cluster.Messages;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Commits;
@@ -91,12 +92,13 @@ public sealed class CompetingAttemptTests
     [InlineData(2)]
     public void A_client_request_is_not_repeated_after_a_plain_write_that_no_row_records(int retriedAt)
     {
-        Start("51");
-        _cluster.Kill(1);
+        Start("51", keepsHints: false);
+        _cluster.Cut(0, 1);
         _cluster[0].CallPatiently("TORC.REQUEST", "a", "INCR", _key).ShouldBe(":52");
-        _cluster.RestartLinks(1);
+        _cluster.Lose(0, 1);
+        _cluster.Heal(0, 1);
         _cluster.Kill(2);
-        _cluster.Elapse(1_000);
+        ValueAt(1).ShouldBe("51");
         _cluster[0].CallPatiently("SET", _key, "60").ShouldBe("+OK");
         _cluster.Elapse((int)_cluster.Options.UpdateLifetimeMs + 1_000);
         _cluster[0].CallPatiently("INCR", _key).ShouldBe(":61");
@@ -147,10 +149,11 @@ public sealed class CompetingAttemptTests
     }
 
     /// <summary>Node 0 is the key's usual coordinator.</summary>
-    private void Start(string value, byte level = ClusterLevel.Newest)
+    private void Start(string value, byte level = ClusterLevel.Newest, bool keepsHints = true)
     {
+        NodeOptions options = LoopCluster.TwoRounds with { RepairIntervalMs = 600_000 };
         _cluster = new LoopCluster(
-            3, options: LoopCluster.TwoRounds with { RepairIntervalMs = 600_000 }, levelMax: level);
+            3, options: keepsHints ? options : options with { HintBytesPerTargetMax = 0 }, levelMax: level);
         _key = Enumerable.Range(0, 100).Select(static i => $"key{i}")
             .First(name => _cluster[0].ReplicasOf(name) is [0, 1, 2]);
         _cluster[0].Call("SET", _key, value).ShouldBe("+OK");
