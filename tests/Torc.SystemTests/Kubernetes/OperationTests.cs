@@ -114,7 +114,7 @@ public sealed class OperationTests : IDisposable
         _cluster.Run($"kubectl label node {machine} power=off");
         AwaitFinding($"the pod torc-2 is assigned to the machine {machine}");
         _cluster.Run($"kubectl cordon {machine}; kubectl delete pod torc-2 --force");
-        AwaitFinding("the pod torc-2 is pending, but some machine can mount its volume");
+        AwaitFinding("the pod torc-2 is pending, but its volume is not lost");
         _cluster.Run($"kubectl label node {machine} power-; kubectl uncordon {machine}");
         _cluster.AwaitReady(3);
 
@@ -123,7 +123,7 @@ public sealed class OperationTests : IDisposable
             kubectl delete node {_cluster.MachineOf(1)}
             kubectl delete pod torc-1 --force --ignore-not-found
             """);
-        AwaitFinding("the pod torc-1 is pending, but some machine can mount its volume");
+        AwaitFinding("the pod torc-1 is pending, but its volume is not lost");
         _cluster.Run("kubectl uncordon -l kubernetes.io/hostname");
         _cluster.AwaitReady(3);
         _cluster.Get("pvc", ".items[*].metadata.uid").ShouldBe(claims);
