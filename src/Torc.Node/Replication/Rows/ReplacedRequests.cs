@@ -94,14 +94,15 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         (followsPlainWrite || MayFollowUnrecordedWrite(change, newer)) && !RowChanges.RulesOut(newer, change.Answer);
 
     /// <summary>
-    /// A client's ID lives longer than a row's record of a plain write. So if a much newer row lacks that ID, a plain
-    /// write may have come in between although the row does not show it.
+    /// A client's ID lives longer than a row's record of a plain write. So if the ID is old and a newer row lacks it,
+    /// a plain write may have come in between although the row does not show it. The row's version says nothing about
+    /// its age, because an update that skips the read keeps the timestamp.
     /// </summary>
     private bool MayFollowUnrecordedWrite(in RowChange change, in RowView newer)
     {
         if (change.Name.Node != RequestId.ByClient)
             return false;
-        long ageMicros = (newer.MaxVersion.WallMs - change.WrittenMs) * Instant.MicrosPerMs;
+        long ageMicros = (_wallMs - change.WrittenMs) * Instant.MicrosPerMs;
         return ageMicros >= lifeMicros / 2 // leaves room for clocks that differ
             && ageMicros < clientsLifeMicros && !RowChanges.TryFind(newer.Changes, change.Name, out _);
     }
