@@ -48,7 +48,7 @@ internal sealed class WorkDirectory : IDisposable
         parent ??= !hasTmpdir && Directory.Exists(LargeFiles) ? LargeFiles : System.IO.Path.GetTempPath();
         if (!Directory.Exists(parent))
             throw new RestoreException($"there is no directory {parent}: use --work-dir with an existing directory");
-        string path = System.IO.Path.Combine(parent, $"torc-restore-{NameOf($"{Environment.UserName} {source}")}");
+        string path = System.IO.Path.Combine(parent, $"torc-restore-{NameOf($"{ProcessUser.Name} {source}")}");
         try
         {
             try

@@ -7,6 +7,7 @@ using Torc.Protocols.Resp;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Config;
 using Torc.Server.Cli.Terminal;
+using Torc.Server.Platform.Disks;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Platform.Text;
 
@@ -71,7 +72,7 @@ internal sealed class ConfigurationCommand(NodeConnection node, string author, s
                 node.WaitAtLeast(ReplyLimitMs);
                 if (parsed.GetValue(db) != 0)
                     node.Call("SELECT", $"{parsed.GetValue(db)}");
-                return run(new ConfigurationCommand(node, access.User.Length > 0 ? access.User : Environment.UserName, parsed.GetValue(note) ?? ""), Array.ConvertAll(words, parsed.GetValue));
+                return run(new ConfigurationCommand(node, access.User.Length > 0 ? access.User : ProcessUser.Name, parsed.GetValue(note) ?? ""), Array.ConvertAll(words, parsed.GetValue));
             }
             catch (Exception error) when (error is IOException or RefusedException)
             {

@@ -110,7 +110,7 @@ internal static partial class Libc
     }
 
     [LibraryImport("libc", EntryPoint = "geteuid")]
-    private static partial uint UserId();
+    internal static partial uint UserId();
 
     /// <summary>Whether a path is this user's directory, closed to others, and not a symbolic link.</summary>
     internal static unsafe bool IsPrivateDirectory(string path)

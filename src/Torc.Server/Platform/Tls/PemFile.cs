@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
+using Torc.Server.Platform.Disks;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Platform.Tls;
@@ -34,7 +35,7 @@ internal sealed record PemFile(string Name, string Path, string Text)
         }
         catch (UnauthorizedAccessException)
         {
-            throw file.Wrong($"is not readable by the user {Environment.UserName}");
+            throw file.Wrong($"is not readable by the user {ProcessUser.Name}");
         }
         catch (Exception error) when (error is IOException or ArgumentException)
         {
