@@ -68,13 +68,12 @@ public sealed class DebianTests(SingleFile single) : IDisposable
     [SystemFact]
     public void The_single_file_can_assume_the_role_of_a_pod() => Backups.WebIdentityTests.Check(single.Program);
 
-    /// <summary>The script asks a real cluster. A stand-in for systemctl reports an active service.</summary>
+    /// <summary>The script asks a real cluster.</summary>
     [SystemFact]
     public void An_upgrade_is_refused_while_another_node_is_down()
     {
         using TorcCluster cluster = TorcCluster.Start(3, "--storage=memory", "--partitions=16");
         string programs = Directory.CreateDirectory(_work.Sub("bin")).FullName;
-        File.WriteAllText($"{programs}/systemctl", "#!/bin/sh\n");
         File.WriteAllText($"{programs}/torc", $"#!/bin/sh\nexec dotnet '{TorcProcess.Executable}' \"$@\"\n");
         Tool.Run("chmod", "-R", "+x", programs).ShouldSucceed();
         Directory.CreateDirectory($"{Root}/etc/torc");
