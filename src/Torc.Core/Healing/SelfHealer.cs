@@ -31,11 +31,15 @@ public sealed class SelfHealer
     /// <summary>A longer gap between observations means that this node was paused, and does not count as waiting.</summary>
     private const long GapMicrosMax = 5 * MicrosPerSecond;
 
+    /// <summary>How long the rules must hold before the check is asked, because nodes return one by one.</summary>
+    private const long SettleMicrosMax = 30 * MicrosPerSecond;
+
     private readonly HealingRules _rules = new();
 
     /// <summary>How long each member has been down, and how much of that came after the last cluster change.</summary>
     private SortedDictionary<ushort, (long DownMicros, long WaitedMicros)> _outages = [];
     private long _observedMicros;
+    private long _settledMicros = long.MinValue;
     private MachineInquiry? _inquiry;
     private long _lastUnansweredMicros;
 
@@ -78,8 +82,13 @@ public sealed class SelfHealer
         ushort dead = _outages.MaxBy(static outage => outage.Value.DownMicros).Key;
         long waitMicros = delayMicros - _outages[dead].WaitedMicros;
         HealingPlan plan = _rules.Plan(cluster, dead, check.RebuildsInPlace);
+        long now = cluster.Now.MonotonicMicros;
         if (plan is not HealingPlan.Ready ready)
+        {
+            _settledMicros = now + Math.Min(delayMicros, SettleMicrosMax);
             return Wait($"Self-healing cannot act, because {((HealingPlan.Blocked)plan).Why}.");
+        }
+        waitMicros = Math.Max(waitMicros, Math.Max(_settledMicros, now) - now);
         if (waitMicros > 0)
         {
             long seconds = (waitMicros + MicrosPerSecond - 1) / MicrosPerSecond;

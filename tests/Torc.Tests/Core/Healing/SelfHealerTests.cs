@@ -98,7 +98,9 @@ public sealed class SelfHealerTests : IMachineCheck
         _inquiries[0].Answer(isGone: true);
         _down.Remove(2);
 
-        Run(5).ShouldBeNull();
+        Run(29).ShouldBeNull();
+        _inquiries.Count.ShouldBe(1, "the other node of a partition may be about to return too");
+        Run(1).ShouldBeNull();
 
         _inquiries.Count.ShouldBe(2);
     }
