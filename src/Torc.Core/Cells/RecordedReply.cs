@@ -10,7 +10,7 @@ namespace Torc.Core.Cells;
 /// A first attempt records only its reply. From cluster level 7 on, any other attempt puts a tag in front, because two
 /// attempts can have the same reply. The record of a plain write has a tag too, which shows how old that write is. No
 /// RESP reply starts with a zero byte.
-/// <code>0 u8 | timestamp of the attempt's version u64 | hash of its actor u32 | reply</code>
+/// <code>0 u8 | timestamp of the attempt's version u64 | hash of that version u32 | reply</code>
 /// </remarks>
 public static class RecordedReply
 {

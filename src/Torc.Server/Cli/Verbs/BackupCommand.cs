@@ -14,7 +14,7 @@ internal sealed class BackupCommand(Func<NodeConnection> connect, CancellationTo
 {
     private const int PollMsMin = 50, PollMsMax = 1_000, ReplyMarginMs = 5_000;
 
-    /// <summary>Consecutive failed polls. The work goes on while the node restarts or cannot read the destination.</summary>
+    /// <summary>Consecutive failed polls. A backup continues while its node restarts or loses the destination.</summary>
     private const int FailedPollsMax = 120;
 
     private NodeConnection? _node;

@@ -163,7 +163,7 @@ internal sealed class BackupWorker(NodeInfo self, BackupFolder folder, Snapshots
             ledger.Compare(await logs.Look(shard, underLock: null, folder.Cancelled));
         Task Between() => troubles.Watch(BackupActivity.Archive, () => snapshots.KeepArchiving(folder));
 
-        // Pieces that the archive uploads meanwhile get a later label than SentMs, and so are spared.
+        // Pieces that the archive uploads during the sweep get a later label than SentMs, so they are kept.
         await new RetentionSweep(folder, snapshots.Node, Between).Run(oldestMs, snapshots.Archive is not null, ledger.Pieces, snapshots.Archive is null ? long.MaxValue : snapshots.Archive.SentMs);
         if (BackupScheduler.RankIn(view) == 0)
         {

@@ -47,7 +47,7 @@ internal sealed class RetentionSweep(BackupFolder folder, string node, Func<Task
     /// <summary>Returns the node's snapshots that belong to a backup.</summary>
     private async Task<List<string>> SweepBackups()
     {
-        // A manifest is written before its order is removed, so a backup that ends meanwhile is in one of the lists.
+        // A manifest is written before its order is removed, so every backup is in at least one of the two listings.
         HashSet<string> backups =
             [.. await _folder.Ids(BackupFolder.Orders), .. await _folder.Ids(BackupFolder.Backups)];
         string outcomes = BackupFolder.OutcomesOf(node);

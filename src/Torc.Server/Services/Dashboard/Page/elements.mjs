@@ -58,7 +58,7 @@ export function elementsView(collection, key, onChanged) {
     return confirm(`Remove this ${noun}?`, text, "Remove", () => change(element, collection.remove(key.name, element)));
   }
 
-  /** Never re-creates a key that has expired meanwhile, because the key would then live forever. */
+  /** Never re-creates a key that has expired since it was loaded, because the new key would have no TTL. */
   async function add(...values) {
     const gone = "the key no longer exists";
     if (collection.append) {
