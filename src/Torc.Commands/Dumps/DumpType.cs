@@ -32,8 +32,11 @@ internal enum DumpType : byte
     /// <summary>It also tells when consumers last got something.</summary>
     StreamWithActivity = 21,
 
-    /// <summary>A hash with field TTLs, as Valkey 9 writes it.</summary>
+    /// <summary>A hash with field TTLs, as Valkey 9 writes it. Previews of Redis 7.4 also used this number.</summary>
     ValkeyHashWithDeadlines = 22,
+
+    /// <summary>Previews of Redis 7.4: <see cref="ListPackHashWithDeadlines"/> without the earliest deadline.</summary>
+    PreviewListPackHashWithDeadlines = 23,
     HashWithDeadlines = 24,
     ListPackHashWithDeadlines = 25,
 

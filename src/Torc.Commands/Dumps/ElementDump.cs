@@ -58,15 +58,29 @@ internal static class ElementDump
     public static bool TryRead(ref DumpReader parts, DumpType type, RowKind kind, ByteWriter value)
     {
         var elements = new ElementTable(kind, default, 0);
-        bool isRead = type is DumpType.List or DumpType.Set or DumpType.Hash or DumpType.HashWithDeadlines
-            or DumpType.ValkeyHashWithDeadlines or DumpType.SortedSet or DumpType.OldSortedSet
-            ? TryReadPlain(ref parts, type, kind, ref elements)
-            : TryReadPacked(ref parts, type, kind, ref elements);
-        isRead &= elements.Count > 0 && parts.IsComplete;
+        bool isRead = TryReadElements(ref parts, type, kind, ref elements) && elements.Count > 0;
         if (isRead)
             elements.Pack(value);
         elements.Dispose();
         return isRead;
+    }
+
+    /// <summary>Whether the dump is well formed and has no elements.</summary>
+    public static bool IsEmpty(ref DumpReader parts, DumpType type, RowKind kind)
+    {
+        var elements = new ElementTable(kind, default, 0);
+        bool isEmpty = TryReadElements(ref parts, type, kind, ref elements) && elements.Count == 0;
+        elements.Dispose();
+        return isEmpty;
+    }
+
+    private static bool TryReadElements(ref DumpReader parts, DumpType type, RowKind kind, ref ElementTable elements)
+    {
+        bool isRead = type is DumpType.List or DumpType.Set or DumpType.Hash or DumpType.HashWithDeadlines
+            or DumpType.ValkeyHashWithDeadlines or DumpType.SortedSet or DumpType.OldSortedSet
+            ? TryReadPlain(ref parts, type, kind, ref elements)
+            : TryReadPacked(ref parts, type, kind, ref elements);
+        return isRead && parts.IsComplete;
     }
 
     private static bool TryReadPlain(ref DumpReader parts, DumpType type, RowKind kind, ref ElementTable elements)

@@ -30,6 +30,13 @@ internal static class ValueDump
         return type is not null && type.TryLoad(ref dump, (DumpType)dump.Byte(), value);
     }
 
+    /// <summary>Whether a payload is a list, set, sorted set or hash without elements.</summary>
+    public static bool IsEmptyCollection(ReadOnlySpan<byte> payload)
+    {
+        var dump = new DumpReader(payload, HeaderBytesMax);
+        return TypeOf(dump) is CollectionType type && ElementDump.IsEmpty(ref dump, (DumpType)dump.Byte(), type.Kind);
+    }
+
     /// <summary>The type of a payload; null if it is unknown.</summary>
     public static DataType? TypeOf(ReadOnlySpan<byte> payload) => TypeOf(new DumpReader(payload, 0));
 

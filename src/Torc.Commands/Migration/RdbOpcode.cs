@@ -9,6 +9,7 @@ internal enum RdbOpcode : byte
     KeyMetadata = 243,
     SlotSizes = 244,
     Function = 245,
+    PreviewFunction = 246,
     ModuleData = 247,
     IdleTime = 248,
     Frequency = 249,

@@ -16,12 +16,15 @@ public sealed class RdbReader(SourceInput input) : IDisposable
 {
     private const int HeaderBytes = 9, FirstVersionWithChecksum = 5, MetadataClassBytes = 4;
 
+    /// <summary>From Redis 7.4 on, a cluster node saves the size of each slot. Valkey's versions begin at 80.</summary>
+    private const int FirstVersionWithSlots = 12;
+
     private readonly RdbScanner _scanner = new(input);
     private readonly ByteWriter _payload = new();
     private readonly long _start = input.Offset;
     private ulong _checksum;
     private long _database, _deadlineMs;
-    private bool _isValkey;
+    private bool _isValkey, _isFromServer, _hasSlots;
 
     /// <summary>Where the current item begins.</summary>
     public long Offset { get; private set; }
@@ -43,7 +46,11 @@ public sealed class RdbReader(SourceInput input) : IDisposable
         int version = ReadHeader();
         for (RdbOpcode opcode = BeginItem(); opcode != RdbOpcode.End; opcode = BeginItem())
         {
-            if (ReadItem(opcode) is { } record)
+            bool hasKeys = Key is not null;
+            SourceRecord? record = ReadItem(opcode);
+            if (!hasKeys && Key is not null && (_hasSlots || (_isFromServer && version >= FirstVersionWithSlots)))
+                yield return new OriginRecord(_hasSlots);
+            if (record is not null)
                 yield return record;
         }
         ulong computed = DumpChecksum.Of(input.Retained, _checksum);
@@ -92,11 +99,15 @@ public sealed class RdbReader(SourceInput input) : IDisposable
                 return null;
             case RdbOpcode.DatabaseSizes or RdbOpcode.SlotSizes:
                 _scanner.SkipNumbers(opcode == RdbOpcode.SlotSizes ? 3 : 2);
+                _hasSlots |= opcode == RdbOpcode.SlotSizes;
                 return null;
             case RdbOpcode.Auxiliary:
                 return ReadAuxiliary();
             case RdbOpcode.Function:
                 return new FunctionRecord(_scanner.ReadText());
+            case RdbOpcode.PreviewFunction:
+                throw new InvalidDataException("the file has a function from a release candidate of Redis 7.0, which "
+                    + "no later version reads. Run FUNCTION FLUSH on the source, and take another snapshot");
             case RdbOpcode.ModuleData:
                 return ReadModuleData();
             case RdbOpcode.KeyMetadata:
@@ -111,6 +122,8 @@ public sealed class RdbReader(SourceInput input) : IDisposable
         byte[] name = _scanner.ReadText(), value = _scanner.ReadText();
         if (name.SequenceEqual("repl-stream-db"u8) && int.TryParse(value, out int database))
             StreamDatabase = Math.Max(database, 0);
+        _isFromServer |= name.SequenceEqual("ctime"u8);
+        _hasSlots |= name.SequenceEqual("slot-info"u8); // Valkey's form of SlotSizes
         return name.SequenceEqual("lua"u8) ? new ScriptRecord(value) : null;
     }
 
@@ -142,14 +155,35 @@ public sealed class RdbReader(SourceInput input) : IDisposable
         IsInValue = true;
         long deadlineMs = _deadlineMs;
         _deadlineMs = 0;
-        int start = input.Retained.Length;
-        _scanner.SkipValue(type);
-        _payload.Clear();
-        _payload.WriteByte((byte)type);
-        _payload.Write(input.Retained[start..]);
-        return RdbValues.TryDecode(Key, deadlineMs, _payload.Written, out string problem) is { } value
-            ? new KeyRecord(_database, value)
+        ReadPayload(type);
+        if (RdbValues.TryDecode(Key, deadlineMs, _payload.Written, out string problem) is { } value)
+            return new KeyRecord(_database, value);
+        return ValueDump.IsEmptyCollection(_payload.Written)
+            ? new WarningRecord("the snapshot has collections without elements, which are skipped, as Redis does")
             : new UnsupportedRecord(_database, Key, problem);
+    }
+
+    /// <summary>Copies the value to the payload, in a form that RESTORE accepts.</summary>
+    private void ReadPayload(DumpType type)
+    {
+        int start = input.Retained.Length;
+        _payload.Clear();
+        if (!_isValkey && type is DumpType.ValkeyHashWithDeadlines or DumpType.PreviewListPackHashWithDeadlines)
+        {
+            // Previews of Redis 7.4 saved absolute deadlines. The released form counts them from 1 at a given time.
+            DumpType released = type == DumpType.PreviewListPackHashWithDeadlines
+                ? DumpType.ListPackHashWithDeadlines
+                : DumpType.HashWithDeadlines;
+            _scanner.SkipPreviewHash(released);
+            _payload.WriteByte((byte)released);
+            _payload.WriteInt64(1);
+        }
+        else
+        {
+            _scanner.SkipValue(type);
+            _payload.WriteByte((byte)type);
+        }
+        _payload.Write(input.Retained[start..]);
     }
 
     private long ReadInt64() => BinaryPrimitives.ReadInt64LittleEndian(input.Take(sizeof(long)));

@@ -41,6 +41,15 @@ internal sealed class RdbScanner(SourceInput input)
             ReadNumber();
     }
 
+    /// <summary>Skips a hash with field TTLs that does not begin with its earliest deadline.</summary>
+    public void SkipPreviewHash(DumpType releasedType)
+    {
+        if (releasedType == DumpType.HashWithDeadlines)
+            SkipElements(releasedType);
+        else
+            SkipText();
+    }
+
     public void SkipValue(DumpType type)
     {
         switch (type)

@@ -12,6 +12,9 @@ public sealed record KeyRecord(long Database, SavedValue Value) : SourceRecord;
 /// <summary>A key whose value Torc cannot store. The records after it can still be read.</summary>
 public sealed record UnsupportedRecord(long Database, byte[] Key, string Reason) : SourceRecord;
 
+/// <summary>Precedes the first key of a snapshot whose format shows whether its server was part of a cluster.</summary>
+public sealed record OriginRecord(bool IsClusterNode) : SourceRecord;
+
 public sealed record FunctionRecord(byte[] Code) : SourceRecord;
 
 /// <summary>A cached script, which Redis 4 to 6 send to replicas for later calls of EVALSHA.</summary>
