@@ -71,7 +71,7 @@ internal static class TransferCommands
         Name = "torc.import|" + name,
         Arity = arity,
         Kind = CommandKind.Plan,
-        MakePlan = static () => new NotePlan([.. "import"u8]),
+        MakePlan = static () => new NotePlan([.. ImportNote.Key]),
         Flags = NoteFlags,
         Level = ClusterLevel.Redis8,
         Categories = CategoryNames.Administration,

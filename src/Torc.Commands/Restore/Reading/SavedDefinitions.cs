@@ -1,4 +1,5 @@
 using System.Text;
+using Torc.Commands.Migration;
 using Torc.Commands.Scripts;
 using Torc.Commands.Search.Indexes;
 using Torc.Core.Cells;
@@ -26,6 +27,9 @@ public sealed class SavedDefinitions(SavedCluster cluster)
 
     /// <summary>Of a restore into it that had not ended; empty when there was none.</summary>
     public string RestoreNote => Encoding.UTF8.GetString(SystemValue(RestoreCommands.NoteKey.ToArray())?.Bytes ?? []);
+
+    /// <summary>Whether an import was unfinished, so that the saved expiry times may be held.</summary>
+    public bool HasUnfinishedImport => SystemValue(ImportNote.Key.ToArray()) is { Bytes.Length: > 0 };
 
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
 

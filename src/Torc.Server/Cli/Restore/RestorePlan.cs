@@ -1,3 +1,4 @@
+using Torc.Commands.Migration;
 using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
@@ -19,6 +20,7 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     private readonly SavedDefinitions _definitions = new(content.Cluster);
     private readonly HashSet<string> _told = [];
+    private bool? _hasUnfinishedImport;
 
     internal RestoreOptions Wish => wish;
 
@@ -48,17 +50,25 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     internal bool LeavesOutUsers => wish is { IsWhole: true, WithUsers: false } && !Map.Users.IsEmpty;
 
+    private bool HasUnfinishedImport => _hasUnfinishedImport ??= _definitions.HasUnfinishedImport;
+
     internal string LevelsOf(int keyspace) => $"READ {Levels.NameOf(Map.Keyspaces[keyspace].Read)} WRITE {Levels.NameOf(Map.Keyspaces[keyspace].Write)}";
 
     /// <summary>The keys of one partition of the backup, each with the keyspace that is to have it.</summary>
     internal IEnumerable<(byte Into, SavedValue Value)> ValuesOf(int partition) =>
-        wish.Keyspaces.SelectMany(keyspace => content.Cluster.Values(keyspace.From, partition).Select(value => (keyspace.Into, value)));
+        wish.Keyspaces.SelectMany(keyspace =>
+            ValuesOf(keyspace.From, partition).Select(value => (keyspace.Into, value)));
 
     /// <summary>Tells why this may not be the backup that is wanted. A schedule goes on during a restore, so the newest may have a half of another: that one has to be named.</summary>
     internal void TellDoubts()
     {
         if (chosen.PassedOver.Length > 0)
             Console.Out.WriteLine($"Skipped: {chosen.PassedOver}.");
+        if (HasUnfinishedImport)
+        {
+            Console.Out.WriteLine($"Note that {chosen.Kind} {chosen.Name} dates from a time when an import was "
+                + "unfinished, so it may lack some of the source's data. Its keys get their real expiry times back.");
+        }
         if (_definitions.RestoreNote.Split('|') is not [string options, _])
             return;
         string doubt = $"{chosen.Kind} {chosen.Name} dates from a time when a restore into its cluster was unfinished";
@@ -107,5 +117,14 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
         Console.Out.WriteLine($"{(isSound ? "Intact" : "Not intact")}: "
             + $"{RestoreText.Of(root.Keys, "key")}, {ByteSize.Format(bytes)}, root {root.HashText}.");
         return isSound;
+    }
+
+    /// <summary>An import cannot resume in a restored cluster, so the restore finishes it.</summary>
+    private IEnumerable<SavedValue> ValuesOf(byte database, int partition)
+    {
+        IEnumerable<SavedValue> values = content.Cluster.Values(database, partition);
+        return HasUnfinishedImport
+            ? values.Where(value => !Checkpoint.IsKey(database, value.Key)).Select(HeldExpiry.Release)
+            : values;
     }
 }

@@ -13,8 +13,19 @@ internal static class ClusterFindings
 
     internal static IEnumerable<Finding> Of(ClusterStatus cluster) => cluster.Outlook is { } outlook
         ? new[] { Down(cluster, outlook), Short(cluster, outlook), Voters(outlook), outlook.PartitionsShort == 0 ? Failures(cluster) : null, Backups(cluster), Change(cluster, outlook), Candidates(outlook), Versions(cluster) }.OfType<Finding>()
-            .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster))
+            .Concat(OutOfReach(cluster, outlook)).Concat(Lags(cluster)).Concat(Import(cluster))
         : [NoMember(cluster.Nodes.FirstOrDefault(node => node.Id == cluster.AnsweredBy))];
+
+    private static IEnumerable<Finding> Import(ClusterStatus cluster)
+    {
+        if (!cluster.Nodes.Any(static node => node.Vitals is { HasUnfinishedImport: true }))
+            yield break;
+        yield return new Finding(
+            Severity.Warning, "import", "An import has not finished",
+            "Its keys do not expire, and exports are refused.",
+            "If it is running, do not write to the cluster until it is complete. If it has stopped, run it again, or "
+            + "end it with 'torc import --finish'.");
+    }
 
     private static Finding NoMember(NodeStatus? self)
     {

@@ -70,6 +70,9 @@ public sealed record NodeVitals
 
     public long IndexPartsGivenUp { get; init; }
 
+    /// <summary>Only the nodes that hold a replica of the cluster's record of imports can report one.</summary>
+    public bool HasUnfinishedImport { get; init; }
+
     /// <summary>Null from a node without a <c>backup-place</c>.</summary>
     public BackupVitals? Backup { get; init; }
 

@@ -11,6 +11,7 @@ using Torc.Server.Platform.Tls;
 using Torc.Server.Services.Backups;
 using Torc.Server.Services.Health;
 using Torc.Server.Services.Http;
+using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Services.Monitoring;
 
@@ -162,7 +163,10 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
                 .Select(static lag => new LagStatus(lag.DataCentre, lag.BehindMicros / 1e6, lag.HintBytes))],
             UptimeSeconds = host.ProcessEnvironment.UptimeSeconds,
             Problem = Problem(host, totals),
-            Vitals = _watch!.Vitals(totals, _backups?.State, seconds),
+            Vitals = _watch!.Vitals(totals, _backups?.State, seconds) with
+            {
+                HasUnfinishedImport = LocalImportNote.IsSet(host),
+            },
         };
         return host.View.Membership switch
         {
