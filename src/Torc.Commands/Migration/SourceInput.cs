@@ -46,6 +46,13 @@ public sealed class SourceInput(Stream stream)
         return _buffer.AsSpan(_next - (int)count, (int)count);
     }
 
+    /// <summary>Releases everything before it, and waits for at least one byte. Valid until the next read.</summary>
+    public ReadOnlySpan<byte> TakeAvailable(long countMax)
+    {
+        Release();
+        return Take(Peek() < 0 ? 1 : (ulong)Math.Min(countMax, _end - _next));
+    }
+
     /// <summary>Returns a line without its ending, and releases everything before it.</summary>
     public ReadOnlySpan<byte> ReadLine()
     {

@@ -20,9 +20,11 @@ internal static class Transfer
     }
 
     /// <summary>Returns once the keys have been copied.</summary>
-    internal static TorcProcess Follow(int port, TorcNode node)
+    internal static TorcProcess Follow(int port, TorcNode node) => Follow(node, Url(port), "--verify");
+
+    internal static TorcProcess Follow(TorcNode node, params string[] arguments)
     {
-        var import = TorcProcess.Start("import", Url(port), "--follow", "--verify", $"--node=127.0.0.1:{node.Port}");
+        var import = TorcProcess.Start(["import", .. arguments, "--follow", $"--node=127.0.0.1:{node.Port}"]);
         try
         {
             AwaitMessage(import, "following:");

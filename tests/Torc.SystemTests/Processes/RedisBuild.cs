@@ -1,9 +1,10 @@
 namespace Torc.SystemTests.Processes;
 
-/// <summary>The servers that <c>.ci/setup</c> installs. Only the nightly run can rely on the newer ones.</summary>
+/// <summary>The servers that <c>.ci/setup</c> installs. All but Debian's exist only in the nightly run.</summary>
 public enum RedisBuild
 {
     Debian,
+    Redis6,
     Redis8,
     Valkey9,
 }

@@ -20,6 +20,7 @@ internal sealed class RedisServer : IDisposable
         string cache = $"{Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)}/.cache";
         string program = Tool.Find(build switch
         {
+            RedisBuild.Redis6 => $"{cache}/torc-redis6/bin/redis-server",
             RedisBuild.Redis8 => $"{cache}/torc-redis/bin/redis-server",
             RedisBuild.Valkey9 => $"{cache}/torc-valkey/bin/valkey-server",
             _ => "redis-server",

@@ -21,11 +21,22 @@ internal enum ExistingKeys
 /// <param name="OnlyDatabase">The one database of the source to import, and its number in the cluster.</param>
 internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupported, (long From, int Into)? OnlyDatabase)
 {
+    /// <summary>Whether keys that the cluster evicts during the import are a warning instead of an error.</summary>
+    internal bool AllowsEviction { get; init; }
+
+    /// <summary>Whether writes to the source that the import misses are a warning instead of an error.</summary>
+    internal bool AllowsWrites { get; init; }
+
     /// <summary>Commands may read or delete any key, so they give the same result only in an empty cluster.</summary>
     internal void CheckReplay(ICommandChannel cluster)
     {
         if (OnlyDatabase is not null)
             throw new SettingException("--db cannot be used with --follow or an append-only file.");
+        if (AllowsEviction)
+        {
+            throw new SettingException("--allow-eviction cannot be used with --follow or an append-only file, because "
+                + "a command that is replayed on an evicted key gives a wrong value.");
+        }
         if (Existing != ExistingKeys.Flush && !new ClusterSweeps(cluster).IsEmpty)
         {
             throw new MigrationException("--follow and append-only files replay commands, which requires an empty "

@@ -8,6 +8,7 @@ internal sealed class ImportReport
 {
     private readonly ConcurrentDictionary<string, bool> _warnings = new();
     private readonly long[] _counts = new long[Enum.GetValues<Counter>().Length];
+    private ImportReport? _whole;
 
     internal enum Counter
     {
@@ -17,15 +18,33 @@ internal sealed class ImportReport
         Expired,
         Existing,
         Unsupported,
+
+        /// <summary>Keys that were deleted because the source had to be copied again.</summary>
+        Deleted,
     }
 
     internal long this[Counter counter] => Interlocked.Read(ref _counts[(int)counter]);
 
-    internal void Add(Counter counter, long count = 1) => Interlocked.Add(ref _counts[(int)counter], count);
+    /// <summary>A report for one primary, whose counts and warnings are included in this one.</summary>
+    internal ImportReport CreatePart() => new() { _whole = this };
+
+    internal void Add(Counter counter, long count = 1)
+    {
+        Interlocked.Add(ref _counts[(int)counter], count);
+        _whole?.Add(counter, count);
+    }
+
+    /// <summary>Takes back the counts of a copy whose keys have been deleted.</summary>
+    internal void StartOver(long deletedKeys)
+    {
+        foreach (Counter counter in Enum.GetValues<Counter>().Where(static counter => counter != Counter.Deleted))
+            Add(counter, -this[counter]);
+        Add(Counter.Deleted, deletedKeys);
+    }
 
     internal void WarnOnce(string text)
     {
-        if (_warnings.TryAdd(text, true))
+        if ((_whole ?? this)._warnings.TryAdd(text, true))
             Console.Error.WriteLine($"torc: warning: {text}.");
     }
 
@@ -37,6 +56,7 @@ internal sealed class ImportReport
         Print(Counter.Expired, "Skipped", "expired key");
         Print(Counter.Existing, "Skipped", "existing key");
         Print(Counter.Unsupported, "Skipped", "unsupported key or command", "unsupported keys or commands");
+        Print(Counter.Deleted, "Deleted", "key of an earlier copy", "keys of an earlier copy");
     }
 
     private void Print(Counter counter, string verb, string one, string? several = null)

@@ -1,26 +1,31 @@
-using Torc.Commands.Migration;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
 using Torc.Server.Cli.Restore;
 using Torc.Server.Cli.Terminal;
+using Torc.Server.Platform.Runtime;
 using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration;
 
 /// <summary>
 /// <c>torc import --follow</c>: runs a <see cref="PrimaryFollower"/> for each primary and shows their lag. When the
-/// operator interrupts it, it applies everything that the source has accepted until then, and finishes the import.
+/// operator interrupts it, it runs the <see cref="CutOver"/>, checks the copy, and finishes the import.
 /// </summary>
-internal sealed class LiveImport(RedisSource source, TargetCluster target, ImportOptions options)
+internal sealed class LiveImport(RedisSource source, TargetCluster target, ImportOptions options) : IDisposable
 {
     internal const string FinishAdvice = "Some keys do not expire yet. Run 'torc import --finish'.";
 
     private const string ResumeAdvice = "The import has not finished, so its keys do not expire. Run it again without "
         + "--flush to resume, or run 'torc import --finish' to keep the data as it is.";
 
-    private const int StatusIntervalMs = 1_000, DrainPollMs = 20, DisconnectedPollsMax = 500;
+    private const string RestartAdvice = "The import cannot resume, and its keys do not expire. Run it again with "
+        + "--flush, or run 'torc import --finish' to keep the incomplete data.";
+
+    private const int StatusIntervalMs = 1_000;
 
     private readonly ImportReport _report = new();
+    private readonly EvictionWatch _evictions = new(target);
+    private readonly long _startMs = HostClock.Now.WallMs;
     private PrimaryFollower[] _followers = [];
     private Task[] _running = [];
 
@@ -31,7 +36,39 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     internal bool Run(bool verifies, CancellationToken cutOver)
     {
         using var cluster = new FailoverChannel(target);
+        bool resumes = Prepare(cluster, verifies);
+        SourceWriteCheck? writes = FollowUntil(cutOver);
+        RequireNoEviction(cluster);
+        CheckWrites();
+        _report.Print();
+        if (!verifies && _evictions.IsUncertain)
+            Console.Error.WriteLine("torc: comparing all keys, because a node may have evicted some unobserved.");
+        if ((verifies || _evictions.IsUncertain) && !Compare(resumes))
+        {
+            CheckWrites();
+            Console.Error.WriteLine(Aftermath);
+            return false;
+        }
+        CheckWrites();
+        Aftermath = FinishAdvice;
+        new ClusterSweeps(cluster).FinishReplay(source.Name);
+        Aftermath = "The import has ended, and its keys expire again. To repeat it, run it with --flush.";
+        _evictions.Refresh();
+        _evictions.ThrowIfEvicted();
+        CheckWrites();
+        Console.WriteLine("The import is complete. You can start your applications on Torc now.");
+        return true;
+
+        void CheckWrites() => writes?.Run("after the cut-over began", "Stop every client that writes to it");
+    }
+
+    public void Dispose() => _evictions.Dispose();
+
+    /// <summary>Creates the followers without changing the cluster. Returns whether they resume an import.</summary>
+    private bool Prepare(FailoverChannel cluster, bool verifies)
+    {
         source.PositionOf(source.Shares[0]); // fails for a server that cannot be followed
+        source.RequireStableCluster();
         bool flushes = options.Existing == ExistingKeys.Flush;
         ImportPhase? interrupted =
             !flushes && OpenImport.Read(cluster) is { } open && open.Source == source.Name ? open.Phase : null;
@@ -45,45 +82,45 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
             Aftermath = ResumeAdvice;
         else
             options.CheckReplay(cluster);
+        target.RequirePermissions(
+            [.. Permissions.Replay, .. flushes ? Permissions.Flush : [], .. verifies ? Permissions.Compare : []]);
+        if (resumes)
+            _evictions.Start(resumes: true);
         // The source may still refuse a replica, so nothing changes until a primary has agreed to send its snapshot.
         var unknown = new Checkpoint(source.Name);
         var begun = new Lazy<Checkpoint>(() => resumes ? unknown : Begin(cluster, flushes));
         _followers = [.. source.Shares.Select(share => new PrimaryFollower(
             source, share, target, resumes ? Checkpoint.Read(cluster, share.First) ?? unknown : null, begun, options,
-            _report))];
-        FollowUntil(cutOver);
-        _report.Print();
-        using SourceComparison? comparison = verifies ? new SourceComparison(target, options) : null;
-        if (comparison?.Run(source, CancellationToken.None) == false)
-        {
-            Console.Error.WriteLine(Aftermath);
-            return false;
-        }
-        Aftermath = FinishAdvice;
-        new ClusterSweeps(cluster).FinishReplay(source.Name);
-        Console.WriteLine("The import is complete. You can start your applications on Torc now.");
-        return true;
+            _report.CreatePart()))];
+        return resumes;
     }
 
     private Checkpoint Begin(FailoverChannel cluster, bool flushes)
     {
         Aftermath = ResumeAdvice;
-        return new ClusterSweeps(cluster).BeginReplay(source.Name, flushes);
+        Checkpoint start = new ClusterSweeps(cluster).BeginReplay(source.Name, flushes);
+        _evictions.Start(resumes: false);
+        return start;
     }
 
-    private void FollowUntil(CancellationToken cutOver)
+    /// <summary>Returns the check for writes since the cut-over began, or null if an eviction came first.</summary>
+    private SourceWriteCheck? FollowUntil(CancellationToken cutOver)
     {
         using var stop = new CancellationTokenSource();
+        SourceWriteCheck writes;
         _running = [.. _followers.Select(follower => Task.Factory.StartNew(
             () => follower.Run(stop.Token), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
         try
         {
-            using (var status = new StatusLine())
+            using var status = new StatusLine();
+            while (!cutOver.WaitHandle.WaitOne(StatusIntervalMs))
             {
-                while (!cutOver.WaitHandle.WaitOne(StatusIntervalMs))
-                    ShowStatus(status);
+                if (HasEvicted())
+                    return null;
+                ShowStatus(status);
             }
-            Array.ForEach(_followers, Drain);
+            writes = new SourceWriteCheck(source, options.AllowsWrites);
+            new CutOver(source, _followers, ThrowIfFailed, status).Run();
         }
         finally
         {
@@ -92,6 +129,33 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
             Array.ForEach(_followers, static follower => follower.Dispose());
         }
         ThrowIfFailed();
+        return writes;
+    }
+
+    /// <summary>A follower can fail because a key was evicted, and the eviction is then the error to report.</summary>
+    private bool HasEvicted()
+    {
+        if (Array.Exists(_running, static task => task.IsFaulted))
+            _evictions.Refresh();
+        return _evictions.Evicted > 0;
+    }
+
+    /// <summary>Replaying a command on an evicted key gives a wrong value, so the import must not resume.</summary>
+    private void RequireNoEviction(FailoverChannel cluster)
+    {
+        _evictions.Refresh();
+        if (_evictions.Evicted == 0)
+            return;
+        Aftermath = RestartAdvice;
+        OpenImport.Record(cluster, ImportPhase.Ended, source.Name);
+        _evictions.ThrowIfEvicted();
+    }
+
+    private bool Compare(bool resumes)
+    {
+        long lagMsMax = HostClock.Now.WallMs - _startMs + (resumes ? ExpiryDrift.UnknownLagMs : 0);
+        using var comparison = new SourceComparison(target, options, ExpiryDrift.For(source, lagMsMax), _report);
+        return comparison.Run(source, CancellationToken.None);
     }
 
     private void ThrowIfFailed() => Array.Find(_running, static task => task.IsFaulted)?.GetAwaiter().GetResult();
@@ -99,47 +163,27 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
     private void ShowStatus(StatusLine status)
     {
         ThrowIfFailed();
-        long?[] lags = [.. _followers.Select(LagOf)];
+        SourcePosition?[] ends = [.. _followers.Select(TryGetPosition)];
+        long?[] lags = [.. _followers.Zip(ends, static (follower, end) => end is null ? null : follower.LagTo(end))];
         string keys = $"{RestoreText.Of(_report[ImportReport.Counter.Keys], "key")} copied";
-        if (lags.Contains(null))
-        {
-            if (status.IsDue)
-                status.Show("synchronizing", keys);
-            return;
-        }
-        string commands = RestoreText.Of(_report[ImportReport.Counter.Commands], "command");
-        status.Show("following", $"{keys}, {commands} replayed, lag {RestoreText.Of(lags.Sum()!.Value, "byte")}");
+        string commands = $"{RestoreText.Of(_report[ImportReport.Counter.Commands], "command")} replayed";
+        if (Array.Exists(ends, static end => end is { IsStale: true }))
+            status.Show("stale", $"the source is a replica that has lost the link to its primary; {keys}, {commands}");
+        else if (!lags.Contains(null))
+            status.Show("following", $"{keys}, {commands}, lag {RestoreText.Of(lags.Sum()!.Value, "byte")}");
+        else if (status.IsDue)
+            status.Show("synchronizing", keys);
     }
 
-    private long? LagOf(PrimaryFollower follower)
+    private SourcePosition? TryGetPosition(PrimaryFollower follower)
     {
-        const int caughtUpBytes = 1 << 20;
         try
         {
-            (string id, long offset) = source.PositionOf(follower.Share);
-            if (follower.Position is not { } position || position.ReplicationId != id)
-                return null;
-            if (offset - position.Offset < caughtUpBytes)
-                follower.OnCaughtUp();
-            return Math.Max(0, offset - position.Offset);
+            return source.PositionOf(follower.Share);
         }
         catch (IOException)
         {
             return null; // The follower reports a lost connection.
         }
-    }
-
-    private void Drain(PrimaryFollower follower)
-    {
-        (string id, long offset) = source.PositionOf(follower.Share);
-        for (int disconnected = 0; disconnected < DisconnectedPollsMax; Thread.Sleep(DrainPollMs))
-        {
-            ThrowIfFailed();
-            Checkpoint? position = follower.Position is { } known && known.ReplicationId == id ? known : null;
-            if (position?.Offset >= offset)
-                return;
-            disconnected = position is null ? disconnected + 1 : 0;
-        }
-        throw new MigrationException("the import was interrupted before it was in sync with the source");
     }
 }

@@ -1,15 +1,21 @@
 using Torc.Commands.Migration;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
+using Torc.Server.Cli.Terminal;
 using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration;
 
 /// <summary>Imports a file, or a snapshot of a running server.</summary>
 internal sealed class OneTimeImport(
-    IImportSource source, TargetCluster target, ImportOptions options, CancellationToken cancelled)
+    IImportSource source, TargetCluster target, ImportOptions options, CancellationToken cancelled) : IDisposable
 {
     private readonly ImportReport _report = new();
+    private readonly EvictionWatch _evictions = new(target);
+
+    /// <summary>The commands of an append-only file, as ACL rules name them.</summary>
+    private readonly SortedSet<string> _commands = new(StringComparer.Ordinal);
+
     private bool _hasCommands;
 
     /// <summary>What the operator has to know if <see cref="Run"/> fails now.</summary>
@@ -24,9 +30,32 @@ internal sealed class OneTimeImport(
             CheckSource();
         if (_hasCommands)
             Replay(cluster);
+        else if (source is RedisSource server)
+            CopyServer(cluster, server);
         else
             Load(cluster);
+        if (_evictions.IsUncertain && !options.AllowsEviction)
+        {
+            _report.WarnOnce("the cluster has an eviction policy, and not every node could be asked whether it evicted "
+                + "keys. Check the result with --verify");
+        }
         _report.Print();
+    }
+
+    public void Dispose() => _evictions.Dispose();
+
+    /// <summary>Returns why a key cannot be loaded if commands follow it, or null.</summary>
+    private static string? FindReplayProblem(KeyRecord key)
+    {
+        try
+        {
+            HeldExpiry.Hold(key.Value);
+            return null;
+        }
+        catch (InvalidDataException error)
+        {
+            return $"{KeyText.Of(key.Value.Key, key.Database)}: {error.Message}";
+        }
     }
 
     /// <summary>The checksum is at the end of a file, so the whole file is read before the first write.</summary>
@@ -34,6 +63,7 @@ internal sealed class OneTimeImport(
     {
         using var checker = new SnapshotLoader(target, options, LoadMode.Check, _report);
         int database = 0;
+        string? replayProblem = null;
         source.Read("checking", Add, cancelled);
         checker.Drain();
 
@@ -42,28 +72,54 @@ internal sealed class OneTimeImport(
             _hasCommands |= record is CommandRecord;
             if (record is not CommandRecord(byte[][] arguments))
             {
+                replayProblem ??= record is KeyRecord key ? FindReplayProblem(key) : null;
                 checker.Add(record);
                 return;
             }
+            if (replayProblem is not null)
+                throw new MigrationException($"{source.Name}, {replayProblem}");
             string name = ReplayRules.NameOf(arguments);
             if (name == "select")
                 database = ReplayRules.DatabaseOf(arguments);
-            else if (!ReplayRules.IsControl(name))
-                ReplayRules.Prepare(name, new ReplayedCommand(database, arguments), options);
+            else if (!ReplayRules.IsControl(name)
+                && ReplayRules.Prepare(name, new ReplayedCommand(database, arguments), options) is { } write)
+                _commands.Add(write.Spec.Name);
         }
+    }
+
+    private void CopyServer(FailoverChannel cluster, RedisSource server)
+    {
+        var writes = new SourceWriteCheck(server, options.AllowsWrites);
+        var replicas = new ReplicaCheck(server);
+        Load(cluster);
+        Aftermath = "The keys were imported as they were in the source's snapshot. To replace them, add --flush.";
+        using (var status = new StatusLine())
+            replicas.Run(status, cancelled.ThrowIfCancellationRequested);
+        writes.Run("during the import", "Stop every client that writes to it, or use --follow");
     }
 
     private void Load(FailoverChannel cluster)
     {
+        const string evictionAlternative = ", or add --allow-eviction if the cluster is a cache that may lose keys";
+        bool flushes = options.Existing == ExistingKeys.Flush;
+        if (flushes)
+            target.RequirePermissions([.. Permissions.Flush, .. Permissions.Load]);
         using var loader = new SnapshotLoader(target, options, LoadMode.Load, _report);
         bool hasBegun = false;
         source.Read("importing", Add, cancelled);
         Begin();
         loader.Drain();
+        _evictions.Settle();
+        if (!options.AllowsEviction)
+            _evictions.ThrowIfEvicted(evictionAlternative);
+        else if (_evictions.Evicted > 0)
+            _report.WarnOnce(_evictions.Describe());
 
         void Add(SourceRecord record)
         {
             Begin();
+            if (!options.AllowsEviction)
+                _evictions.ThrowIfEvicted(evictionAlternative);
             loader.Add(record);
         }
 
@@ -75,19 +131,24 @@ internal sealed class OneTimeImport(
             hasBegun = true;
             Aftermath = "Some keys may have been imported. To complete the import, run it again"
                 + (options.Existing == ExistingKeys.Refuse ? " with --replace or --skip-existing." : ".");
-            if (options.Existing != ExistingKeys.Flush)
-                return;
-            new ClusterSweeps(cluster).Flush();
-            OpenImport.Clear(cluster);
+            if (flushes)
+            {
+                new ClusterSweeps(cluster).Flush();
+                OpenImport.Clear(cluster);
+            }
+            _evictions.Start(resumes: false);
         }
     }
 
     private void Replay(FailoverChannel cluster)
     {
+        bool flushes = options.Existing == ExistingKeys.Flush;
         options.CheckReplay(cluster);
+        target.RequirePermissions([.. Permissions.Replay, .. flushes ? Permissions.Flush : [], .. _commands]);
         Aftermath = "The import is incomplete, and its keys do not expire. Run it again with --flush.";
         var sweeps = new ClusterSweeps(cluster);
-        Checkpoint start = sweeps.BeginReplay(source.Name, flushes: options.Existing == ExistingKeys.Flush);
+        Checkpoint start = sweeps.BeginReplay(source.Name, flushes);
+        _evictions.Start(resumes: false);
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, _report);
         using var replay = new CommandReplay(
             new FailoverChannel(target), target.ArgumentBytes, SlotShare.Everything, start, options, _report);
@@ -95,9 +156,13 @@ internal sealed class OneTimeImport(
         source.Read("importing", Add, cancelled);
         replay.Flush();
         sweeps.FinishReplay(source.Name);
+        Aftermath = "The import is incomplete. Run it again with --flush.";
+        _evictions.Settle();
+        _evictions.ThrowIfEvicted();
 
         void Add(SourceRecord record)
         {
+            _evictions.ThrowIfEvicted();
             if (record is not CommandRecord command)
             {
                 loader.Add(record);

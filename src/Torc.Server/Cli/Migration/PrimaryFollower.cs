@@ -1,6 +1,7 @@
 using Torc.Commands.Migration;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
+using Torc.Server.Cli.Restore;
 using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration;
@@ -14,7 +15,7 @@ internal sealed class PrimaryFollower(
     RedisSource source, SlotShare share, TargetCluster target, Checkpoint? resumed, Lazy<Checkpoint> begun,
     ImportOptions options, ImportReport report) : IDisposable
 {
-    private const int ReconnectPauseMs = 500, FailuresMax = 1_200, CopiesMax = 3;
+    private const int ReconnectPauseMs = 500, FailuresMax = 1_200, CopiesMax = 3, CaughtUpBytes = 1 << 20;
 
     private readonly CommandReplay _replay = new(
         new FailoverChannel(target), target.ArgumentBytes, share, resumed ?? new Checkpoint(source.Name), options,
@@ -24,13 +25,18 @@ internal sealed class PrimaryFollower(
     private volatile bool _isStreaming;
     private int _failures, _copies;
 
-    /// <summary>Null while the follower is copying keys or reconnecting.</summary>
-    internal Checkpoint? Position => _isStreaming && _replay.Applied is { CanResume: true } applied ? applied : null;
-
     internal SlotShare Share => share;
 
-    /// <summary>The follower has caught up, so a later copy is no sign that it is too slow.</summary>
-    internal void OnCaughtUp() => Volatile.Write(ref _copies, 0);
+    /// <summary>The bytes that remain up to a position. Null while the follower copies keys or reconnects.</summary>
+    internal long? LagTo(SourcePosition end)
+    {
+        if (!_isStreaming || _replay.Applied is not { CanResume: true } applied
+            || applied.ReplicationId != end.ReplicationId)
+            return null;
+        if (end.Offset - applied.Offset < CaughtUpBytes)
+            Volatile.Write(ref _copies, 0); // A later copy is no sign that the follower is too slow.
+        return Math.Max(0, end.Offset - applied.Offset);
+    }
 
     internal void Run(CancellationToken stopped)
     {
@@ -66,17 +72,18 @@ internal sealed class PrimaryFollower(
             ? new Checkpoint(source.Name, id, offset, Copy(link, stopped))
             : position with { ReplicationId = id };
         _replay.StartAt(position);
-        link.Acknowledge(position.Offset);
+        link.Acknowledge(position.Offset, wasAsked: false);
         _isStreaming = true;
         _failures = 0;
         long origin = position.Offset - link.Input.Offset;
         while (true)
         {
-            if (link.Input.ReadCommand() is { } command)
+            byte[][]? command = link.Input.ReadCommand();
+            if (command is not null)
                 _replay.Add(command, origin + link.Input.Offset);
             if (!link.Input.HasBufferedBytes)
                 _replay.Flush();
-            link.Acknowledge(_replay.Applied.Offset);
+            link.Acknowledge(_replay.Applied.Offset, ReplicationLink.AsksForAcknowledgment(command));
         }
     }
 
@@ -89,15 +96,28 @@ internal sealed class PrimaryFollower(
                 + "raise client-output-buffer-limit for replicas and repl-backlog-size");
         }
         if (_hasKeys)
-        {
-            Console.Error.WriteLine("torc: the source cannot continue from the import's position. Copying again.");
-            _replay.Reset();
-        }
+            DeleteEarlierCopy();
         _replay.StartAt(begun.Value); // The first follower to get here prepares the cluster.
         _hasKeys = true;
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, report);
         int database = link.ReadSnapshot(loader.Add, stopped);
         loader.Drain();
         return database;
+    }
+
+    private void DeleteEarlierCopy()
+    {
+        Console.Error.WriteLine("torc: the source cannot continue from the import's position. Copying again.");
+        if (share.Slots is null)
+            target.RequirePermissions(Permissions.Flush);
+        using var cluster = new FailoverChannel(target);
+        long keys = new ClusterSweeps(cluster).CountImportedKeys(share.Slots);
+        _replay.Reset();
+        report.StartOver(keys);
+        if (keys > 0)
+        {
+            Console.Error.WriteLine($"torc: warning: deleted {RestoreText.Of(keys, "key")} of the earlier copy. If the "
+                + "source has restarted without its data, the new copy lacks them too.");
+        }
     }
 }

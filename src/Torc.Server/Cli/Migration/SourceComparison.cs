@@ -13,34 +13,38 @@ namespace Torc.Server.Cli.Migration;
 /// <summary>Compares a snapshot with the cluster, and changes neither.</summary>
 internal sealed class SourceComparison : IDisposable
 {
+    /// <summary>Of each kind of difference, so that many of one kind cannot hide another.</summary>
     private const int ShownMax = 20;
-
-    /// <summary>A key that expires this soon may be gone on one side only, because the clocks differ.</summary>
-    private const int ClockSkewMs = 1_000;
 
     private readonly FailoverChannel _cluster;
     private readonly ClusterReader _reader;
     private readonly KeyBatcher _batcher;
     private readonly ImportOptions _options;
+    private readonly ExpiryDrift? _drift;
+    private readonly ImportReport _report;
     private readonly bool _isHeld;
 
     /// <summary>The hashes of the source's key names, which reveal the keys that only the cluster has.</summary>
     private readonly HashSet<ulong> _names = [];
 
     private readonly HashSet<byte[]> _functions = new(BytesComparer.Instance);
-    private long _compared, _differences;
+    private readonly Dictionary<string, long> _differences = [];
+    private long _compared;
 
-    internal SourceComparison(TargetCluster target, ImportOptions options)
+    internal SourceComparison(TargetCluster target, ImportOptions options, ExpiryDrift? drift, ImportReport report)
     {
         _cluster = new FailoverChannel(target);
         _reader = new ClusterReader(_cluster);
         _batcher = new KeyBatcher(
             options, target.Limits, Compare, static key => Console.Error.WriteLine($"torc: skipped {key}."));
         _options = options;
+        _drift = drift;
+        _report = report;
         _isHeld = OpenImport.Read(_cluster) is not null;
     }
 
-    private static long HorizonMs => HostClock.Now.WallMs + ClockSkewMs;
+    /// <summary>A key that expires before this time may be gone on one side only, because the clocks differ.</summary>
+    private static long HorizonMs => HostClock.Now.WallMs + ExpiryDrift.ClockSkewMs;
 
     /// <summary>Prints the differences and a summary, and returns whether both sides are equal.</summary>
     internal bool Run(IImportSource source, CancellationToken cancelled)
@@ -51,12 +55,15 @@ internal sealed class SourceComparison : IDisposable
             FindExtraKeys(database, cancelled);
         byte[][] present = [.. _reader.Functions().Values];
         foreach (byte[] code in _functions.Except(present, BytesComparer.Instance))
-            Report($"the function library {KeyText.Of(code)} is missing in Torc");
+            Report($"the function library {KeyText.Of(code)}", "is missing in Torc");
         foreach (byte[] code in present.Except(_functions, BytesComparer.Instance))
-            Report($"the function library {KeyText.Of(code)} exists only in Torc");
+            Report($"the function library {KeyText.Of(code)}", "exists only in Torc");
+        if (_drift?.Summary is { } drifted)
+            Console.WriteLine(drifted);
+        long differences = _differences.Values.Sum();
         Console.WriteLine($"Compared {RestoreText.Of(_compared, "key")}: "
-            + (_differences == 0 ? "no differences." : $"{RestoreText.Of(_differences, "difference")}."));
-        return _differences == 0;
+            + (differences == 0 ? "no differences." : $"{RestoreText.Of(differences, "difference")}."));
+        return differences == 0;
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -78,6 +85,8 @@ internal sealed class SourceComparison : IDisposable
             throw new SettingException("--verify cannot read an append-only file. Use the server or an RDB file.");
         if (record is FunctionRecord function)
             _functions.Add(function.Code);
+        if (record is WarningRecord warning)
+            _report.WarnOnce(warning.Text);
         _batcher.Add(record);
     }
 
@@ -93,11 +102,15 @@ internal sealed class SourceComparison : IDisposable
 
     private void Compare(int database, byte[] key, SavedValue? expected, SavedValue? actual)
     {
-        long nowMs = HorizonMs;
+        // A key that has just expired in the source may outlive it here by the drift.
+        long nowMs = HorizonMs + (expected is null ? _drift?.LargestMs ?? 0 : 0);
         actual = _isHeld && actual is not null ? HeldExpiry.Release(actual) : actual;
+        if (expected?.Head.DeadlineMs is { } sourceMs && actual is not null
+            && _drift?.TryExplain(sourceMs, actual.Head.DeadlineMs) == true)
+            actual = actual with { Head = actual.Head with { DeadlineMs = sourceMs } };
         _compared++;
         if (DifferenceOf(IfLive(expected, nowMs), IfLive(actual, nowMs), nowMs) is { } difference)
-            Report($"{KeyText.Of(key, database)} {difference}");
+            Report(KeyText.Of(key, database), difference);
     }
 
     private void FindExtraKeys(int database, CancellationToken cancelled)
@@ -112,9 +125,10 @@ internal sealed class SourceComparison : IDisposable
         }
     }
 
-    private void Report(string difference)
+    private void Report(string subject, string difference)
     {
-        if (++_differences <= ShownMax)
-            Console.WriteLine(difference);
+        _differences[difference] = _differences.GetValueOrDefault(difference) + 1;
+        if (_differences[difference] <= ShownMax)
+            Console.WriteLine($"{subject} {difference}");
     }
 }

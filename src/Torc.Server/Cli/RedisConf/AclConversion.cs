@@ -74,10 +74,12 @@ internal sealed class AclConversion
             return Outcome.Unresolved("Torc can neither rename nor deny this command.");
         _denials.Add("-" + command.Name);
         _denials.Add("-acl|setuser");
-        string renamed = newName.Length == 0 ? "" : " The new name does not work; add a user who may run the command.";
+        string advice = newName.Length == 0 ? "" : " The new name does not work; add a user who may run the command.";
+        if (command.Name == "flushall")
+            advice += " Add a user who may run it for 'torc import --flush'.";
         return new Outcome(
             DirectiveStatus.Review,
-            $"The new aclfile denies {command.Name.ToUpperInvariant()} and ACL SETUSER to every user.{renamed}");
+            $"The new aclfile denies {command.Name.ToUpperInvariant()} and ACL SETUSER to every user.{advice}");
     }
 
     internal string Render()

@@ -141,7 +141,10 @@ internal sealed class ConfConversion
         if (HasTlsPort)
             AddIfUnset(subject, TlsSettings.ClientCertificates, "yes");
         if (_settings.GetValueOrDefault(CacheSettings.MaxMemory.Name, "0") != "0")
-            AddIfUnset("maxmemory", CacheSettings.Scope, "data", "The process needs about 100 MB in addition.");
+        {
+            AddIfUnset("maxmemory", CacheSettings.Scope, "data", "The process needs about 100 MB in addition. The same "
+                + "keys can need more memory than in Redis, so rehearse the import and raise maxmemory if necessary.");
+        }
     }
 
     private void SecureOtherPorts()

@@ -33,6 +33,12 @@ internal sealed class WorkDirectory : IDisposable
         HasEarlierCopy = HasData;
     }
 
+    /// <summary>TMPDIR, or else /var/tmp, which unlike /tmp is rarely kept in memory.</summary>
+    internal static string DefaultParent =>
+        Environment.GetEnvironmentVariable("TMPDIR") is null && Directory.Exists(LargeFiles)
+            ? LargeFiles
+            : System.IO.Path.GetTempPath();
+
     internal string Path { get; }
 
     /// <summary>An interrupted run has left a download here.</summary>
@@ -44,8 +50,7 @@ internal sealed class WorkDirectory : IDisposable
     /// <param name="source">Identifies the runs that may share a copy.</param>
     internal static WorkDirectory Open(string? parent, string source)
     {
-        bool hasTmpdir = Environment.GetEnvironmentVariable("TMPDIR") is not null;
-        parent ??= !hasTmpdir && Directory.Exists(LargeFiles) ? LargeFiles : System.IO.Path.GetTempPath();
+        parent ??= DefaultParent;
         if (!Directory.Exists(parent))
             throw new RestoreException($"there is no directory {parent}: use --work-dir with an existing directory");
         string path = System.IO.Path.Combine(parent, $"torc-restore-{NameOf($"{ProcessUser.Name} {source}")}");

@@ -1,10 +1,12 @@
 using System.CommandLine;
 using Torc.Commands.Migration;
+using Torc.Core.Maps;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Migration;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
 using Torc.Server.Cli.Migration.Text;
+using Torc.Server.Cli.Restore;
 using Torc.Server.Platform.Settings;
 using Torc.Server.Services.Migration;
 
@@ -16,15 +18,17 @@ internal sealed class ImportCommand
     internal static readonly string[] Examples =
     [
         "torc import dump.rdb --node db1:6379             load a file",
+        "torc import a.rdb b.rdb c.rdb                    load a Redis Cluster, with one file for each primary",
         "torc import redis://old:6379 --follow            copy a server and its changes, until Ctrl-C",
         "torc import redis://old:6379 --verify            only compare both sides",
     ];
 
-    private readonly Argument<string?> _source = new("source")
+    private readonly Argument<string[]> _sources = new("source")
     {
-        Description = "An RDB, AOF, CSV or JSON Lines file, an AOF directory, or redis://[[USER]:PASSWORD@]HOST[:PORT] "
-            + $"(rediss:// for TLS). The password can also be in {RedisSource.PasswordVariable}.",
-        Arity = ArgumentArity.ZeroOrOne,
+        Description = "An RDB, AOF, CSV or JSON Lines file, an AOF directory, one RDB file for each primary of a "
+            + $"Redis Cluster, or {SourceUrl.Form} (rediss:// for TLS). The password can also be in "
+            + $"{RedisSource.PasswordVariable}.",
+        Arity = ArgumentArity.ZeroOrMore,
     };
 
     private readonly Option<string> _node = AccessOptions.Node(ConnectionOptions.LocalHttpAddress);
@@ -40,6 +44,14 @@ internal sealed class ImportCommand
         "First delete all keys and functions of the cluster.");
     private readonly Option<bool> _skipUnsupported = VerbOptions.Switch("--skip-unsupported",
         "List the keys and commands that Torc cannot store, and continue without them.");
+    private readonly Option<bool> _allowEviction = VerbOptions.Switch("--allow-eviction",
+        "Only warn if the cluster evicts keys during the import.");
+    private readonly Option<bool> _allowWrites = VerbOptions.Switch("--allow-writes",
+        "Only warn if the source accepts writes that the import does not include.");
+    private readonly Option<bool> _allowPartial = VerbOptions.Switch("--allow-partial",
+        "Import files that hold only a part of a Redis Cluster or of an AOF directory.");
+    private readonly Option<string> _work = VerbOptions.Text("--work-dir", "DIRECTORY",
+        "Where to keep a temporary copy of a server's snapshot. Default: TMPDIR, or /var/tmp.");
     private readonly Option<string> _database = VerbOptions.Text("--db", "NUMBER", "Import only this database.");
     private readonly Option<string> _into = VerbOptions.Text("--into", "NUMBER",
         "With --db: the database to import into. Default: the same database.");
@@ -56,12 +68,24 @@ internal sealed class ImportCommand
 
     internal static Command Make() => new ImportCommand().Describe();
 
+    /// <summary>Many URLs end in /0 by habit, so the operator may not expect the path to select anything.</summary>
+    private static void WarnOfOtherDatabases(RedisSource source, uint database, ImportOptions options)
+    {
+        if (source.CountKeysOutside(database) is not (> 0 and long keys))
+            return;
+        string consequence = options.OnlyDatabase is null
+            ? "They are copied too, because --follow and --flush apply to all databases"
+            : $"They are left out. To include them, remove /{database} from the URL";
+        Console.Error.WriteLine(
+            $"torc: warning: the source has {RestoreText.Of(keys, "key")} outside database {database}. {consequence}.");
+    }
+
     private Command Describe()
     {
         var command = new Command("import", "Copy data from Redis, Valkey or a file into a running cluster.")
         {
-            _source, _node, _follow, _verify, _replace, _skipExisting, _flush, _skipUnsupported, _database, _into,
-            _format, _finish, _authorities, _certificate, _key,
+            _sources, _node, _follow, _verify, _replace, _skipExisting, _flush, _skipUnsupported, _allowEviction,
+            _allowWrites, _allowPartial, _database, _into, _format, _finish, _work, _authorities, _certificate, _key,
         };
         var access = new AccessOptions(command);
         command.SetAction((parsed, _) =>
@@ -71,25 +95,30 @@ internal sealed class ImportCommand
 
     private bool Run(ParseResult parsed, NodeAccess access, CancellationToken cancelled)
     {
-        ImportOptions options = OptionsOf(parsed);
-        IImportSource? source = SourceOf(parsed, access.TimeoutMs);
+        string[] names = parsed.GetValue(_sources) ?? [];
+        SourceUrl? url = names is [string name] && SourceUrl.IsUrl(name) ? SourceUrl.Parse(name) : null;
+        ImportOptions options = OptionsOf(parsed, url?.Database);
+        IImportSource? source = SourceOf(parsed, names, url, access.TimeoutMs);
         var target = new TargetCluster(parsed.GetValue(_node)!, access);
         if (source is null)
             return Finish(target);
         if (source is RedisSource server && server.TorcClusterId == target.Id)
             throw new MigrationException($"{source.Name} is the target cluster itself. Use the address of Redis");
+        if (url?.Database is { } database)
+            WarnOfOtherDatabases((RedisSource)source, database, options);
         if (parsed.GetValue(_follow))
         {
-            var import = new LiveImport((RedisSource)source, target, options);
+            using var import = new LiveImport((RedisSource)source, target, options);
             _aftermath = () => import.Aftermath;
             return import.Run(parsed.GetValue(_verify), cancelled);
         }
         if (parsed.GetValue(_verify))
         {
-            using var comparison = new SourceComparison(target, options);
+            ExpiryDrift? drift = ExpiryDrift.For(source, ExpiryDrift.UnknownLagMs);
+            using var comparison = new SourceComparison(target, options, drift, new ImportReport());
             return comparison.Run(source, cancelled);
         }
-        var once = new OneTimeImport(source, target, options, cancelled);
+        using var once = new OneTimeImport(source, target, options, cancelled);
         _aftermath = () => once.Aftermath;
         once.Run();
         return true;
@@ -106,46 +135,80 @@ internal sealed class ImportCommand
         return true;
     }
 
-    private IImportSource? SourceOf(ParseResult parsed, int timeoutMs)
+    private IImportSource? SourceOf(ParseResult parsed, string[] names, SourceUrl? url, int timeoutMs)
     {
-        string? name = parsed.GetValue(_source);
+        if (Array.Find(names, static name => name.StartsWith("--", StringComparison.Ordinal)) is { } option)
+            throw new SettingException($"there is no option {option.Split('=')[0]}. See 'torc import --help'.");
         if (parsed.GetValue(_finish))
-            return name is null ? null : throw new SettingException("--finish takes no source.");
-        if (string.IsNullOrEmpty(name))
+            return names.Length == 0 ? null : throw new SettingException("--finish takes no source.");
+        if (names.Length == 0 || names.Contains(""))
             throw new SettingException("name a source, such as dump.rdb or redis://HOST:PORT.");
-        if (!name.Contains("://", StringComparison.Ordinal))
+        if (url is null)
         {
-            return parsed.GetValue(_follow)
-                ? throw new SettingException("--follow requires a running server, such as redis://HOST:PORT.")
-                : new FileSource(name, FileFormats.Parse(parsed.GetValue(_format)));
+            if (names.Any(SourceUrl.IsUrl))
+                throw new SettingException("name only one server. For a Redis Cluster, any of its nodes is enough.");
+            if (parsed.GetValue(_follow))
+                throw new SettingException("--follow requires a running server, such as redis://HOST:PORT.");
+            FileFormat? format = FileFormats.Parse(parsed.GetValue(_format));
+            return new FileSet([.. names.Select(name => new FileSource(name, format))], parsed.GetValue(_allowPartial))
+            {
+                AllowsWrites = parsed.GetValue(_allowWrites),
+            };
         }
+        string? work = parsed.GetValue(_work);
+        if (work is not null && !Directory.Exists(work))
+            throw new SettingException($"there is no directory {work}. Use --work-dir with an existing directory.");
         var tls = new ClientTlsOptions
         {
             Authorities = parsed.GetValue(_authorities) ?? "",
             Certificate = parsed.GetValue(_certificate) ?? "",
             Key = parsed.GetValue(_key) ?? "",
         };
-        return new RedisSource(name, tls with { IsAsked = tls != new ClientTlsOptions() }, timeoutMs);
+        return new RedisSource(
+            url, tls with { IsAsked = tls != new ClientTlsOptions() }, timeoutMs, work ?? WorkDirectory.DefaultParent);
     }
 
-    private ImportOptions OptionsOf(ParseResult parsed)
+    private ImportOptions OptionsOf(ParseResult parsed, uint? urlDatabase)
     {
         VerbOptions.RequireAtMostOne(parsed, _replace, _skipExisting, _flush, _finish);
         VerbOptions.RequireAtMostOne(parsed, _follow, _database, _finish);
         VerbOptions.RequireAtMostOne(parsed, _flush, _database);
+        VerbOptions.RequireAtMostOne(parsed, _follow, _into);
+        VerbOptions.RequireAtMostOne(parsed, _flush, _into);
+        VerbOptions.RequireAtMostOne(parsed, _follow, _allowEviction);
         if (!parsed.GetValue(_follow))
             VerbOptions.RequireAtMostOne(parsed, _verify, _replace, _skipExisting, _flush, _finish);
         ExistingKeys existing = parsed.GetValue(_replace) ? ExistingKeys.Replace
             : parsed.GetValue(_skipExisting) ? ExistingKeys.Skip
             : parsed.GetValue(_flush) ? ExistingKeys.Flush
             : ExistingKeys.Refuse;
-        (long, int)? only = null;
-        if ((VerbOptions.Database(parsed, _into) ?? VerbOptions.Database(parsed, _database)) is { } into)
+        return new ImportOptions(existing, parsed.GetValue(_skipUnsupported), OnlyDatabaseOf(parsed, urlDatabase))
         {
-            only = uint.TryParse(parsed.GetValue(_database), out uint from)
-                ? (from, into)
-                : throw new SettingException("--into requires --db with the number of the source's database.");
+            AllowsEviction = parsed.GetValue(_allowEviction),
+            AllowsWrites = parsed.GetValue(_allowWrites),
+        };
+    }
+
+    /// <summary>The path of a URL works like --db, except with the options that replace the whole cluster.</summary>
+    private (long From, int Into)? OnlyDatabaseOf(ParseResult parsed, uint? urlDatabase)
+    {
+        uint? from = parsed.GetValue(_follow) || parsed.GetValue(_flush) ? null : urlDatabase;
+        if (parsed.GetValue(_database) is { } text)
+        {
+            from = uint.TryParse(text, out uint number)
+                ? number
+                : throw new SettingException($"--db '{text}' is not the number of a database.");
+            if (from != (urlDatabase ?? from))
+                throw new SettingException($"the URL selects database {urlDatabase}, but --db selects {from}.");
         }
-        return new ImportOptions(existing, parsed.GetValue(_skipUnsupported), only);
+        if (VerbOptions.Database(parsed, _into) is { } into)
+            return (from ?? throw new SettingException("--into requires --db with the source's database."), into);
+        return from switch
+        {
+            null => null,
+            < KeyspaceSettings.UserKeyspacesMax => (from.Value, (int)from.Value),
+            _ => throw new SettingException($"Torc has no database {from}. Add --into with a number from 0 to "
+                + $"{KeyspaceSettings.UserKeyspacesMax - 1}."),
+        };
     }
 }

@@ -37,6 +37,18 @@ internal static class AofManifest
             : throw new MigrationException($"{manifest} lists no files");
     }
 
+    /// <summary>Returns the manifest of a file in an append-only directory, if other files have data too.</summary>
+    internal static string? FindListing(string path)
+    {
+        // Redis names the files PREFIX.NUMBER.base.rdb, PREFIX.NUMBER.incr.aof and PREFIX.manifest.
+        if (path.Split('.') is not [.. var prefix, _, "base" or "incr", "rdb" or "aof"])
+            return null;
+        string manifest = string.Join('.', prefix) + Extension;
+        bool isPart = File.Exists(manifest) && FilesOf(manifest).Any(file =>
+            Path.GetFileName(file) != Path.GetFileName(path) && new FileInfo(file) is not { Exists: true, Length: 0 });
+        return isPart ? manifest : null;
+    }
+
     private static string? Field(CommandBuffer words, ReadOnlySpan<byte> name)
     {
         for (int at = 0; at + 1 < words.Count; at += 2)

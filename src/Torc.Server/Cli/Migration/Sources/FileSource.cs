@@ -10,14 +10,24 @@ namespace Torc.Server.Cli.Migration.Sources;
 /// <param name="format">Null to choose by the file's first bytes and its extension.</param>
 internal sealed class FileSource(string path, FileFormat? format) : IImportSource
 {
+    private const int TransferMarkBytes = 40;
+
     public string Name => path;
 
     public bool IsFile => true;
 
+    internal bool IsText => (format ?? FileFormats.OfPath(path)) is FileFormat.Csv or FileFormat.Jsonl;
+
+    private bool HasManifest =>
+        Directory.Exists(path) || path.EndsWith(AofManifest.Extension, StringComparison.Ordinal);
+
+    /// <summary>A text that changes when one of the files does.</summary>
+    internal string ReadVersion() => string.Join(' ', ListFiles().Select(static name => new FileInfo(name))
+        .Select(static file => file.Exists ? $"{file.Length}:{file.LastWriteTimeUtc.Ticks}" : ""));
+
     public void Read(string step, Action<SourceRecord> take, CancellationToken cancelled)
     {
-        bool hasManifest = Directory.Exists(path) || path.EndsWith(AofManifest.Extension, StringComparison.Ordinal);
-        string[] files = hasManifest ? AofManifest.FilesOf(path) : [path];
+        string[] files = ListFiles();
         if (Array.Find(files, static file => !File.Exists(file)) is { } missing)
             throw new MigrationException($"there is no file {missing}. For a running server, use redis://HOST:PORT");
         using var progress = new ProgressLine(step, files.Sum(static file => new FileInfo(file).Length));
@@ -26,7 +36,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
             using FileStream file = File.OpenRead(name);
             if (!file.CanSeek)
                 throw new MigrationException($"{name} is a pipe, but it has to be read twice. Save it to a file first");
-            if (file.Length == 0 && !hasManifest)
+            if (file.Length == 0 && !HasManifest)
                 throw new MigrationException($"{name} is empty");
             long shown = 0;
             ReadFile(file, name, isIncrement: index > 0, record =>
@@ -65,6 +75,22 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         }
     }
 
+    /// <summary>redis-cli cannot truncate a pipe, so it leaves the mark that ends a diskless transfer.</summary>
+    private static void SkipTransferMark(SourceInput input, long bytesLeft, string name)
+    {
+        if (input.Peek() is < 0 or '*' or '#' or '\r' or '\n')
+            return;
+        long offset = input.Offset;
+        if (bytesLeft != TransferMarkBytes || input.Take(TransferMarkBytes).ContainsAnyExcept("0123456789abcdef"u8))
+        {
+            throw new MigrationException($"{name}, offset {offset}: the snapshot is followed by "
+                + $"{RestoreText.Of(bytesLeft, "byte")} of something other than commands. If they hold no data, remove "
+                + $"them with 'truncate -s {offset}' on a copy");
+        }
+    }
+
+    private string[] ListFiles() => HasManifest ? AofManifest.FilesOf(path) : [path];
+
     private void ReadFile(FileStream file, string name, bool isIncrement, Action<SourceRecord> take)
     {
         byte[] start = new byte[Math.Min(file.Length, 8)];
@@ -84,7 +110,10 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         }
         var input = new SourceInput(file);
         if (hasSnapshot)
+        {
             RdbSnapshot.Read(input, name, isFile: true, take);
+            SkipTransferMark(input, file.Length - input.Offset, name);
+        }
         ReadCommands(input, name, take);
     }
 }

@@ -15,37 +15,38 @@ internal sealed class RedisSource : IImportSource
 {
     internal const string PasswordVariable = "SOURCE_PASSWORD";
 
-    private const int DefaultPort = 6379;
+    private const int FirstVersionWithAbsoluteTtls = 7;
 
     private readonly HostAndPort _address;
     private readonly NodeAccess _access;
+    private readonly string _spoolDirectory;
 
     /// <summary>The members of a cluster, which can name a new primary if the first address stops answering.</summary>
     private volatile HostAndPort[] _members;
 
-    /// <param name="url"><c>redis://[[user]:password@]host[:port]</c>, or <c>rediss://</c> for TLS.</param>
+    /// <param name="url">The server, or any node of a cluster.</param>
     /// <param name="tls">The certificates for TLS.</param>
     /// <param name="timeoutMs">The limit for connecting and for ordinary commands.</param>
-    internal RedisSource(string url, ClientTlsOptions tls, int timeoutMs)
+    /// <param name="spoolDirectory">Where a snapshot waits until the cluster can store it.</param>
+    internal RedisSource(SourceUrl url, ClientTlsOptions tls, int timeoutMs, string spoolDirectory)
     {
-        if (!Uri.TryCreate(url, UriKind.Absolute, out Uri? parsed) || parsed.Host.Length == 0
-            || parsed.Scheme is not ("redis" or "rediss" or "valkey" or "valkeys"))
-            throw new SettingException("the source must have the form redis://[[USER]:PASSWORD@]HOST[:PORT].");
-        if (parsed.PathAndQuery is not ("" or "/"))
-            throw new SettingException("the source URL cannot have a path or a query. To choose a database, use --db.");
-        string[] login = [.. parsed.UserInfo.Split(':', 2).Select(Uri.UnescapeDataString)];
-        _address = new HostAndPort(parsed.DnsSafeHost, parsed.Port > 0 ? parsed.Port : DefaultPort);
+        _address = url.Address;
         _members = [_address];
-        _access = (tls with { IsAsked = tls.IsAsked || parsed.Scheme is "rediss" or "valkeys" }).Open() with
+        _spoolDirectory = spoolDirectory;
+        _access = (tls with { IsAsked = tls.IsAsked || url.UsesTls }).Open() with
         {
-            User = login.Length == 2 ? login[0] : "",
-            Password = login[^1].Length > 0 ? login[^1] : Environment.GetEnvironmentVariable(PasswordVariable) ?? "",
+            User = url.User,
+            Password = url.Password.Length > 0
+                ? url.Password
+                : Environment.GetEnvironmentVariable(PasswordVariable) ?? "",
             TimeoutMs = timeoutMs,
         };
-        Dictionary<string, string> server = Info(_address, "server");
-        if (server.ContainsKey("torc_version"))
+        InfoFields server = Info(_address, "server");
+        if (server["torc_version"] is not null)
             TorcClusterId = Call(_address, "TORC.RESTORE", "TARGET")["cluster"]?.Integer;
-        Shares = (server.GetValueOrDefault("redis_mode") ?? server.GetValueOrDefault("server_mode")) switch
+        ReplicatesRelativeTtls = int.TryParse(server["redis_version"]?.Split('.')[0], out int version)
+            && version < FirstVersionWithAbsoluteTtls;
+        Shares = (server["redis_mode"] ?? server["server_mode"]) switch
         {
             "sentinel" => throw new MigrationException($"{_address} is a Sentinel. Use the address of the primary"),
             "cluster" when TorcClusterId is null => [.. Primaries().Select(static primary => primary.Share)],
@@ -64,38 +65,69 @@ internal sealed class RedisSource : IImportSource
 
     internal SlotShare[] Shares { get; }
 
+    internal bool ReplicatesRelativeTtls { get; }
+
     public void Read(string step, Action<SourceRecord> take, CancellationToken cancelled)
     {
         using var status = new StatusLine();
         long records = 0;
+        RequireStableCluster();
         foreach (SlotShare share in Shares)
         {
             using ReplicationLink link = Attach(share, cancelled);
             link.RequestSnapshot();
             link.ReadSnapshot(Take, cancelled);
         }
-        Array.ForEach(Shares, share => AddressOf(share)); // A slot that moved between two snapshots may be in neither.
+        RequireStableCluster();
 
         void Take(SourceRecord record)
         {
             take(record);
-            records++;
+            records += record is KeyRecord ? 1 : 0;
             if (status.IsDue)
                 status.Show(step, RestoreText.Of(records, "key"));
         }
     }
 
     internal ReplicationLink Attach(SlotShare share, CancellationToken cancelled) =>
-        new(AddressOf(share), _access, cancelled);
+        new(AddressOf(share), _access, _spoolDirectory, cancelled);
 
-    /// <summary>The end of a primary's replication stream.</summary>
-    internal (string ReplicationId, long Offset) PositionOf(SlotShare share)
+    internal SourcePosition PositionOf(SlotShare share)
     {
         HostAndPort primary = AddressOf(share);
-        Dictionary<string, string> info = Info(primary, "replication");
-        return long.TryParse(info.GetValueOrDefault("master_repl_offset"), out long offset)
-            ? (info.GetValueOrDefault("master_replid") ?? Info(primary, "server")["run_id"], offset)
-            : throw new MigrationException("--follow requires Redis 2.8 or later");
+        InfoFields info = Info(primary, "replication");
+        if (!long.TryParse(info["master_repl_offset"], out long offset))
+            throw new MigrationException("--follow requires Redis 2.8 or later");
+        string id = info["master_replid"] ?? Info(primary, "server")["run_id"] ?? "";
+        return new SourcePosition(id, offset, ReplicaCheck.HasLostPrimary(info));
+    }
+
+    internal InfoFields ReplicationOf(SlotShare share) => Info(AddressOf(share), "replication");
+
+    internal WriteCounts CountWrites(SlotShare share) => new(Info(AddressOf(share), "all"));
+
+    /// <summary>Counts the keys in all databases but one.</summary>
+    internal long CountKeysOutside(long database) => Shares.Select(share => Info(AddressOf(share), "keyspace"))
+        .Sum(info => info.NamesStartingWith("db").Where(name => name != $"db{database}")
+            .Sum(name => info.Number(name, "keys")));
+
+    /// <summary>
+    /// Throws if a Redis Cluster has moved or is moving a slot, because a key that moves between the snapshots of two
+    /// primaries is in neither. Also throws if a primary is cut off, because the others may have replaced it.
+    /// </summary>
+    internal void RequireStableCluster()
+    {
+        foreach (HostAndPort primary in Shares.Where(static share => share.Slots is not null).Select(AddressOf))
+        {
+            string nodes = CallIfAllowed(primary, "CLUSTER", "NODES");
+            if (nodes.Contains("->-", StringComparison.Ordinal) || nodes.Contains("-<-", StringComparison.Ordinal))
+                throw SlotShare.Resharded();
+            if (new InfoFields(CallIfAllowed(primary, "CLUSTER", "INFO"))["cluster_state"] == "fail")
+            {
+                throw new MigrationException($"{primary} reports that the Redis Cluster is down, so its keys may be "
+                    + "out of date. Repair the cluster first");
+            }
+        }
     }
 
     private uint HashOfShares() => (uint)Enumerable.Range(0, Slots.Count).Aggregate(
@@ -144,9 +176,20 @@ internal sealed class RedisSource : IImportSource
         }
     }
 
-    private Dictionary<string, string> Info(HostAndPort server, string section) => Call(server, "INFO", section).Text
-        .Split("\r\n").Select(static line => line.Split(':', 2)).DistinctBy(static field => field[0])
-        .ToDictionary(static field => field[0], static field => field[^1]);
+    private InfoFields Info(HostAndPort server, string section) => new(Call(server, "INFO", section).Text);
+
+    /// <summary>Returns an empty text if the server refuses the command.</summary>
+    private string CallIfAllowed(HostAndPort server, params ReadOnlySpan<string> command)
+    {
+        try
+        {
+            return Call(server, command).Text;
+        }
+        catch (MigrationException)
+        {
+            return "";
+        }
+    }
 
     private RespValue Call(HostAndPort server, params ReadOnlySpan<string> command)
     {

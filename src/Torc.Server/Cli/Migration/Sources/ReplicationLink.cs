@@ -24,16 +24,18 @@ internal sealed class ReplicationLink : IDisposable
 
     private readonly HostAndPort _address;
     private readonly NodeAccess _access;
+    private readonly string _spoolDirectory;
     private readonly Stream _stream;
     private readonly CancellationTokenRegistration _cancellation;
     private readonly Lock _sending = new();
     private Timer? _heartbeat;
     private long _acknowledged = -1;
 
-    internal ReplicationLink(HostAndPort address, NodeAccess access, CancellationToken cancelled)
+    internal ReplicationLink(HostAndPort address, NodeAccess access, string spoolDirectory, CancellationToken cancelled)
     {
         _address = address;
         _access = access;
+        _spoolDirectory = spoolDirectory;
         Socket socket = ClientSocket.Connect(address.Host, address.Port, access.TimeoutMs);
         socket.ReceiveTimeout = access.TimeoutMs == 0 ? 0 : Math.Max(access.TimeoutMs, SilenceMsMax);
         _stream = access.ClientsTls is { } tls
@@ -54,6 +56,10 @@ internal sealed class ReplicationLink : IDisposable
         _ => new MigrationException($"{server} says: {error.TrimEnd('.', ' ')}. The import needs the commands INFO, "
             + "REPLCONF, PSYNC and SYNC. If your provider blocks them, import one of its RDB backups instead"),
     };
+
+    /// <summary>A primary asks for an acknowledgment when a client calls WAIT, and before it shuts down.</summary>
+    internal static bool AsksForAcknowledgment(byte[][]? command) => command is [var name, var option, ..]
+        && Ascii.EqualsIgnoreCase(name, "REPLCONF"u8) && Ascii.EqualsIgnoreCase(option, "GETACK"u8);
 
     internal void RequestSnapshot()
     {
@@ -80,26 +86,31 @@ internal sealed class ReplicationLink : IDisposable
     /// <summary>Returns the database that is selected after the snapshot.</summary>
     internal int ReadSnapshot(Action<SourceRecord> take, CancellationToken cancelled)
     {
-        const string markPrefix = "$EOF:";
         string header = ReadReply();
         if (header[0] != '$')
             throw Refusal(_address, header[1..]);
-        long start = Input.Offset;
-        int database = RdbSnapshot.Read(Input, $"the snapshot of {_address}", isFile: false, record =>
+        var body = new SnapshotBody(Input, header);
+        using SnapshotSpool spool = SnapshotSpool.In(_spoolDirectory, body.Next);
+        var snapshot = new SourceInput(spool);
+        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, record =>
         {
             cancelled.ThrowIfCancellationRequested();
             take(record);
         });
-        string end = header.StartsWith(markPrefix, StringComparison.Ordinal)
-            ? markPrefix + Encoding.Latin1.GetString(Input.Take((ulong)(header.Length - markPrefix.Length)))
-            : $"${Input.Offset - start}";
-        return end == header ? database : throw new IOException($"the snapshot of {_address} has the wrong length");
+        // Once the spool reports its end, its thread no longer reads from the connection.
+        return snapshot.Take((ulong)body.Mark.Length).SequenceEqual(body.Mark) && snapshot.Peek() < 0
+            ? database
+            : throw new IOException($"the snapshot of {_address} has the wrong length");
     }
 
-    /// <summary>Reports the offset that has been applied. WAIT on the primary counts this acknowledgment.</summary>
-    internal void Acknowledge(long offset)
+    /// <summary>
+    /// Reports the offset that has been applied, less one byte unless the primary has asked for it. FAILOVER promotes
+    /// the first replica that reports the whole stream, and would otherwise choose the import and block all writes.
+    /// </summary>
+    internal void Acknowledge(long offset, bool wasAsked)
     {
-        if (Interlocked.Exchange(ref _acknowledged, offset) != offset)
+        long reported = wasAsked ? offset : Math.Max(0, offset - 1);
+        if (Interlocked.Exchange(ref _acknowledged, reported) != reported)
             SendHeartbeat();
     }
 

@@ -4,6 +4,7 @@ using Torc.Protocols.Resp;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Restore;
 using Torc.Server.Platform.Settings;
+using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration.Target;
 
@@ -15,7 +16,6 @@ internal sealed class TargetCluster
 
     private readonly NodeAccess _access;
     private readonly RespValue _facts;
-    private readonly HostAndPort[] _addresses;
 
     internal TargetCluster(string address, NodeAccess access)
     {
@@ -35,13 +35,15 @@ internal sealed class TargetCluster
             throw new MigrationException($"{address} is the port for cluster clients. Use the node's Redis port");
         if (Figure("level") < ClusterLevel.Redis8 || _facts["addresses"] is not { } members)
             throw new MigrationException($"this needs cluster level {ClusterLevel.Redis8}. Upgrade all nodes first");
-        _addresses = [.. members.Items.Chunk(2).Select(static one => new HostAndPort(one[0].Text, (int)one[1].Integer))
-            .Where(static member => member.Port > 0).Prepend(node.Address).Distinct()];
+        Addresses = [.. AddressesOf(members).Where(static member => member.Port > 0).Prepend(node.Address).Distinct()];
         ArgumentBytes = Figure("argument-bytes");
         Limits = new ValueLimits(Figure("record-bytes"), Figure("parted-bytes"), Figure("command-bytes"));
     }
 
     internal long Id => _facts["cluster"]!.Integer;
+
+    /// <summary>The address that the user named, and then those of the members at the start.</summary>
+    internal HostAndPort[] Addresses { get; }
 
     internal int ArgumentBytes { get; }
 
@@ -50,12 +52,9 @@ internal sealed class TargetCluster
     /// <summary>Connects to the node that the user named, or after failures to each member in turn.</summary>
     internal SocketChannel Connect(int failures)
     {
-        NodeConnection node = NodeConnection.OpenExactly(_addresses[failures % _addresses.Length], _access);
+        NodeConnection node = Open(Addresses[failures % Addresses.Length], _access.TimeoutMs);
         try
         {
-            // From this machine, the address that a member advertises may lead somewhere else.
-            if (node.Call("TORC.RESTORE", "TARGET")["cluster"]?.Integer != Id)
-                throw new IOException($"the node at {node.Address} belongs to another cluster");
             node.Call("TORC.CONSISTENCY", "READ", "QUORUM", "WRITE", "QUORUM");
             node.WaitAtLeast(ReplyLimitMs);
             return new SocketChannel(node.Socket);
@@ -65,6 +64,46 @@ internal sealed class TargetCluster
             node.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Connects to one member. From this machine, its advertised address may lead somewhere else.</summary>
+    internal NodeConnection Open(HostAndPort address, int timeoutMs)
+    {
+        NodeConnection node = NodeConnection.OpenExactly(address, _access with { TimeoutMs = timeoutMs });
+        try
+        {
+            return node.Call("TORC.RESTORE", "TARGET")["cluster"]?.Integer == Id
+                ? node
+                : throw new IOException($"the node at {address} belongs to another cluster");
+        }
+        catch
+        {
+            node.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The addresses of the members now.</summary>
+    internal HostAndPort[] ReadMembers() => [.. AddressesOf(Describe([])["addresses"]!)];
+
+    /// <summary>Throws unless the user may run these commands on all keys.</summary>
+    internal void RequirePermissions(IEnumerable<string> commands)
+    {
+        if (Describe([.. commands.Distinct()])["denied"]!.Items is not { Count: > 0 } denied)
+            return;
+        throw new MigrationException($"user {(_access.User.Length > 0 ? _access.User : "default")} may not run these "
+            + $"commands on all keys: {string.Join(", ", denied.Select(static command => command.Text))}. Use --user "
+            + "with a user who may. To create one, add the line 'user importer on >PASSWORD ~* &* +@all' to the "
+            + "aclfile, and run ACL LOAD");
+    }
+
+    private static IEnumerable<HostAndPort> AddressesOf(RespValue members) =>
+        members.Items.Chunk(2).Select(static one => new HostAndPort(one[0].Text, (int)one[1].Integer));
+
+    private RespValue Describe(string[] commands)
+    {
+        using var cluster = new FailoverChannel(this);
+        return cluster.Require(0, ["TORC.RESTORE", "TARGET", .. commands]);
     }
 
     private int Figure(string name) => (int)_facts[name]!.Integer;

@@ -1,0 +1,134 @@
+using Torc.Commands.Migration;
+using Torc.Server.Cli.Client;
+using Torc.Server.Cli.Restore;
+using Torc.Server.Platform.Settings;
+
+namespace Torc.Server.Cli.Migration.Target;
+
+/// <summary>
+/// Counts the keys that the cluster evicts during an import. A node that evicts still acknowledges every write, and it
+/// counts only its own evictions, so every node has to be asked. A background thread asks once a second, which stops an
+/// import early and keeps the count of a node that restarts.
+/// </summary>
+internal sealed class EvictionWatch(TargetCluster target) : IDisposable
+{
+    /// <summary>Also long enough for a node to notice that the last writes have exceeded its limit.</summary>
+    private const int PollMs = 1_000;
+
+    private const int ReplyMsMax = 5_000;
+
+    private readonly Lock _polling = new();
+    private readonly Dictionary<HostAndPort, NodeConnection?> _nodes = [];
+
+    /// <summary>The last value of evicted_keys, by the run ID of the process.</summary>
+    private readonly Dictionary<string, long> _counters = [];
+
+    private long _evicted;
+    private volatile bool _mayEvict, _isDisposed;
+    private bool _hasBaseline, _hasMissedSome;
+
+    internal long Evicted => Interlocked.Read(ref _evicted);
+
+    /// <summary>After <see cref="Refresh"/>: whether there may be evictions that are not counted.</summary>
+    internal bool IsUncertain => _mayEvict && _hasMissedSome;
+
+    /// <param name="resumes">Whether an earlier process has written some of the keys.</param>
+    internal void Start(bool resumes)
+    {
+        lock (_polling)
+        {
+            if (Poll(target.Addresses) == 0 || (resumes && _counters.Values.Sum() > 0))
+                _mayEvict = true;
+            _hasMissedSome = resumes;
+            _hasBaseline = true;
+        }
+        new Thread(PollUntilDisposed) { IsBackground = true, Name = "eviction watch" }.Start();
+    }
+
+    /// <summary>Waits until the nodes have reacted to the last writes, and then calls <see cref="Refresh"/>.</summary>
+    internal void Settle()
+    {
+        if (_mayEvict && Evicted == 0)
+            Thread.Sleep(PollMs);
+        Refresh();
+    }
+
+    /// <summary>Asks all current members now, unless the cluster's policy is not to evict.</summary>
+    internal void Refresh()
+    {
+        if (!_mayEvict)
+            return;
+        HostAndPort[] members = target.ReadMembers();
+        lock (_polling)
+            _hasMissedSome |= Poll(members) < Math.Max(members.Length, _counters.Count);
+    }
+
+    /// <param name="alternative">Continues the advice to raise maxmemory.</param>
+    internal void ThrowIfEvicted(string alternative = "")
+    {
+        if (Evicted > 0)
+        {
+            throw new MigrationException($"{Describe()}. The same data can need more memory in Torc than in Redis. "
+                + $"Raise maxmemory on every node{alternative}");
+        }
+    }
+
+    internal string Describe() => $"the cluster evicted {RestoreText.Of(Evicted, "key")} during the import";
+
+    public void Dispose() => _isDisposed = true;
+
+    private void PollUntilDisposed()
+    {
+        for (Thread.Sleep(PollMs); !_isDisposed; Thread.Sleep(PollMs))
+            Poll([]);
+        lock (_polling)
+        {
+            foreach (NodeConnection? node in _nodes.Values)
+                node?.Dispose();
+        }
+    }
+
+    /// <summary>Returns the number of processes that have answered. One process can have several addresses.</summary>
+    private int Poll(HostAndPort[] moreAddresses)
+    {
+        lock (_polling)
+        {
+            Array.ForEach(moreAddresses, address => _nodes.TryAdd(address, null));
+            Task<Answer>[] questions = [.. _nodes.Select(node => Task.Factory.StartNew(
+                () => Ask(node.Key, node.Value), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
+            Answer[] answers = Task.WhenAll(questions).GetAwaiter().GetResult();
+            Array.ForEach(answers, answer => _nodes[answer.Address] = answer.Connection);
+            InfoFields[] processes = [.. answers.Select(static answer => answer.Info).OfType<InfoFields>()
+                .DistinctBy(static info => info["run_id"])];
+            Array.ForEach(processes, Count);
+            return processes.Length;
+        }
+    }
+
+    private void Count(InfoFields info)
+    {
+        string process = info["run_id"] ?? "";
+        long now = info.Number("evicted_keys"), before = _counters.GetValueOrDefault(process);
+        if (_hasBaseline)
+            Interlocked.Add(ref _evicted, now >= before ? now - before : now); // CONFIG RESETSTAT lowers the counter.
+        _counters[process] = now;
+        if (info["maxmemory_policy"] != "noeviction")
+            _mayEvict = true;
+    }
+
+    private Answer Ask(HostAndPort address, NodeConnection? node)
+    {
+        try
+        {
+            node ??= target.Open(address, ReplyMsMax);
+            return new Answer(address, node, new InfoFields(node.Call("INFO", "server", "memory", "stats").Text));
+        }
+        catch (Exception error) when (error is IOException or RefusedException)
+        {
+            node?.Dispose();
+            return new Answer(address, null, null);
+        }
+    }
+
+    private sealed record Answer(HostAndPort Address, NodeConnection? Connection, InfoFields? Info);
+}

@@ -1,0 +1,17 @@
+namespace Torc.Server.Cli.Migration.Target;
+
+/// <summary>The commands that each step of an import sends, as ACL rules name them.</summary>
+internal static class Permissions
+{
+    internal static readonly string[] Load = ["select", "torc.load", "torc.restore|long"];
+
+    internal static readonly string[] Flush = ["flushall", "function|flush", "torc.import|set"];
+
+    internal static readonly string[] Replay =
+    [
+        .. Load, "dbsize", "del", "exec", "exists", "get", "multi", "scan", "set", "unwatch", "watch",
+        "torc.checkpoint", "torc.import|set", "torc.unhold",
+    ];
+
+    internal static readonly string[] Compare = ["function|list", "scan", "torc.read"];
+}

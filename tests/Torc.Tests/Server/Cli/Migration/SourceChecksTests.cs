@@ -1,0 +1,59 @@
+using Torc.Server.Cli.Client;
+using Torc.Server.Cli.Migration;
+using Torc.Server.Cli.Migration.Sources;
+using Torc.Server.Platform.Settings;
+
+namespace Torc.Tests.Server.Cli.Migration;
+
+public sealed class SourceChecksTests
+{
+    private const string Changed = "rdb_changes_since_last_save:9", Saved = "rdb_last_save_time:2";
+
+    [Theory]
+    [InlineData($"{Changed} cmdstat_incr:calls=6 cmdstat_get:calls=9", "accepted writes (INCR)")]
+    [InlineData($"{Saved} cmdstat_del:calls=1", "accepted writes (DEL)")]
+    [InlineData($"{Changed} cmdstat_xgroup|create:calls=1", "accepted writes (XGROUP CREATE)")]
+    [InlineData($"{Changed} cmdstat_xgroup:calls=1", "accepted writes (XGROUP)")]
+    [InlineData("run_id:other", "restarted or failed over")]
+    [InlineData("cmdstat_brpop:calls=7", null)]
+    [InlineData($"{Saved} cmdstat_incr:calls=6,failed_calls=1", null)]
+    [InlineData($"{Changed} cmdstat_pfcount:calls=1", null)]
+    [InlineData($"{Changed} role:slave cmdstat_del:calls=1", null)]
+    public void Only_commands_that_change_data_count_as_writes(string later, string? expected)
+    {
+        const string earlier = "run_id:a rdb_changes_since_last_save:0 rdb_last_save_time:1 cmdstat_incr:calls=5";
+
+        Counts($"{later} {earlier}").DescribeWritesSince(Counts(earlier)).ShouldBe(expected);
+    }
+
+    [Fact]
+    public void Without_statistics_of_commands_the_number_of_changes_decides() =>
+        Counts(Changed).DescribeWritesSince(Counts("")).ShouldBe("accepted writes");
+
+    [Theory]
+    [InlineData(50_000, 55_000, true)]
+    [InlineData(50_000, 49_500, true)]
+    [InlineData(50_000, 57_000, false)]
+    [InlineData(50_000, 48_000, false)]
+    [InlineData(0, 500, false)]
+    [InlineData(500, 0, false)]
+    public void The_lag_explains_only_a_slightly_later_expiry(long sourceMs, long torcMs, bool expected) =>
+        new ExpiryDrift(lagMsMax: 5_000).TryExplain(sourceMs, torcMs).ShouldBe(expected);
+
+    [Theory]
+    [InlineData("redis://old", null)]
+    [InlineData("redis://old/", null)]
+    [InlineData("rediss://:p%2Fw@old:7000/0", 0U)]
+    [InlineData("valkey://old/20", 20U)]
+    public void A_url_may_end_in_a_database(string url, uint? database) =>
+        SourceUrl.Parse(url).Database.ShouldBe(database);
+
+    [Theory]
+    [InlineData("redis://:secret@old/x")]
+    [InlineData("redis://:secret@old/0/1")]
+    [InlineData("redis://:secret@old?db=1")]
+    public void Another_path_is_refused_without_showing_the_password(string url) =>
+        Should.Throw<SettingException>(() => SourceUrl.Parse(url)).Message.ShouldNotContain("secret");
+
+    private static WriteCounts Counts(string fields) => new(new InfoFields(fields.Replace(" ", "\r\n")));
+}
