@@ -175,10 +175,10 @@ internal static class SortCommand
         {
             if (_options.KeepsOrder)
             {
-                // A set has no order of its own: it gets one, so that it is the same whoever asks.
+                // A set has no order, so it is sorted to give the same result on every node, as Redis does for STORE.
                 if (_kind == RowKind.Set)
                     _elements.Sort(static (left, right) => left.AsSpan().SequenceCompareTo(right));
-                if (_kind != RowKind.Set && _options.IsDescending)
+                if (_options.IsDescending)
                     _elements.Reverse();
                 return true;
             }
@@ -189,10 +189,14 @@ internal static class SortCommand
                 double number = 0;
                 if (!_options.IsAlphabetic && weight is { Length: > 0 } && !ArgumentText.TryDouble(weight, out number))
                     return false;
-                keys[i] = new SortKey(number, _options.IsAlphabetic ? weight : null, _elements[i]);
+                keys[i] = new SortKey(number, _options.IsAlphabetic ? weight : null, _elements[i], i);
             }
             int direction = _options.IsDescending ? -1 : 1;
-            Array.Sort(keys, (left, right) => direction * left.CompareTo(right));
+            // As in Redis, ALPHA leaves the elements of a list in their order if their weights are equal.
+            bool keepsTies = _options.IsAlphabetic && _kind == RowKind.List;
+            Array.Sort(keys, (left, right) => left.CompareWeights(right) is not 0 and int order ? direction * order
+                : keepsTies ? left.Position.CompareTo(right.Position)
+                : direction * left.Element.AsSpan().SequenceCompareTo(right.Element));
             for (int i = 0; i < keys.Length; i++)
                 _elements[i] = keys[i].Element;
             return true;
@@ -247,16 +251,15 @@ internal static class SortCommand
     /// <param name="Number">By what elements are sorted, unless by text.</param>
     /// <param name="Text">The same; null for a missing one, which comes first.</param>
     /// <param name="Element">Decides between equal ones.</param>
-    private readonly record struct SortKey(double Number, byte[]? Text, byte[] Element)
+    /// <param name="Position">The element's index before sorting.</param>
+    private readonly record struct SortKey(double Number, byte[]? Text, byte[] Element, int Position)
     {
-        public int CompareTo(in SortKey other)
+        public int CompareWeights(in SortKey other)
         {
             int order = Number.CompareTo(other.Number);
             if (order == 0)
                 order = (Text is not null).CompareTo(other.Text is not null);
-            if (order == 0)
-                order = Text.AsSpan().SequenceCompareTo(other.Text);
-            return order != 0 ? order : Element.AsSpan().SequenceCompareTo(other.Element);
+            return order != 0 ? order : Text.AsSpan().SequenceCompareTo(other.Text);
         }
     }
 
