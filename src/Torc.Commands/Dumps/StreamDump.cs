@@ -21,7 +21,7 @@ namespace Torc.Commands.Dumps;
 /// </summary>
 internal static class StreamDump
 {
-    private const int IdBytes = 16, EntriesMax = 100;
+    private const int IdBytes = 16;
     private const int RemovedFlag = 1, SharedNamesFlag = 2;
 
     /// <summary>Writes a stream in the oldest type, from Redis 7.0 on, that can hold it. Returns that type.</summary>
@@ -30,11 +30,12 @@ internal static class StreamDump
         var stream = new StreamView(packed);
         DumpType type = TypeOf(stream, wallMs);
         to.WriteByte((byte)type);
-        DumpWriter.Number(to, (ulong)((stream.Count + EntriesMax - 1) / EntriesMax));
+        List<int> blocks = stream.BlockCounts();
+        DumpWriter.Number(to, (ulong)blocks.Count);
         StreamEntries entries = stream.Entries(StreamId.Zero, StreamId.Max);
         using var list = new ListPackWriter();
-        for (int left = stream.Count; left > 0; left -= EntriesMax)
-            WriteEntries(to, list, ref entries, Math.Min(left, EntriesMax));
+        foreach (int count in blocks)
+            WriteEntries(to, list, ref entries, count);
         DumpWriter.Number(to, (ulong)stream.Count);
         WriteId(to, stream.LastId);
         WriteId(to, stream.FirstId);
@@ -204,6 +205,7 @@ internal static class StreamDump
             if ((flags & RemovedFlag) == 0 && !stream.TryAdd(id, fields))
                 return false;
         }
+        stream.EndBlock((int)Math.Min(removed, items.Count));
         return true;
     }
 

@@ -3,6 +3,9 @@ namespace Torc.Core.Cells.Streams;
 /// <summary>Packs a stream that comes as a whole, entry by entry and with its groups. To add each entry by <see cref="StreamEdit"/> would copy all before it every time.</summary>
 public sealed class StreamBuilder : IDisposable
 {
+    /// <summary>A block of Redis's default size always fits, although numbers take more bytes here.</summary>
+    private const int BlockBytesMax = 4 * StreamBlock.BytesMax;
+
     private readonly ByteWriter _blocks = new(), _entries = new();
     private readonly SortedDictionary<byte[], byte[]> _groups = new(Comparer<byte[]>.Create(static (left, right) => left.AsSpan().SequenceCompareTo(right)));
     private byte[] _names = [];
@@ -19,7 +22,7 @@ public sealed class StreamBuilder : IDisposable
     {
         if (id <= LastId)
             return false;
-        if (_inBlock == StreamBlock.EntriesMax || _entries.Length + fields.Names.Length + fields.Values.Length >= StreamBlock.BytesMax)
+        if (_entries.Length + fields.Names.Length + fields.Values.Length >= BlockBytesMax)
             EndBlock();
         if (_inBlock == 0)
         {
@@ -65,13 +68,15 @@ public sealed class StreamBuilder : IDisposable
         _entries.Dispose();
     }
 
-    private void EndBlock()
+    /// <summary>Ends a block where the original has a boundary, because trimming depends on the boundaries.</summary>
+    /// <param name="removed">The number of deleted entries, which still count toward the block's limit.</param>
+    public void EndBlock(int removed = 0)
     {
         if (_inBlock == 0)
             return;
         _lastBlock = _blocks.ReserveNumber();
         _blocks.Number((ulong)_inBlock);
-        _blocks.Number(0);
+        _blocks.Number((ulong)removed);
         _blocks.Id(_first);
         _blocks.Bytes(_names);
         _blocks.Write(_entries.Written);

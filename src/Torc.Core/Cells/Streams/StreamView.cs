@@ -49,6 +49,15 @@ public readonly ref struct StreamView
     /// <summary>Entries.</summary>
     public int Count => _header.Count;
 
+    /// <summary>The number of entries in each block.</summary>
+    public List<int> BlockCounts()
+    {
+        List<int> counts = [];
+        for (int start = 0; start < Blocks.Length; start = Blocks.At(start).End)
+            counts.Add(Blocks.At(start).Count);
+        return counts;
+    }
+
     /// <summary>Entries that ever were added.</summary>
     public long Added => _header.Added;
 
