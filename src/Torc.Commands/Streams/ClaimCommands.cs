@@ -17,8 +17,11 @@ internal static class ClaimCommands
     public static IEnumerable<CommandSpec> Specs =>
     [
         EntryCommands.Family.Change("xclaim", -6, "5.0.0",
-            "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id]", OnClaim, "RW update",
-            "Reassigns the given pending entries to a consumer, if they have been idle for long enough.",
+            "key group consumer min-idle-time id [id ...] [IDLE milliseconds] [TIME unix-time-milliseconds] "
+                + "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID last-id] [KEEPREF]",
+            OnClaim, "RW update",
+            "Reassigns the given pending entries to a consumer, if they have been idle for long enough. KEEPREF is for "
+                + "`torc import`.",
             grows: false, tips: CommandTips.Changing),
         EntryCommands.Family.Change("xautoclaim", -6, "6.2.0", "key group consumer min-idle-time start [COUNT count] [JUSTID]", OnAutoClaim, "RW delete",
             "Scans a group's pending entries from an ID, reassigns the idle ones to a consumer, and returns the ID to "
@@ -32,7 +35,7 @@ internal static class ClaimCommands
         public long IdleMs;
         public long? DeliveredMs;
         public long Deliveries; // -1: one more than before
-        public bool Forces, GivesIds;
+        public bool Forces, GivesIds, KeepsDeleted;
         public StreamId LastId;
     }
 
@@ -51,6 +54,8 @@ internal static class ClaimCommands
                 options.Forces = true;
             else if (word.Is("JUSTID"u8))
                 options.GivesIds = true;
+            else if (word.Is("KEEPREF"u8))
+                options.KeepsDeleted = true;
             else if (hasMore && word.Is("LASTID"u8))
             {
                 if (!StreamIdText.TryParse(arguments[++i], 0, out options.LastId))
@@ -99,14 +104,14 @@ internal static class ClaimCommands
             }
             int before = group.PendingCount;
             List<StreamId> claimed = Claim(arguments, stream, group, consumer, options, nowMs);
-            bool isWhole = TryAnswer(context.Reply, stream, claimed, options.GivesIds, context.Reply.Length);
+            bool isWhole = TryAnswer(context, stream, claimed, options.GivesIds, context.Reply.Length);
             if (isWhole && (isChanged || claimed.Count > 0 || group.PendingCount != before))
                 GroupAccess.Store(ref context, stream, arguments[2], group);
         }
         group.Dispose();
     }
 
-    /// <summary>Pending entries that are no entries any more go.</summary>
+    /// <summary>Also removes the pending entries that were deleted from the stream, unless KEEPREF is given.</summary>
     private static List<StreamId> Claim(CommandBuffer arguments, in StreamView stream, StreamGroup group, int consumer, in Options options, long nowMs)
     {
         var claimed = new List<StreamId>();
@@ -120,7 +125,7 @@ internal static class ClaimCommands
         foreach (StreamId id in ids)
         {
             int place = group.FindPending(id);
-            if (!finder.TryFind(id, out _))
+            if (!finder.TryFind(id, out _) && !(options.KeepsDeleted && place >= 0))
             {
                 if (place >= 0)
                     group.RemovePending(place);
@@ -139,8 +144,10 @@ internal static class ClaimCommands
     }
 
     /// <summary>False: the reply became too long, and is an error; nothing may be changed then.</summary>
-    private static bool TryAnswer(ByteWriter reply, in StreamView stream, List<StreamId> ids, bool givesIds, int start)
+    private static bool TryAnswer(
+        in WriteContext context, in StreamView stream, List<StreamId> ids, bool givesIds, int start)
     {
+        ByteWriter reply = context.Reply;
         var finder = new StreamFinder(stream);
         reply.ArrayHeader(ids.Count);
         foreach (StreamId id in ids)
@@ -149,6 +156,8 @@ internal static class ClaimCommands
                 reply.Id(id);
             else if (finder.TryFind(id, out StreamEntries entry))
                 reply.Entry(id, entry.Fields);
+            else
+                reply.Null(context.Request.Protocol);
             if (ReplyLimit.IsOver(reply, start))
                 return false;
         }
@@ -206,7 +215,8 @@ internal static class ClaimCommands
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(3);
         context.Reply.Id(next);
-        bool isWhole = TryAnswer(context.Reply, stream, claimed, options.GivesIds, start) && TryAnswer(context.Reply, stream, gone, givesIds: true, start);
+        bool isWhole = TryAnswer(context, stream, claimed, options.GivesIds, start)
+            && TryAnswer(context, stream, gone, givesIds: true, start);
         if (isWhole && (isChanged || claimed.Count + gone.Count > 0))
             GroupAccess.Store(ref context, stream, arguments[2], group);
         group.Dispose();
