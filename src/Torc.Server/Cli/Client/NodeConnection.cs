@@ -43,13 +43,13 @@ internal sealed class NodeConnection : IDisposable
     }
 
     /// <summary>The same with the port for Redis clients only.</summary>
-    internal static NodeConnection OpenExactly(HostAndPort address, NodeAccess access)
+    internal static NodeConnection OpenExactly(HostAndPort address, NodeAccess access, RespReplyLimits? limits = null)
     {
         RespSocket socket;
         try
         {
-            socket = RespSocket.Connect(address.Host, address.Port, access.ClientsTls, RespReplyLimits.Default,
-                access.TimeoutMs);
+            socket = RespSocket.Connect(address.Host, address.Port, access.ClientsTls,
+                limits ?? RespReplyLimits.Default, access.TimeoutMs);
         }
         catch (TlsRejectedException error)
         {

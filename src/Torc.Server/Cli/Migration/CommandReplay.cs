@@ -1,23 +1,19 @@
-using Torc.Commands.Migration;
-using Torc.Commands.Restore.Reading;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
-using Torc.Server.Cli.Restore;
 using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Migration;
 
 /// <summary>
-/// Applies the write commands of one primary or append-only file, in order and exactly once. Consecutive commands form
-/// one transaction with a <see cref="Checkpoint"/>. A command that cannot be part of a transaction, such as FLUSHALL,
-/// runs alone while the checkpoint is invalid, so a failure at that moment leads to a new copy instead of a guess.
+/// Applies the write commands of one primary or append-only file, in order and exactly once. It collects consecutive
+/// commands into a batch, which a <see cref="WriteRunner"/> applies together with a <see cref="Checkpoint"/>.
 /// </summary>
 internal sealed class CommandReplay : IDisposable
 {
     private const int BatchArguments = 4_000, BatchBytes = 256 << 10;
 
     /// <summary>A transaction of the source stays in one piece up to this multiple of the usual batch.</summary>
-    private const int TransactionBatchesMax = 8;
+    private const int TransactionBatchesMax = TransactionLimits.ArgumentsMax / BatchArguments;
 
     private readonly IRetryingChannel _cluster;
     private readonly int _argumentBytes;
@@ -25,17 +21,21 @@ internal sealed class CommandReplay : IDisposable
     private readonly SlotShare _share;
     private readonly ImportOptions _options;
     private readonly ImportReport _report;
-    private readonly List<ReplayedCommand> _pending = [];
+    private readonly SourceKeys? _source;
+    private readonly StaleKeys? _stale;
+    private readonly InexactKeys? _inexact;
+    private readonly WriteRunner _runner;
+    private readonly List<PreparedWrite> _pending = [];
     private long _pendingArguments, _pendingBytes;
     private long _receivedOffset;
     private int _database;
     private volatile Checkpoint _applied;
     private bool _isInTransaction;
 
-    /// <summary>Takes ownership of the channel.</summary>
+    /// <summary>Takes ownership of the channel. An append-only file has no source to read keys from.</summary>
     internal CommandReplay(
         IRetryingChannel cluster, int argumentBytes, SlotShare share, Checkpoint start, ImportOptions options,
-        ImportReport report)
+        ImportReport report, SourceKeys? source = null)
     {
         _cluster = cluster;
         _argumentBytes = argumentBytes;
@@ -43,18 +43,31 @@ internal sealed class CommandReplay : IDisposable
         _share = share;
         _options = options;
         _report = report;
+        _source = source;
+        if (source is not null)
+        {
+            var copier = new KeyCopier(source, share.Slots is not null, cluster, argumentBytes, options, report);
+            _stale = new StaleKeys(copier);
+            _inexact = new InexactKeys(cluster, share.First, copier, report);
+        }
+        _runner = new WriteRunner(cluster, argumentBytes, share, _checkpoints, _stale, _inexact, options, report);
         _receivedOffset = start.Offset;
         _database = start.Database;
         _applied = start;
     }
 
-    /// <summary>The position up to which the cluster has acknowledged every command. Any thread may read it.</summary>
+    /// <summary>The position up to which the cluster has the result of every command. Any thread may read it.</summary>
     internal Checkpoint Applied => _applied;
+
+    /// <summary>Where to continue after a lost connection. It is invalid if the keys must be copied again.</summary>
+    internal Checkpoint ResumePoint => _checkpoints.Stored.CanResume ? _applied : new Checkpoint(_applied.Source);
 
     /// <summary>Deletes the keys that came from this primary, before a new snapshot of it is loaded.</summary>
     internal void Reset()
     {
-        Invalidate();
+        _checkpoints.Invalidate();
+        _applied = _checkpoints.Stored;
+        _inexact?.Clear();
         if (_share.Slots is { } slots)
             new ClusterSweeps(_cluster).DeleteSlots(slots, ClusterReader.Databases);
         else
@@ -65,15 +78,17 @@ internal sealed class CommandReplay : IDisposable
     internal void StartAt(Checkpoint position)
     {
         _checkpoints.Store(position);
+        _applied = position;
         _receivedOffset = position.Offset;
         _database = position.Database;
         _isInTransaction = false;
-        MarkApplied(position);
+        _stale?.Clear();
+        ClearPending();
     }
 
     /// <param name="command">The name and the arguments.</param>
     /// <param name="endOffset">The position after the command.</param>
-    /// <exception cref="IOException">The outcome is unknown, so the keys must be copied again.</exception>
+    /// <exception cref="IOException">The replay has to continue from <see cref="ResumePoint"/>.</exception>
     internal void Add(byte[][] command, long endOffset)
     {
         string name = ReplayRules.NameOf(command);
@@ -86,7 +101,9 @@ internal sealed class CommandReplay : IDisposable
         _receivedOffset = endOffset;
         int batches = _isInTransaction ? TransactionBatchesMax : 1;
         if (_pendingArguments >= batches * BatchArguments
-            || _pendingBytes >= Math.Min(batches * BatchBytes, _argumentBytes / 8))
+            || _pendingBytes >= Math.Min(batches * BatchBytes, _argumentBytes / 8)
+            || endOffset >= _stale?.DueOffset
+            || _pending is [.., { Spec.Keys.IsNone: true }]) // After a flush or SWAPDB, names refer to other keys.
             Commit();
     }
 
@@ -97,90 +114,64 @@ internal sealed class CommandReplay : IDisposable
             Commit();
     }
 
+    /// <summary>Copies the keys that may still be wrong. Call this at the cut-over, after the last command.</summary>
+    internal void Finish() => _inexact?.Copy(_stale!.Names, offset =>
+    {
+        // Resuming would apply the commands since the checkpoint to a copy that already has their results.
+        if (offset != _applied.Offset && _checkpoints.Stored.CanResume)
+            _checkpoints.Invalidate();
+    });
+
     public void Dispose() => _cluster.Dispose();
 
     private void AddWrite(string name, byte[][] arguments, long endOffset)
     {
-        int database = _database;
-        if (ReplayRules.Prepare(name, new(database, arguments), _options) is not var (command, spec, restored))
+        // Before Redis 7.0, claiming a deleted entry keeps it pending. Later versions send XCLAIM to remove it.
+        if (name == "xclaim" && _source?.MajorVersion < 7)
+            arguments = [.. arguments, [.. "KEEPREF"u8]];
+        PreparedWrite? write = ReplayRules.Prepare(name, new(_database, arguments), _options);
+        if (write is null or { Kind: WriteKind.Skipped }
+            || (write.Kind == WriteKind.FromOtherDatabase && _source is null))
         {
-            _report.WarnOnce($"the command {KeyText.Of(arguments[0])} is skipped in database {database}");
+            _report.WarnOnce($"the command {KeyText.Of(arguments[0])} is skipped in database {_database}");
             _report.Add(ImportReport.Counter.Unsupported);
-            return;
         }
-        _share.CheckOwnership(spec, arguments);
-        long bytes = arguments.Sum(static argument => argument.LongLength);
-        if (restored is null && !spec.Keys.IsNone && bytes < _argumentBytes / 4)
-        {
-            _pending.Add(command);
-            _pendingArguments += arguments.Length;
-            _pendingBytes += bytes;
+        if (write is null)
             return;
-        }
-        Commit();
-        Checkpoint next = _applied with { Offset = endOffset };
-        if (restored is not null)
-            Restore(database, restored);
-        else
-            RunAlone(name, command, hasKeys: !spec.Keys.IsNone);
-        _checkpoints.Store(next);
-        _report.Add(ImportReport.Counter.Commands);
-        MarkApplied(next);
+        _share.CheckOwnership(write.Spec, write.Arguments);
+        _pending.Add(write with { End = (endOffset, _database) });
+        _pendingArguments += write.Arguments.Length;
+        _pendingBytes += write.Bytes;
     }
 
     private void Commit()
     {
+        _inexact?.Track(_pending);
+        for (int done = 0; done < _pending.Count;)
+        {
+            int count = _runner.ApplySome(_pending[done..], _applied);
+            done += count;
+            _report.Add(ImportReport.Counter.Commands, count);
+            if (_stale is not { IsEmpty: false })
+                _applied = _checkpoints.Stored;
+        }
+        _inexact?.Prune();
+        ClearPending();
         Checkpoint next = _applied with { Offset = _receivedOffset, Database = _database };
-        if (_pending.Count > 0)
-            _checkpoints.Commit(_pending, next);
-        _report.Add(ImportReport.Counter.Commands, _pending.Count);
-        MarkApplied(next);
+        if (_stale is { IsEmpty: false })
+        {
+            _stale.Advance(next);
+            if (!_stale.IsEmpty)
+                return;
+            _checkpoints.Store(next);
+        }
+        _applied = next;
     }
 
-    private void MarkApplied(Checkpoint position)
+    private void ClearPending()
     {
-        _applied = position;
         _pending.Clear();
         _pendingArguments = 0;
         _pendingBytes = 0;
-    }
-
-    private void Invalidate()
-    {
-        _checkpoints.Invalidate();
-        _applied = _checkpoints.Stored;
-    }
-
-    /// <summary>Loads the value like a key of a snapshot, which holds its field TTLs and is safe to repeat.</summary>
-    private void Restore(int database, SavedValue value)
-    {
-        using var batch = CommandBatch.In(database);
-        LoadCommand.Write(batch.Next(), value, _argumentBytes);
-        _cluster.Require(batch);
-    }
-
-    private void RunAlone(string name, ReplayedCommand command, bool hasKeys)
-    {
-        Invalidate();
-        if (name is "flushall" or "flushdb" && _share.Slots is { } slots)
-        {
-            IEnumerable<int> databases = name == "flushall" ? ClusterReader.Databases : [command.Database];
-            new ClusterSweeps(_cluster).DeleteSlots(slots, databases);
-            return;
-        }
-        // Each primary of a cluster has its own copy of the functions and indexes.
-        if (_share.First != 0 && !hasKeys && name is "function" or ['f', 't', '.', ..])
-            return;
-        if (name is "swapdb" or "flushall" or "flushdb")
-            _checkpoints.RunWithoutKey(() => RunOnce(command));
-        else
-            RunOnce(command);
-    }
-
-    private void RunOnce(ReplayedCommand command)
-    {
-        using CommandBatch batch = CommandBatch.In(command.Database).Add(command.Arguments.AsSpan());
-        if (_cluster.CallOnce(batch)[1] is { IsError: true } error)
-            throw new MigrationException($"the cluster refuses {command}: {error.Text}");
     }
 }

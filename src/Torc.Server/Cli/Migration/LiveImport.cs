@@ -121,6 +121,9 @@ internal sealed class LiveImport(RedisSource source, TargetCluster target, Impor
             }
             writes = new SourceWriteCheck(source, options.AllowsWrites);
             new CutOver(source, _followers, ThrowIfFailed, status).Run();
+            stop.Cancel();
+            Task.WhenAll(_running).GetAwaiter().GetResult();
+            Array.ForEach(_followers, static follower => follower.Finish());
         }
         finally
         {

@@ -19,7 +19,7 @@ internal sealed class PrimaryFollower(
 
     private readonly CommandReplay _replay = new(
         new FailoverChannel(target), target.ArgumentBytes, share, resumed ?? new Checkpoint(source.Name), options,
-        report);
+        report, new SourceKeys(() => source.Connect(share), target.Limits));
 
     private bool _hasKeys = resumed is not null;
     private volatile bool _isStreaming;
@@ -61,12 +61,15 @@ internal sealed class PrimaryFollower(
         }
     }
 
+    /// <summary>Call this at the cut-over, after <see cref="Run"/> has returned.</summary>
+    internal void Finish() => _replay.Finish();
+
     public void Dispose() => _replay.Dispose();
 
     private void Follow(CancellationToken stopped)
     {
         using ReplicationLink link = source.Attach(share, stopped);
-        Checkpoint position = _replay.Applied;
+        Checkpoint position = _replay.ResumePoint;
         (string id, long? snapshotOffset) = link.RequestChanges(position.ReplicationId, position.Offset);
         position = snapshotOffset is { } offset
             ? new Checkpoint(source.Name, id, offset, Copy(link, stopped))

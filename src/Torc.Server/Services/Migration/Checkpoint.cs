@@ -25,6 +25,9 @@ internal sealed record Checkpoint(string Source, string ReplicationId = "?", lon
 
     internal static string KeyOf(int firstSlot) => $"{KeyPrefix}{firstSlot}";
 
+    /// <summary>The set of keys that the import has to copy again at the cut-over.</summary>
+    internal static string InexactKeyOf(int firstSlot) => $"{KeyOf(firstSlot)}:inexact";
+
     internal static bool IsKey(int database, ReadOnlySpan<byte> key) => database == 0 && key.StartsWith(KeyPrefixBytes);
 
     internal static Checkpoint? Read(ICommandChannel cluster, int firstSlot) =>

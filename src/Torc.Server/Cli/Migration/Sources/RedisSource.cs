@@ -92,6 +92,16 @@ internal sealed class RedisSource : IImportSource
     internal ReplicationLink Attach(SlotShare share, CancellationToken cancelled) =>
         new(AddressOf(share), _access, _spoolDirectory, cancelled);
 
+    /// <summary>Opens a client connection to a primary, with limits that allow a DUMP of the largest value.</summary>
+    internal SocketChannel Connect(SlotShare share)
+    {
+        const int replyLimitMs = 60_000;
+        var limits = new RespReplyLimits { BulkBytesMax = 1 << 30, ReplyBytesMax = 4L << 30 };
+        NodeConnection connection = NodeConnection.OpenExactly(AddressOf(share), _access, limits);
+        connection.WaitAtLeast(replyLimitMs);
+        return new SocketChannel(connection.Socket);
+    }
+
     internal SourcePosition PositionOf(SlotShare share)
     {
         HostAndPort primary = AddressOf(share);

@@ -12,6 +12,24 @@ internal sealed record ReplayedCommand(int Database, byte[][] Arguments)
         + $"{Database}";
 }
 
+internal enum CommitState
+{
+    Committed,
+
+    /// <summary>The transaction as a whole was refused, and changed nothing.</summary>
+    Rejected,
+
+    /// <summary>Some commands failed, and the others took effect.</summary>
+    PartlyFailed,
+
+    /// <summary>Some commands failed, but the reply that names them was lost.</summary>
+    FailedUnseen,
+}
+
+/// <param name="State">How the transaction ended.</param>
+/// <param name="Errors">Each error with its command's index, or with -1 if it belongs to none of the commands.</param>
+internal sealed record CommitResult(CommitState State, params (int Index, string Text)[] Errors);
+
 /// <summary>Applies commands together with the <see cref="Checkpoint"/> that follows them.</summary>
 internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, Checkpoint stored)
 {
@@ -42,61 +60,61 @@ internal sealed class CheckpointWriter(IRetryingChannel cluster, int firstSlot, 
     /// A failed command does not undo a transaction. The transaction therefore first marks the checkpoint as failed,
     /// and replaces the mark only if every command succeeds, so the failure is found even if the reply is lost.
     /// </summary>
-    internal void Commit(IReadOnlyList<ReplayedCommand> commands, Checkpoint next)
+    internal CommitResult Commit(IReadOnlyList<ReplayedCommand> commands, Checkpoint next)
     {
         using CommandBatch transaction = new CommandBatch().Add("MULTI").Add("SET", _key, next.Failed);
-        List<ReplayedCommand?> queued = [null];
-        foreach (ReplayedCommand command in commands)
+        List<int> queued = [-1];
+        for (int index = 0, database = 0; index < commands.Count; index++)
         {
-            if (command.Database != (queued[^1]?.Database ?? 0))
+            if (commands[index].Database != database)
             {
-                transaction.Add("SELECT", command.Database);
-                queued.Add(command);
+                database = commands[index].Database;
+                transaction.Add("SELECT", database);
+                queued.Add(index);
             }
-            transaction.Add(command.Arguments.AsSpan());
-            queued.Add(command);
+            transaction.Add(commands[index].Arguments.AsSpan());
+            queued.Add(index);
         }
         transaction.Add("SELECT", 0).Add("TORC.CHECKPOINT", _key, next).Add("EXEC");
-        queued.AddRange(null, null);
-        if (FailoverChannel.Retry(() => TryCommit(transaction, next)) is [_, .. var accepted, var result])
-        {
-            if (result.IsError)
-                throw FirstError(accepted) ?? new MigrationException($"the cluster refuses a write: {result.Text}");
-            if (FirstError(result.Items) is { } error)
-                throw error;
-        }
-        Stored = next;
-
-        MigrationException? FirstError(IEnumerable<RespValue> replies) => replies
-            .Zip(queued, static (reply, command) => reply.IsError
-                ? new MigrationException($"the cluster refuses {command?.ToString() ?? "a write"}: {reply.Text}")
-                : null)
-            .FirstOrDefault(static error => error is not null);
+        queued.AddRange(-1, -1);
+        CommitResult result = FailoverChannel.Retry(() => TryCommit(transaction, queued, next));
+        if (result.State != CommitState.Rejected)
+            Stored = result.State == CommitState.Committed ? next : next.Failed;
+        return result;
     }
 
+    private static (int Index, string Text)[] ErrorsIn(IEnumerable<RespValue> replies, List<int> queued) =>
+        [.. replies.Zip(queued).Where(static pair => pair.First.IsError)
+            .Select(static pair => (pair.Second, pair.First.Text))];
+
     /// <summary>
-    /// Returns no replies if an earlier attempt has committed. Such an attempt may also still be running on a stalled
+    /// First finds out whether an earlier attempt has committed. Such an attempt may also still be running on a stalled
     /// node, but both watch the checkpoint, so only one of them can commit.
     /// </summary>
-    private RespValue[] TryCommit(CommandBatch transaction, Checkpoint next)
+    private CommitResult TryCommit(CommandBatch transaction, List<int> queued, Checkpoint next)
     {
         using CommandBatch watch = CommandBatch.In(0).Add("UNWATCH").Add("WATCH", _key).Add("GET", _key);
         RespValue[] replies = cluster.CallOnce(watch);
         if (Array.Find(replies, static reply => reply.IsError) is { } error)
             throw new MigrationException($"the cluster refuses to watch {_key}: {error.Text}");
         if (replies[^1].Text == next.ToString())
-            return [];
+            return new CommitResult(CommitState.Committed);
         if (replies[^1].Text == next.Failed.ToString())
-        {
-            throw new MigrationException("the cluster refused a replayed command, and the reply that names it was "
-                + "lost. The keys have to be copied again");
-        }
+            return new CommitResult(CommitState.FailedUnseen);
         if (replies[^1].Text != Stored.ToString())
         {
             throw new MigrationException($"the key {_key}, in which the import records its progress, was changed or "
                 + "evicted. Check that no other import is running and that the data fits into maxmemory");
         }
         replies = cluster.CallOnce(transaction);
-        return replies[^1].IsNull ? throw new IOException("the checkpoint changed during a commit") : replies;
+        RespValue exec = replies[^1];
+        if (exec.IsNull)
+            throw new IOException("the checkpoint changed during a commit");
+        if (exec.IsError)
+            return new CommitResult(CommitState.Rejected, [.. ErrorsIn(replies[1..^1], queued), (-1, exec.Text)]);
+        // After an error, TORC.CHECKPOINT only says that it did not run.
+        return ErrorsIn(exec.Items, queued) is [_, ..] errors
+            ? new CommitResult(CommitState.PartlyFailed, errors.Length > 1 ? errors[..^1] : errors)
+            : new CommitResult(CommitState.Committed);
     }
 }

@@ -17,7 +17,8 @@ internal sealed class ClusterSweeps(ICommandChannel cluster)
 
     /// <summary>Counts the keys that came from one primary, or from a server that is no cluster (null).</summary>
     internal long CountImportedKeys(BitArray? slots) => slots is null
-        ? CountKeys(ClusterReader.Databases) - cluster.Require(0, "EXISTS", Checkpoint.KeyOf(0)).Integer
+        ? CountKeys(ClusterReader.Databases)
+            - cluster.Require(0, "EXISTS", Checkpoint.KeyOf(0), Checkpoint.InexactKeyOf(0)).Integer
         : ClusterReader.Databases.Sum(database => _reader.Scan(database)
             .Sum(keys => keys.LongCount(key => slots[Slots.Of(key)] && !Checkpoint.IsKey(database, key))));
 

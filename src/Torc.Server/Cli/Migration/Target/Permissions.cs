@@ -9,8 +9,8 @@ internal static class Permissions
 
     internal static readonly string[] Replay =
     [
-        .. Load, "dbsize", "del", "exec", "exists", "get", "multi", "scan", "set", "unwatch", "watch",
-        "torc.checkpoint", "torc.import|set", "torc.unhold",
+        .. Load, "dbsize", "del", "exec", "exists", "get", "multi", "sadd", "scan", "set", "smembers", "srem",
+        "unwatch", "watch", "torc.checkpoint", "torc.import|set", "torc.read", "torc.unhold",
     ];
 
     internal static readonly string[] Compare = ["function|list", "scan", "torc.read"];

@@ -1,11 +1,9 @@
 using System.Text;
 using Torc.Commands.Migration;
-using Torc.Protocols.Resp;
 using Torc.Server.Cli.Migration;
 using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
 using Torc.Server.Services.Migration;
-using Torc.Tests.Commands.Indexes;
 
 namespace Torc.Tests.Server.Cli.Migration;
 
@@ -98,45 +96,5 @@ public sealed class CommandReplayTests
         foreach (string command in commands)
             replay.Add([.. command.Split(' ').Select(Encoding.UTF8.GetBytes)], ++offset);
         replay.Flush();
-    }
-
-    /// <summary>A connection to a cluster in this process.</summary>
-    private sealed class LoopChannel : IRetryingChannel
-    {
-        private readonly IndexedCluster _cluster = new(nodes: 3);
-
-        /// <summary>The importer is killed before it makes more calls than this.</summary>
-        public int CallsLeft { get; set; } = int.MaxValue;
-
-        public bool LosesExecReply { get; set; }
-
-        public RespValue[] Call(CommandBatch batch) => CallOnce(batch);
-
-        public RespValue[] CallOnce(CommandBatch batch)
-        {
-            if (CallsLeft-- <= 0)
-                throw new OperationCanceledException();
-            _cluster[0].Receive(batch.Bytes);
-            _cluster.Loop.Run();
-            for (int step = 0; step < 1_000 && !_cluster[0].IsAtRest; step++)
-            {
-                _cluster.PassOnWishes(0);
-                _cluster.Loop.Elapse(20);
-            }
-            ReadOnlySpan<byte> output = _cluster[0].TakeOutputBytes();
-            if (LosesExecReply && batch.Bytes.EndsWith("EXEC\r\n"u8))
-                throw new IOException("the connection broke");
-            var replies = new RespValue[batch.Count];
-            for (int index = 0; index < replies.Length; index++)
-            {
-                new RespReplyReader().Read(ref output, out RespValue? reply, out _).ShouldBe(ReplyOutcome.Reply);
-                replies[index] = reply!;
-            }
-            return replies;
-        }
-
-        public void Dispose()
-        {
-        }
     }
 }

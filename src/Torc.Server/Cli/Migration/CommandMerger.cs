@@ -1,0 +1,152 @@
+using System.Text;
+using Torc.Base;
+using Torc.Server.Cli.Migration.Target;
+
+namespace Torc.Server.Cli.Migration;
+
+/// <summary>
+/// Merges commands of one transaction that differ only in their stream IDs or hash fields. Redis replicates one XCLAIM
+/// for each entry that XREADGROUP delivers, and one HDEL for each field that expires, but Torc rewrites the whole
+/// group, or the whole hash with field TTLs, for each command.
+/// </summary>
+/// <remarks>
+/// A command joins an earlier one, and so overtakes the commands between them. That is done only if they use other
+/// keys, or belong to the same <see cref="Family"/> and use other IDs or fields.
+/// </remarks>
+internal sealed class CommandMerger
+{
+    private readonly List<Merged> _commands = [];
+    private readonly Dictionary<KeyName, Run> _runs = [];
+
+    /// <summary>The commands of one family commute if they use different items.</summary>
+    private enum Family
+    {
+        PendingEntries,
+        Fields,
+
+        /// <summary>Deleting the last field also removes the key's TTL, so HDEL does not commute with HSET.</summary>
+        DeletedFields,
+    }
+
+    /// <summary>Returns each command to send, with the first write that it stands for.</summary>
+    internal static List<(ReplayedCommand Command, PreparedWrite Write)> Merge(IEnumerable<PreparedWrite> writes)
+    {
+        var merger = new CommandMerger();
+        foreach (PreparedWrite write in writes)
+            merger.Add(write);
+        return [.. merger._commands.SelectMany(static merged => merged.Steps().Select(step => (step, merged.First)))];
+    }
+
+    private static Shape? ShapeOf(PreparedWrite write)
+    {
+        byte[][] words = write.Arguments;
+        return write.Name switch
+        {
+            "xclaim" when words.Length >= 14 && Is(4, "0") && Is(6, "TIME") && Is(12, "LASTID") =>
+                new Shape(Family.PendingEntries, 5, 6, LastIdAt: 13),
+            "xack" => Until(Family.PendingEntries, 3, 1),
+            "hdel" => Until(Family.DeletedFields, 2, 1),
+            "hset" => Until(Family.Fields, 2, 2),
+            "hsetex" when Is(2, "PXAT") => Counted(4, 2),
+            "hpexpireat" => Counted(Is(3, "FIELDS") ? 3 : 4, 1),
+            "hpersist" => Counted(2, 1),
+            _ => null,
+        };
+
+        bool Is(int at, string word) => at < words.Length && Ascii.EqualsIgnoreCase(words[at], word);
+
+        Shape? Until(Family family, int start, int step) => words.Length > start && (words.Length - start) % step == 0
+            ? new Shape(family, start, words.Length, step)
+            : null;
+
+        Shape? Counted(int at, int step) => Is(at, "FIELDS") && Is(at + 1, $"{(words.Length - at - 2) / step}")
+            && Until(Family.Fields, at + 2, step) is { } shape ? shape with { CountAt = at + 1 } : null;
+    }
+
+    private void Add(PreparedWrite write)
+    {
+        if (ShapeOf(write) is { } shape)
+        {
+            Join(write, shape);
+            return;
+        }
+        if (write.ReadsOtherKeys)
+            _runs.Clear();
+        if (_runs.Count > 0)
+            Array.ForEach(write.Keys, key => _runs.Remove(key));
+        _commands.Add(new Merged(write, null));
+    }
+
+    private void Join(PreparedWrite write, Shape shape)
+    {
+        byte[][] words = write.Arguments;
+        var key = new KeyName(write.Command.Database, words[1]);
+        if (!_runs.TryGetValue(key, out Run? run) || run.Family != shape.Family)
+            _runs[key] = run = new Run(shape.Family);
+        byte[][] items = words[shape.Start..shape.End];
+        byte[][] names = [.. items.Where((_, at) => at % shape.Step == 0)];
+        byte[] signature = shape.Signature(words);
+        if (!run.BySignature.TryGetValue(signature, out int index)
+            || names.Any(name => run.LastUse.GetValueOrDefault(name) > index))
+        {
+            run.BySignature[signature] = index = _commands.Count;
+            _commands.Add(new Merged(write, shape));
+        }
+        _commands[index].Add(items, words);
+        Array.ForEach(names, name => run.LastUse[name] = index);
+    }
+
+    /// <param name="Family">The commands that it commutes with.</param>
+    /// <param name="Start">The first argument of the items, which are IDs, fields, or fields with values.</param>
+    /// <param name="End">The argument after them.</param>
+    /// <param name="Step">The number of arguments in an item.</param>
+    /// <param name="CountAt">The argument with the number of items, or 0.</param>
+    /// <param name="LastIdAt">The group's position, or 0. It only grows, so the last command's value counts.</param>
+    private sealed record Shape(Family Family, int Start, int End, int Step = 1, int CountAt = 0, int LastIdAt = 0)
+    {
+        /// <summary>The arguments that must be equal in commands that are merged.</summary>
+        internal byte[] Signature(byte[][] words)
+        {
+            using ByteWriter signature = ByteWriter.Small();
+            for (int at = 0; at < words.Length; at++)
+            {
+                if (at == 0 || (at > 1 && (at < Start || at >= End) && at != CountAt && at != LastIdAt))
+                    signature.WriteBlob(words[at]);
+            }
+            return signature.Written.ToArray();
+        }
+    }
+
+    /// <summary>The latest commands on a key, which all belong to one family. The values are their indexes.</summary>
+    private sealed record Run(Family Family)
+    {
+        internal Dictionary<byte[], int> BySignature { get; } = new(BytesComparer.Instance);
+
+        internal Dictionary<byte[], int> LastUse { get; } = new(BytesComparer.Instance);
+    }
+
+    private sealed class Merged(PreparedWrite first, Shape? shape)
+    {
+        private readonly List<byte[]> _items = [];
+        private byte[][] _last = [];
+
+        internal PreparedWrite First => first;
+
+        internal void Add(byte[][] items, byte[][] words)
+        {
+            _items.AddRange(items);
+            _last = words;
+        }
+
+        internal ReplayedCommand[] Steps()
+        {
+            if (shape is null)
+                return first.Steps;
+            int tail = first.Arguments.Length - shape.End;
+            byte[][] words = [.. _last[..shape.Start], .. _items, .. _last[^tail..]];
+            if (shape.CountAt > 0)
+                words[shape.CountAt] = Encoding.ASCII.GetBytes($"{_items.Count / shape.Step}");
+            return [first.Command with { Arguments = words }];
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using System.Text;
+using Torc.Node.Replication.Rows;
+using Torc.Protocols.Resp;
+using Torc.Server.Cli.Migration.Target;
+using Torc.Server.Services.Migration;
+using Torc.Storage;
+using Torc.Tests.Commands.Indexes;
+
+namespace Torc.Tests.Server.Cli.Migration;
+
+/// <summary>A connection to a cluster in this process.</summary>
+internal sealed class LoopChannel(int nodes = 3) : IRetryingChannel
+{
+    private readonly IndexedCluster _cluster = new(nodes, storage: new StorageOptions
+    {
+        SegmentBytes = 1 << 20,
+        Mode = StorageMode.Memory,
+        LargeRows = new LargeCollections(),
+    });
+
+    /// <summary>The importer is killed before it makes more calls than this.</summary>
+    public int CallsLeft { get; set; } = int.MaxValue;
+
+    public bool LosesExecReply { get; set; }
+
+    /// <summary>Sees each batch as Latin-1 text, and can change it before it is sent.</summary>
+    public Func<string, string>? Rewrite { get; set; }
+
+    public RespValue[] Call(CommandBatch batch) => CallOnce(batch);
+
+    public RespValue[] CallOnce(CommandBatch batch)
+    {
+        if (CallsLeft-- <= 0)
+            throw new OperationCanceledException();
+        _cluster[0].Receive(
+            Rewrite is null ? batch.Bytes : Encoding.Latin1.GetBytes(Rewrite(Encoding.Latin1.GetString(batch.Bytes))));
+        _cluster.Loop.Run();
+        for (int step = 0; step < 1_000 && !_cluster[0].IsAtRest; step++)
+        {
+            _cluster.PassOnWishes(0);
+            _cluster.Loop.Elapse(20);
+        }
+        ReadOnlySpan<byte> output = _cluster[0].TakeOutputBytes();
+        if (LosesExecReply && batch.Bytes.EndsWith("EXEC\r\n"u8))
+            throw new IOException("the connection broke");
+        var replies = new RespValue[batch.Count];
+        for (int index = 0; index < replies.Length; index++)
+        {
+            new RespReplyReader().Read(ref output, out RespValue? reply, out _).ShouldBe(ReplyOutcome.Reply);
+            replies[index] = reply!;
+        }
+        return replies;
+    }
+
+    /// <summary>Runs the words of a command, and returns the reply even if it is an error.</summary>
+    public RespValue Ask(string command, int database = 0)
+    {
+        using CommandBatch batch = CommandBatch.In(database).Add(command.Split(' ').AsSpan());
+        return Call(batch)[1];
+    }
+
+    public void Dispose()
+    {
+    }
+}

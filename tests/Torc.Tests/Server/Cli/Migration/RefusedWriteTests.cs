@@ -1,0 +1,260 @@
+using Torc.Commands.Migration;
+using Torc.Server.Cli.Migration;
+using Torc.Server.Services.Migration;
+
+namespace Torc.Tests.Server.Cli.Migration;
+
+/// <summary>Writes of the source that the cluster cannot run in a transaction, or cannot run at all.</summary>
+public sealed class RefusedWriteTests
+{
+    [Theory]
+    [InlineData("SETBIT k 30000000 1")]
+    [InlineData("SETRANGE k 4000000 x")]
+    [InlineData("BITFIELD k INCRBY u8 #4000000 3")]
+    public void A_write_far_beyond_the_end_of_a_string_is_replayed(string command)
+    {
+        using var bench = new ReplayBench(isFile: true);
+
+        bench.Write("INCR n", command, command, "INCR n", "DEL k", command, "APPEND k end");
+        bench.Receive();
+
+        bench.ShouldMatch();
+    }
+
+    [Fact]
+    public void Writes_within_a_long_string_share_a_transaction()
+    {
+        using var bench = new ReplayBench();
+        bench.Write("SETBIT k 30000000 1");
+        bench.Receive();
+        bench.Write(Enumerable.Range(1, 50).Select(static bit => $"SETBIT k {30_000_000 - bit} 1"));
+        bench.Target.CallsLeft = 3;
+
+        bench.Receive();
+
+        bench.Target.CallsLeft = int.MaxValue;
+        bench.ShouldMatch();
+    }
+
+    [Fact]
+    public void A_transaction_that_adds_too_much_to_a_value_is_divided()
+    {
+        using var bench = new ReplayBench(isFile: true);
+
+        bench.Write("SETBIT k 40000000 1");
+        bench.Receive();
+        int attempts = 0;
+        bench.Target.Rewrite = batch =>
+        {
+            attempts += batch.Contains("EXEC") ? 1 : 0;
+            return batch;
+        };
+
+        for (int i = 0; i < 100; i++)
+            bench.Write($"BITFIELD k INCRBY u8 #{i * 40_000} 1 INCRBY u8 #{(i * 40_000) + 20_000} 1", "INCR n");
+        bench.Receive();
+
+        bench.ShouldMatch();
+        attempts.ShouldBeGreaterThan(1);
+    }
+
+    [Theory]
+    [InlineData("RENAME k live")]
+    [InlineData("COPY k live DB 1")]
+    [InlineData("MOVE k 1")]
+    public void A_large_value_is_moved_outside_a_transaction(string command)
+    {
+        using var bench = new ReplayBench(isFile: true);
+        bench.Write("SETBIT k 8000000 1");
+        bench.Receive();
+        bench.Target.Rewrite = batch =>
+        {
+            (batch.Contains("MULTI") && batch.Contains(command.Split(' ')[0])).ShouldBeFalse();
+            return batch;
+        };
+
+        bench.Write("APPEND k x", command, "INCR n");
+        bench.Receive();
+
+        bench.ShouldMatch();
+    }
+
+    [Theory]
+    [InlineData("RPUSH k")]
+    [InlineData("LPUSH k")]
+    [InlineData("SADD k")]
+    [InlineData("HSET k")]
+    [InlineData("ZADD k NX CH")]
+    [InlineData("MSET")]
+    public void A_command_with_more_data_than_one_write_can_add_is_split(string start)
+    {
+        using var bench = new ReplayBench(isFile: true);
+        string[] pairs = [.. Enumerable.Range(0, 40).Select(static i => $"{i} {i}{new string('x', 40_000)}")];
+        foreach (string pair in pairs)
+            bench.Source.Ask($"{start} {pair}").IsError.ShouldBeFalse();
+
+        bench.Send($"{start} {string.Join(' ', pairs)}");
+        bench.Receive();
+
+        bench.ShouldMatch();
+    }
+
+    [Fact]
+    public void A_refused_command_and_the_commands_that_depend_on_it_are_replaced_by_copies()
+    {
+        using var bench = new ReplayBench();
+        bench.Target.Rewrite = RefuseUnions;
+        bench.Write("SADD a 1 2 3", "SUNIONSTORE u a", "SMOVE u moved 1", "INCR n", "PEXPIREAT u 9000000000000");
+        bench.Write("SADD u 4", "COPY u u DB 1", "SWAPDB 0 1", "INCR n", "SREM u 2");
+
+        bench.Receive(4);
+        bench.Replay.Applied.Offset.ShouldBe(0);
+        Checkpoint.Read(bench.Target, 0)!.CanResume.ShouldBeFalse();
+        bench.Write("SADD u 5");
+        bench.Receive();
+
+        bench.ShouldMatch();
+        bench.Target.Ask("PEXPIRETIME u").Integer.ShouldBe(HeldExpiry.Hold(9_000_000_000_000));
+    }
+
+    [Fact]
+    public void Keys_that_constantly_exchange_elements_catch_up_while_the_source_is_ahead()
+    {
+        using var bench = new ReplayBench();
+        bench.Target.Rewrite = RefuseUnions;
+        bench.Write("SADD a 1 2 3", "SUNIONSTORE u a", "SMOVE u v 1", "SMOVE v u 1");
+        bench.Receive(2);
+
+        for (int round = 0; round < 4; round++)
+        {
+            bench.Write("SMOVE u v 1", "SMOVE v u 1");
+            bench.Receive(2);
+        }
+
+        bench.Replay.ResumePoint.Offset.ShouldBe(10);
+    }
+
+    [Fact]
+    public void A_source_that_refuses_DUMP_is_copied_again()
+    {
+        using var bench = new ReplayBench { RefusesDump = true };
+        bench.Target.Rewrite = RefuseUnions;
+        bench.Write("SADD a 1", "SUNIONSTORE u a");
+
+        Should.Throw<IOException>(() => bench.Receive()).Message.ShouldContain("not let the import read key \"u\"");
+
+        bench.Replay.ResumePoint.CanResume.ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, false)]
+    [InlineData(3, true)]
+    public void Refusals_lag_and_kills_leave_the_data_of_the_source(int seed, bool losesReplies)
+    {
+        var random = new Random(seed);
+        using var bench = new ReplayBench(nodes: 3);
+        bench.Target.Rewrite = RefuseUnions;
+        bench.Target.LosesExecReply = losesReplies;
+        for (int step = 0; step < (losesReplies ? 12 : 150); step++)
+        {
+            bench.TryWrite(Enumerable.Range(0, random.Next(6)).Select(_ => RandomWrite(random)));
+            bench.Target.CallsLeft = random.Next(8) == 0 ? random.Next(6) : int.MaxValue;
+            if (Record.Exception(() => bench.Receive(random.Next(6))) is { } killed)
+            {
+                killed.ShouldBeOfType<OperationCanceledException>($"seed {seed}");
+                bench.Restart();
+            }
+            bench.Target.CallsLeft = int.MaxValue;
+            if (step % 12 != 11)
+                continue;
+            bench.Receive();
+            bench.ShouldMatch($"seed {seed}, step {step}");
+        }
+        bench.Dumps.ShouldBeGreaterThan(0);
+    }
+
+    [Theory]
+    [InlineData("RENAME vectors k", "")]
+    [InlineData("COPY vectors k REPLACE", "")]
+    [InlineData("RESTORE k 0 unknown REPLACE", "")]
+    [InlineData("MOVE k 20", "")]
+    [InlineData("COPY k other DB 20", "k")]
+    [InlineData("SWAPDB 20 0", "")]
+    [InlineData("SWAPDB 20 21", "k")]
+    [InlineData("SELECT 20,FLUSHALL", "")]
+    [InlineData("SELECT 20,COPY other k DB 0 REPLACE", "")]
+    public void A_skipped_key_leaves_no_outdated_value_behind(string commands, string remaining)
+    {
+        using var bench = new ReplayBench(isFile: true, skipsUnsupported: true);
+
+        bench.Send(["SET k old", .. commands.Split(','), "SELECT 1", "INCR n"]);
+        bench.Receive();
+
+        string.Concat(bench.Target.Ask("KEYS [^t]*").Items.Select(static key => key.Text)).ShouldBe(remaining);
+        bench.Target.Ask("GET n", database: 1).Text.ShouldBe("1");
+        bench.Replay.ResumePoint.Offset.ShouldBe(commands.Split(',').Length + 3);
+    }
+
+    [Fact]
+    public void A_key_that_arrives_from_a_skipped_database_is_copied()
+    {
+        using var bench = new ReplayBench(skipsUnsupported: true);
+        bench.Source.Ask("SET k moved");
+
+        bench.Send("SELECT 20", "MOVE k 0");
+        bench.Receive();
+
+        bench.ShouldMatch();
+    }
+
+    [Fact]
+    public void A_move_to_a_missing_database_names_the_option()
+    {
+        using var bench = new ReplayBench();
+        bench.Send("MOVE k 20");
+
+        Should.Throw<InvalidDataException>(() => bench.Receive()).Message
+            .ShouldEndWith("Torc does not have database 20. To leave such commands out, add --skip-unsupported");
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("_")]
+    public void Index_commands_are_replayed_under_their_internal_names(string prefix)
+    {
+        using var bench = new ReplayBench(isFile: true);
+        string[] commands =
+        [
+            "FT._CREATEIFNX i SCHEMA t TAG", "FT._CREATEIFNX i SCHEMA t TAG", "FT._ALTERIFNX i SCHEMA ADD n NUMERIC",
+            "FT._ALIASADDIFNX a i", "FT._ALIASADDIFNX b i", "FT._ALIASDELIFX b", "FT._CREATEIFNX gone SCHEMA t TAG",
+            "FT._DROPINDEXIFX gone _FORCEKEEPDOCS", "FT._CREATEIFNX old SCHEMA t TAG", "FT._DROPIFX old _FORCEKEEPDOCS",
+            "FT._ALTERIFNX unimported SCHEMA ADD n NUMERIC", "FT.SYNUPDATE unimported g a b", "FT.DICTADD words a",
+        ];
+
+        bench.Send(["HSET doc t x n 5", .. commands.Select(command => prefix + command)]);
+        bench.Receive();
+
+        bench.Target.Ask("FT._LIST").Items.ShouldHaveSingleItem().Text.ShouldBe("i");
+        bench.Target.Ask("FT.SEARCH a @n:[5,5] NOCONTENT").Items[1].Text.ShouldBe("doc");
+        bench.Target.Ask("FT.INFO b").IsError.ShouldBeTrue();
+        bench.Report[ImportReport.Counter.Commands].ShouldBe(commands.Length + 1);
+    }
+
+    /// <summary>ZUNIONSTORE fails when it runs, because it expects a number of keys.</summary>
+    private static string RefuseUnions(string batch) => batch.Replace("SUNIONSTORE", "ZUNIONSTORE");
+
+    private static string RandomWrite(Random random) => random.Next(20) switch
+    {
+        < 6 => $"SADD s{random.Next(6)} {random.Next(9)} {random.Next(9)}",
+        < 9 => $"SUNIONSTORE s{random.Next(6)} s{random.Next(6)} s{random.Next(6)}",
+        < 12 => $"SMOVE s{random.Next(6)} s{random.Next(6)} {random.Next(9)}",
+        12 => $"SDIFFSTORE s{random.Next(6)} s{random.Next(6)} s{random.Next(6)}",
+        13 => $"RENAME s{random.Next(6)} s{random.Next(6)}",
+        14 => $"SORT s{random.Next(6)} STORE list",
+        15 => $"MOVE s{random.Next(6)} 1",
+        16 => random.Next(4) == 0 ? "SWAPDB 0 1" : $"DEL s{random.Next(6)} s{random.Next(6)}",
+        17 => "RPUSH list x",
+        _ => "INCR n",
+    };
+}
