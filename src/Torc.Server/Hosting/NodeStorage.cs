@@ -25,7 +25,7 @@ internal sealed class NodeStorage : IDisposable
     {
         int shards = settings.Get(SettingTable.Shards) is > 0 and int given
             ? given
-            : Math.Min(settings.Threads.Shards, SettingTable.ShardsMax);
+            : Math.Min(settings.EventLoops, SettingTable.ShardsMax);
         var wish = new DataDirectoryOptions(settings.FirstNodes.ToString(), (ushort)shards, settings.Get(SettingTable.SegmentBytes));
         if (settings.Get(SettingTable.Storage) == StorageChoice.Log)
         {

@@ -82,7 +82,7 @@ internal static class ServerProcess
         var http = new HttpConnections(shares.Http, loggers.CreateLogger("Http"));
         var report = new NodeReport(settings, listener, tls, exposure);
         using var survey = new ClusterStatusCollector(tls.MakeHttpHandler());
-        using LoopTransport transport = StartEventLoops(settings, home, fate, log);
+        using LoopTransport transport = StartEventLoops(settings, fate, log);
         using var host = new NodeHost(live, ports.ClusterPort, home, clients, transport, fate, loggers) { UnauthenticatedPeersMax = Math.Min(shares.Peers / 2, UnauthenticatedPeersMax), Tls = tls };
         NodeMonitor monitor = StartMonitoring(host, home, loggers);
         using var users = new UsersHost(host.Parts.Node, live, log);
@@ -104,14 +104,10 @@ internal static class ServerProcess
         return ExitCode.Done;
     }
 
-    private static LoopTransport StartEventLoops(
-        SettingValues settings, NodeStorage home, FatalErrorHandler fate, ILogger log)
+    private static LoopTransport StartEventLoops(SettingValues settings, FatalErrorHandler fate, ILogger log)
     {
-        bool hasPeers = settings.FirstNodes.Addresses.Count != 1;
-        int loops = settings.Threads.EventLoops(hasPeers || home.Directory is not null);
-        RoundPolicy rounds = loops > 1 && home.Identity.ShardCount == 1 ? RoundPolicy.SharedShard : RoundPolicy.Default;
         int ringBuffers = settings.Get(SettingTable.IoUring) == SwitchChoice.On ? RingQueue.InputBuffers : 0;
-        var transport = new LoopTransport(loops, static () => HostClock.Now, ringBuffers, fate.Fail, rounds);
+        var transport = new LoopTransport(settings.EventLoops, static () => HostClock.Now, ringBuffers, fate.Fail);
         if (ringBuffers > 0 && !transport.UsesRing)
             log.NoRing();
         return transport;

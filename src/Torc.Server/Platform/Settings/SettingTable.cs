@@ -61,8 +61,7 @@ public static class SettingTable
         static text => BindAddress.ParseList(text) is not null);
     public static readonly Setting<int> EventLoops = Number(Network, "event-loops", 0, 0, EventLoopsMax,
         "; 0: one per two CPUs",
-        "Number of threads that serve clients and peers. With 0, a node with two or three CPUs runs two if it "
-        + "starts without peers and with storage = memory.");
+        "Number of threads that serve clients and peers.");
     public static readonly Setting<SwitchChoice> IoUring = Choice(Network, "io-uring", SwitchChoice.On,
         "Whether to use io_uring for sockets, which needs less CPU time. With off, or where the system does not allow "
         + "io_uring, the node uses epoll.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off));

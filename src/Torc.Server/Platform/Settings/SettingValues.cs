@@ -69,7 +69,7 @@ public sealed class SettingValues
     /// <summary>Its place among the first nodes, which is its id when it is one of them; -1 when it is none.</summary>
     public int PlaceAmongFirstNodes => FirstNodes.IndexOf(PeerAddress);
 
-    internal ThreadCounts Threads => new(Get(SettingTable.EventLoops), Environment.ProcessorCount);
+    internal int EventLoops => ThreadCounts.EventLoops(Get(SettingTable.EventLoops), Environment.ProcessorCount);
 
     /// <summary>The greatest argument.</summary>
     public long BulkBytesMax => Get(SettingTable.BulkLengthMax) is > 0 and long given ? given : Torc.Protocols.Resp.RespLimits.RefusedBulkBytesMax;

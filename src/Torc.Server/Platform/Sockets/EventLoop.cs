@@ -30,6 +30,15 @@ internal sealed class EventLoop : IDisposable
     /// <summary>At this many commands per shard, the shards run while the requests are still cached.</summary>
     private const int CommandsPerTurnMax = 64;
 
+    /// <summary>A round ends after this many commands, so that clients get their replies sooner.</summary>
+    private const int CommandsPerRoundMax = 256;
+
+    /// <summary>
+    /// How long a loop waits for a busy shard before it hands its requests to the shard's current thread. This is about
+    /// one turn, because the wait delays the replies that are ready and the requests for other shards.
+    /// </summary>
+    private const long BlockedMicrosMax = 50;
+
     /// <summary>
     /// What a turn brings may bring another turn, and so on: a walk over all keys is millions of them. After so long the rest is for the next round, behind what
     /// the sockets have brought meanwhile.
@@ -79,8 +88,6 @@ internal sealed class EventLoop : IDisposable
 
     /// <summary>On an event loop, the time at which its round began; on any other thread, the current time.</summary>
     internal static Instant RoundNow => Current?.Now ?? HostClock.Now;
-
-    internal RoundPolicy Rounds { private get; init; } = RoundPolicy.Default;
 
     /// <summary>When the round began.</summary>
     internal Instant Now { get; private set; }
@@ -154,14 +161,14 @@ internal sealed class EventLoop : IDisposable
     /// <summary>From its queue, after each socket: runs what came so far when that is much. True: clients were written to.</summary>
     internal bool CutRound()
     {
-        if (_commands < Rounds.CommandsMax)
+        if (_commands < CommandsPerRoundMax)
         {
             if (_commandsOfTurn >= CommandsPerTurnMax * Math.Max(_staged.Count, 1))
                 RunTurns();
             return false;
         }
         RunUnblocked();
-        if (_staged.Count > 0 && _commands < 2 * Rounds.CommandsMax)
+        if (_staged.Count > 0 && _commands < 2 * CommandsPerRoundMax)
             return false; // reading the next socket is better than waiting for a busy shard
         RunDeferred();
         return true;
@@ -288,18 +295,10 @@ internal sealed class EventLoop : IDisposable
     {
         if (_staged.Count == 0)
             return;
-        if (Rounds.SendsBeforeWaiting && _flushes.Count > 0)
-        {
-            RunAll(ref _flushes);
-            Queue.Submit();
-        }
-        long deadline = _clock().MonotonicMicros + Rounds.BlockedMicrosMax;
+        long deadline = _clock().MonotonicMicros + BlockedMicrosMax;
         do
         {
-            if (Rounds.Yields)
-                Thread.Yield();
-            else
-                Thread.SpinWait(1);
+            Thread.SpinWait(1);
             RunUnblocked();
         }
         while (_staged.Count > 0 && _clock().MonotonicMicros < deadline);

@@ -28,13 +28,12 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IConnectionLis
     private readonly EventLoop[] _loops;
     private int _next;
 
-    internal LoopTransport(
-        int loops, Func<Instant> clock, int ringBuffers, Action<Exception> fail, RoundPolicy? rounds = null)
+    internal LoopTransport(int loops, Func<Instant> clock, int ringBuffers, Action<Exception> fail)
     {
         _loops = new EventLoop[loops];
         for (int i = 0; i < loops; i++)
         {
-            _loops[i] = new EventLoop(i, clock, ringBuffers, fail) { Rounds = rounds ?? RoundPolicy.Default };
+            _loops[i] = new EventLoop(i, clock, ringBuffers, fail);
             _loops[i].Start();
         }
     }

@@ -37,7 +37,7 @@ internal sealed partial class ScalingHost
         SettingValues settings = _live.Now;
         double processors = settings.Get(ScalingSettings.ProcessorBudget) is > 0 and int percent
             ? percent / 100.0
-            : Math.Min(settings.Threads.Shards, Environment.ProcessorCount);
+            : Math.Min(settings.EventLoops, Environment.ProcessorCount);
         _node.Loads.Measure(SizesOf(settings, totals, Environment.WorkingSet, diskFreeBytes), (long)Environment.CpuUsage.TotalTime.TotalMicroseconds, processors, HostClock.Now);
         if (_node.View.Map is not { Scaling.IsEmpty: false } map || map == _logged)
             return;
