@@ -5,6 +5,7 @@
     contests     runs one meeting: start, warm up, measure A B A B, stop
     contenders   how a redis-server, Torc, Garnet, etcd or memcached is started and made ready
     loads        the programs that load a server, and what they report
+    deployed     clusters with a network delay and default durability, against Redis behind the same delay
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run
     imports      torc import against redis-cli --pipe

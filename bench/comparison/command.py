@@ -6,12 +6,14 @@ import sys
 import tempfile
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any
 
 from comparison import (
     backups, builds, caches, colds, contenders, contests, elements, giants, imports, joins, larges, loops, machine,
     nodes, report, scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
+from comparison.deployed import scenario as deployed
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, Garnet, etcd and memcached on this machine, under the same load over loopback.
@@ -21,6 +23,7 @@ all processes of a contender for each operation, and ratios within each round. S
 ports of their own, and are ended by their ids.
 
 scenarios:
+  deployed    three and six nodes, 1 ms apart, with default durability, against Redis 8.8 behind the same delay
   memory      one node against redis-server without persistence: SET and GET, redis-benchmark, -P 1, 16, 64
   everysec    the same, on disk within a second
   always      the same, on disk before the reply
@@ -53,7 +56,8 @@ scenarios:
 """
 EXAMPLES = """examples:
   dotnet build -c Release src/Torc.Server && bench/compare
-  bench/compare memory everysec --rounds 5 --json figures.json
+  bench/compare deployed --load set bullmq --configuration 3x4
+  bench/compare memory everysec --json figures.json
   bench/compare memory --rounds 1 --seconds 0.5           a quick look
   bench/compare applications --load incr lpush --setting shards=4
   bench/compare strings --redis-server ~/.cache/torc-redis/bin/redis-server
@@ -63,10 +67,14 @@ EXAMPLES = """examples:
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
 """
 SCENARIOS_OF_OPTION = {
-    **dict.fromkeys(("load", "entry_nodes"), [scenarios.APPLICATIONS]),
-    **dict.fromkeys(("setting", "redis_server"), [scenarios.APPLICATIONS, scenarios.STRINGS]),
-    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS],
+    "pipeline": list(scenarios.SCENARIOS),
+    "entry_nodes": [scenarios.APPLICATIONS],
+    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED],
+    **dict.fromkeys(("configuration", "round_trip_ms", "tags", "resume"), [scenarios.DEPLOYED]),
+    **dict.fromkeys(("setting", "redis_server"), [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED]),
+    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
+LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS}
 
 
 def parse(arguments):
@@ -79,7 +87,9 @@ def parse(arguments):
                         help="compare with another build of Torc in place of other servers: its torc.dll, executable or tree, or a commit "
                              f"(scenarios: {', '.join(builds.SETUPS)})")
     parser.add_argument("--rounds", type=int, default=5, help="measurements of each load on each side (default 5)")
-    parser.add_argument("--seconds", type=float, default=2.5, help="about how long one measurement takes (default 2.5)")
+    parser.add_argument("--seconds", type=float, default=3, help="about how long one measurement takes (default 3)")
+    parser.add_argument("--pipeline", type=int, nargs="+", metavar="N",
+                        help="run only the loads with these pipeline depths, in scenarios such as memory and types")
     parser.add_argument("--quiet-wait", type=float, default=machine.WAIT_MAX_S, metavar="S",
                         help=f"longest wait for a quiet machine before each (default {machine.WAIT_MAX_S})")
     parser.add_argument("--minutes", type=float, default=60, help="end after that long, with what was measured (default 60)")
@@ -87,6 +97,7 @@ def parse(arguments):
     parser.add_argument("--overwrites", type=int, default=0, help="size: write each key so many times more (default 0)")
     parser.add_argument("--documents", type=int, default=1_000_000, help="search, sql: how many documents or rows (default 1000000)")
     applications.add_options(parser)
+    deployed.add_options(parser)
     strings.add_options(parser)
     larges.add_options(parser)
     backups.add_options(parser)
@@ -102,9 +113,18 @@ def parse(arguments):
     unfit = [name for name in options.scenarios if options.against and name not in builds.SETUPS]
     if unfit:
         parser.error(f"--against does not go with {', '.join(unfit)}; it goes with: {', '.join(builds.SETUPS)}")
+    if options.against and options.pipeline:
+        parser.error("--against does not go with --pipeline")
     for name, fitting in SCENARIOS_OF_OPTION.items():
         if getattr(options, name) != parser.get_default(name) and not set(options.scenarios or scenarios.NAMES) <= set(fitting):
             parser.error(f"--{name.replace('_', '-')} applies only to {' and '.join(fitting)}; name no other scenario")
+    for name in options.scenarios if options.load else ():
+        if unknown := [load for load in options.load if load not in LOADS_OF_SCENARIO[name]]:
+            parser.error(f"{name} has no load {', '.join(unknown)}; it has: {', '.join(LOADS_OF_SCENARIO[name])}")
+    if options.tags < 1 or not 0 <= options.round_trip_ms <= deployed.ROUND_TRIP_MAX_MS:
+        parser.error(f"--tags must be at least 1, and --round-trip-ms between 0 and {deployed.ROUND_TRIP_MAX_MS}")
+    if options.resume and not os.path.isfile(options.json or ""):
+        parser.error("--resume needs --json with the file of an earlier run")
     if options.rounds < 1 or options.seconds <= 0 or options.overwrites < 0:
         parser.error("--rounds has to be at least 1, --seconds above 0, --overwrites not below 0")
     if not os.path.isdir(options.directory):
@@ -124,7 +144,7 @@ def run(options):
         "contests": [], "skipped": [], "size": {}, "elements": {}, "join": {}, "cold": {}, "builds": {}}
     quiet = options.json == "-"
     if not quiet:
-        report.print_header(facts)
+        report.print_header(facts, has_own_loads=options.scenarios == [scenarios.DEPLOYED])
     if options.against:
         hold_builds(options, settings, facts, quiet)
         return facts
@@ -135,6 +155,8 @@ def run(options):
             facts["size"] = sizes.measure_all(options.keys, options.overwrites, settings)
             if not quiet:
                 report.print_sizes(facts["size"], options.keys, options.overwrites)
+        elif name == scenarios.DEPLOYED:
+            hold_deployed(options, settings, facts, quiet)
         elif name == scenarios.APPLICATIONS:
             hold_loads(name, applications.measure, options, settings, facts, quiet)
         elif name == scenarios.STRINGS:
@@ -183,8 +205,29 @@ def run(options):
         elif name == scenarios.LARGE:
             hold_contests(scenarios.large(options.large), settings, facts, quiet)
         else:
-            hold_contests(scenarios.SCENARIOS[name](), settings, facts, quiet)
+            hold_contests(with_pipelines(scenarios.SCENARIOS[name](), options.pipeline), settings, facts, quiet)
     return facts
+
+
+def hold_deployed(options: argparse.Namespace, settings: contests.Settings, facts: dict[str, Any], quiet: bool) -> None:
+    def save(figures: dict[str, Any]) -> None:
+        facts[scenarios.DEPLOYED] = figures
+        save_json(options, facts)
+
+    if options.resume:
+        save(deployed.load_saved(options))
+    try:
+        failures = deployed.measure(options, settings, facts.get(scenarios.DEPLOYED), save, quiet)
+    except Trouble as trouble:
+        failures = {scenarios.DEPLOYED: str(trouble)}
+    for name, failure in failures.items():
+        skip(name, failure, facts)
+
+
+def save_json(options: argparse.Namespace, facts: dict[str, Any]) -> None:
+    if options.json and options.json != "-":
+        with open(options.json, "w") as file:
+            file.write(report.to_json(facts))
 
 
 def hold_loads(scenario: str, measure: Callable[[argparse.Namespace, contests.Settings, bool], dict[str, Any]],
@@ -218,6 +261,12 @@ def hold_builds(options, settings, facts, quiet):
         if not quiet:
             builds.print_differences(name, differences)
             sys.stdout.flush()
+
+
+def with_pipelines(chosen: list[contests.Contest], depths: list[int] | None) -> list[contests.Contest]:
+    narrowed = (replace(contest, loads=tuple(load for load in contest.loads if not depths or load.pipeline in depths))
+                for contest in chosen)
+    return [contest for contest in narrowed if contest.loads]
 
 
 def hold_contests(chosen, settings, facts, quiet):
@@ -259,8 +308,6 @@ def main(arguments=None):
         sys.exit("bench/compare was interrupted")
     if options.json == "-":
         print(report.to_json(facts))
-    elif options.json:
-        with open(options.json, "w") as file:
-            file.write(report.to_json(facts))
+    save_json(options, facts)
     if facts["skipped"]:
         sys.exit(f"left out: {', '.join(skipped['name'] for skipped in facts['skipped'])}")

@@ -64,9 +64,12 @@ class Contender:
     def compiler_seconds(self):
         return {thread: used for process in self.processes for thread, used in process.compiler_seconds().items()}
 
+    def compiler_seconds_since(self, before: dict[str, float]) -> float:
+        return float(sum(used - before.get(thread, 0) for thread, used in self.compiler_seconds().items()))
+
     def is_warm_since(self, compiler_seconds, processor_seconds):
         """Whether the JIT compiler has been nearly idle since these two readings were taken."""
-        compiling = sum(used - compiler_seconds.get(thread, 0) for thread, used in self.compiler_seconds().items())
+        compiling = self.compiler_seconds_since(compiler_seconds)
         return compiling <= COMPILER_SHARE_MAX * (self.processor_seconds() - processor_seconds)
 
     def resident_bytes(self):
@@ -83,7 +86,8 @@ class Redis(Contender):
 
     program = "redis-server"
 
-    def __init__(self, name, base_port, fsync=None, replicas=0, wait_each=False, executable="redis-server"):
+    def __init__(self, name, base_port, fsync=None, replicas=0, wait_each=False, executable="redis-server",
+                 replication_port=None):
         super().__init__(name, base_port)
         self.wait_replicas = min(replicas, 1)
         self.wait_each = wait_each
@@ -96,7 +100,7 @@ class Redis(Contender):
             if fsync:
                 arguments += ["--appendfsync", fsync]
             if number > 0:
-                arguments += ["--replicaof", "127.0.0.1", str(base_port)]
+                arguments += ["--replicaof", "127.0.0.1", str(replication_port or base_port)]
             self.processes.append(Process(arguments, port))
 
     @property
@@ -123,14 +127,17 @@ class Torc(Contender):
         for process in self.processes:
             process.wait_until(lambda: ask(process.port, "SET ready 1") == b"+OK\r\n", "accepting a write")
 
-    def __init__(self, name, base_port, torc, options, nodes=1):
+    def __init__(self, name, base_port, torc, options, nodes=1, advertised_ports=()):
+        """`advertised_ports` are those at which the nodes reach each other, if that is not their peer ports."""
         super().__init__(name, base_port)
         ports = [base_port + 3 * node for node in range(nodes)]
-        first_nodes = ",".join(f"127.0.0.1:{port + 1}" for port in ports)
+        first_nodes = ",".join(f"127.0.0.1:{port}" for port in advertised_ports or [port + 1 for port in ports])
         for node, port in enumerate(ports):
             arguments = torc_command(torc) + [
                 "serve", f"--port={port}", f"--peer-port={port + 1}", f"--http-port={port + 2}",
                 f"--data={self.path(f'node-{node}')}", *options]
+            if advertised_ports:
+                arguments.append(f"--advertise-peer-port={advertised_ports[node]}")
             if nodes > 1:
                 arguments.append(f"--first-nodes={first_nodes}")
             self.processes.append(Process(arguments, port))

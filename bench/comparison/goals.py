@@ -32,6 +32,15 @@ def one_node_goals(rates):
 
 STRING_LOADS = ("SET -P 16", "GET -P 16", "SET -P 64", "GET -P 64")
 GOALS = {
+    "deployed": {
+        "bullmq 3x1": [Goal("rate", 0.35, 0.7)],
+        "bullmq 3x4": [Goal("rate", 0.25, 0.7)],
+        "bullmq-dev dev": [Goal("rate", 0.7, 1)],
+        **{f"bullmq-tagged {six}": [Goal("rate", 0.25, 0.6)] for six in ("6x1", "6x4")},
+        **{f"bullmq {six}": [Goal("rate", 0.08, 0.25)] for six in ("6x1", "6x4")},
+        "lpush 3x4": [Goal("rate", 0.25, 0.4)],
+        **{f"{load} 3x4": [Goal("rate", 0.33, 0.5)] for load in ("limiter", "limiter-one-key")},
+        **{f"{load} 3x4": [Goal("rate", 0.4, 0.7)] for load in ("set", "incr")}},
     "memory": one_node_goals({
         "SET -P 1": (0.95, 1.05), "GET -P 1": (0.95, 1.05), "SET -P 16": (2.2, 3), "GET -P 16": (2.2, 3),
         "SET -P 64": (2.8, 4.5), "GET -P 64": (2.8, 4.5)}),

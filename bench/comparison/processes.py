@@ -61,27 +61,35 @@ class Process:
         return self.log.read()[-bytes_max:]
 
     def processor_seconds(self):
-        """User and system time of all its threads so far."""
-        with open(f"/proc/{self.process.pid}/stat") as stat:
-            fields = stat.read().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
+        return processor_seconds_of(self.process.pid)
 
     def compiler_seconds(self) -> dict[str, float]:
-        """CPU time of .NET's background JIT compiler, by thread, because an idle compiler thread exits."""
-        seconds = {}
-        for path in glob.glob(f"/proc/{self.process.pid}/task/*/stat"):
-            try:
-                with open(path) as stat:
-                    name, _, fields = stat.read().rpartition(")")
-            except (FileNotFoundError, ProcessLookupError):
-                continue
-            if "(.NET Tiered" in name:
-                seconds[path] = sum(map(int, fields.split()[11:13])) / TICKS_PER_SECOND
-        return seconds
+        return compiler_seconds_of(self.process.pid)
 
     def resident_bytes(self):
         with open(f"/proc/{self.process.pid}/status") as status:
             return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmRSS"))
+
+
+def processor_seconds_of(pid: int) -> float:
+    """User and system time of all threads of a process so far."""
+    with open(f"/proc/{pid}/stat") as stat:
+        fields = stat.read().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / TICKS_PER_SECOND
+
+
+def compiler_seconds_of(pid: int) -> dict[str, float]:
+    """CPU time of .NET's background JIT compiler, by thread, because an idle compiler thread exits."""
+    seconds = {}
+    for path in glob.glob(f"/proc/{pid}/task/*/stat"):
+        try:
+            with open(path) as stat:
+                name, _, fields = stat.read().rpartition(")")
+        except (FileNotFoundError, ProcessLookupError):
+            continue
+        if "(.NET Tiered" in name:
+            seconds[path] = sum(map(int, fields.split()[11:13])) / TICKS_PER_SECOND
+    return seconds
 
 
 def ask(port, command, timeout_s=60):

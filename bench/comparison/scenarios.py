@@ -171,7 +171,7 @@ SCENARIOS = {
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
-            "loops": [],
+            "loops": [], "deployed": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -183,14 +183,15 @@ GIANTS = "giants"
 CACHE = "cache"
 SEARCH = "search"
 SQL = "sql"
+DEPLOYED = "deployed"
 APPLICATIONS = "applications"
 STRINGS = "strings"
 LOOPS = "loops"
 STARTUP = "startup"
 NODES = "nodes"
 IMPORT = "import"
-NAMES = (*SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD, CACHE,
-         SEARCH, SQL, IMPORT)
+NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
+         CACHE, SEARCH, SQL, IMPORT)
 
 
 def programs(name):

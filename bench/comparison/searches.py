@@ -51,6 +51,10 @@ class Client:
         self.socket.settimeout(loads.RUN_TIMEOUT_S)
         self.replies = self.socket.makefile("rb")
 
+    def close(self) -> None:
+        self.replies.close()
+        self.socket.close()
+
     def call(self, *words: str) -> Any:
         self.socket.sendall(encoded(words))
         return self.read()

@@ -26,6 +26,8 @@ class Commands:
     fills: bool = False  # whether key:<n> is written for every number first
     on_redis: tuple[str, ...] = ()  # replaces `commands` if Redis lacks them
     reply: str = ""  # if set, any other reply is an error; only for one command with one <n>
+    follow_up: str = ""  # sent when a pipeline has been answered; it counts toward the latency, but not the rate
+    pattern: str = ""  # if set, a regular expression that all replies to a pipeline and its follow-up must match
     clients: int = CONNECTIONS
     pipeline: int = 16
 

@@ -10,12 +10,13 @@ import itertools
 import json
 import os
 import random
+import re
 import select
 import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager
 from dataclasses import dataclass
 
 from comparison import loads
@@ -28,6 +29,7 @@ NODE_CLIENTS = os.path.join(ROOT, "tests/Torc.SystemTests/Clients/node")
 NODE_MODULES = os.path.join(NODE_CLIENTS, "node_modules")
 PLACEHOLDER = "~" * 12
 READ_BYTES = 1 << 14
+JOBS_TIMEOUT_S = 120  # longer than jobs.js needs to report a stuck queue
 
 
 @dataclass
@@ -52,6 +54,7 @@ class Connection:
     link: socket.socket
     sent_at: float = 0
     received: bytes = b""
+    owes_follow_up: bool = False
 
 
 def open_client(load: Load, ports: list[int], is_redis: bool) -> AbstractContextManager[Client]:
@@ -76,7 +79,8 @@ def command_client(load: Commands, ports: list[int], is_redis: bool) -> Iterator
         for link in links:
             link.settimeout(None)  # A timeout costs a poll before each call, and epoll already bounds the wait.
         yield lambda seconds: exchange(load, requests, links, seconds)
-    execute(ports[0], *map(str.split, load.after))
+    if load.after:
+        execute(ports[0], *map(str.split, load.after))
 
 
 def execute(port: int, *commands: list[str]) -> None:
@@ -116,10 +120,14 @@ def prepared_pipelines(template: bytes, numbers: int) -> list[bytes]:
 def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socket], seconds: float) -> Run:
     """Each connection sends its next pipeline as soon as it has all replies to the previous pipeline."""
     expected = load.reply.encode() * load.pipeline
+    pattern = re.compile(load.pattern.encode()) if load.pattern else None
+    follow_up = command(*load.follow_up.encode().split()) if load.follow_up else b""
+    replies = load.pipeline + bool(follow_up)
 
     def send(connection: Connection) -> None:
         request = next(requests)
         connection.received = b""
+        connection.owes_follow_up = bool(follow_up)
         connection.sent_at = time.perf_counter()
         connection.link.sendall(request)
 
@@ -139,8 +147,13 @@ def exchange(load: Commands, requests: Iterator[bytes], links: list[socket.socke
             for descriptor, _ in ready:
                 connection = active[descriptor]
                 connection.received += receive(connection.link)
-                is_expected = connection.received == expected
-                if not is_expected and not is_complete(connection.received, load.pipeline):
+                if connection.owes_follow_up:
+                    if is_complete(connection.received, load.pipeline):
+                        connection.owes_follow_up = False
+                        connection.link.sendall(follow_up)
+                    continue
+                is_expected = pattern.fullmatch(connection.received) if pattern else connection.received == expected
+                if not is_expected and not is_complete(connection.received, replies):
                     continue
                 now = time.perf_counter()
                 latencies.append(now - connection.sent_at)
@@ -168,13 +181,20 @@ def receive(link: socket.socket) -> bytes:
 
 
 def is_complete(received: bytes, replies: int) -> bool:
-    """A bulk string has two lines, and other replies have one. No load receives arrays, or values with line breaks."""
+    """A bulk string has two lines, the array of WAITAOF has three, and other replies have one.
+
+    No load receives other arrays, or values with line breaks.
+    """
     lines = b"\n" + received
-    return received.endswith(b"\n") and received.count(b"\n") - lines.count(b"\n$") + lines.count(b"\n$-") == replies
+    extra_lines = lines.count(b"\n$") - lines.count(b"\n$-") + 2 * lines.count(b"\n*")
+    return received.endswith(b"\n") and received.count(b"\n") - extra_lines == replies
 
 
 def count_errors(load: Commands, received: bytes, run: Run) -> None:
-    if load.reply:
+    if load.pattern:
+        run.errors += load.pipeline
+        run.first_error = run.first_error or f"the unexpected reply {received!r}"
+    elif load.reply:
         reply = load.reply.encode()
         run.errors += load.pipeline - received.count(reply)
         run.first_error = run.first_error or f"the unexpected reply {received.replace(reply, b'').splitlines()[0]!r}"
@@ -192,24 +212,38 @@ def bullmq_version() -> str:
         raise Trouble(f"BullMQ is missing: run `npm ci` in {NODE_CLIENTS}") from error
 
 
+class JobRunner:
+    """One Node.js process for any number of queues, so that a warm-up also covers its JIT compiler."""
+
+    def __init__(self) -> None:
+        self.queues = 0
+        self.process = subprocess.Popen(
+            ["node", os.path.join(os.path.dirname(__file__), "jobs.js")], stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, text=True, env={**os.environ, "NODE_PATH": NODE_MODULES},
+            preexec_fn=end_with_parent)
+
+    def queue(self, ports: list[int], workers: int, tag: str = "") -> Client:
+        self.queues += 1
+        name = f"bench-{self.process.pid}-{self.queues}" + (f"-{{{tag}}}" if tag else "")
+        return functools.partial(self.run, {"name": name, "ports": ports, "workers": workers})
+
+    def run(self, queue: dict[str, object], seconds: float) -> Run:
+        assert self.process.stdin and self.process.stdout
+        print(json.dumps({**queue, "seconds": seconds}), file=self.process.stdin, flush=True)
+        if not select.select([self.process.stdout], [], [], seconds + JOBS_TIMEOUT_S)[0]:
+            self.process.kill()  # Its late answer would be taken for that of the next queue.
+            raise Trouble(f"BullMQ did not finish its jobs within {JOBS_TIMEOUT_S} s")
+        answer = json.loads(self.process.stdout.readline() or '{"failure": "Node.js exited with the error above"}')
+        if "failure" in answer:
+            raise Trouble(f"BullMQ: {answer['failure']}")
+        return Run(**answer)
+
+    def close(self) -> None:
+        self.process.kill()
+        self.process.communicate()
+
+
 @contextmanager
 def bullmq_client(ports: list[int]) -> Iterator[Client]:
-    """One process serves all runs, so that the warm-up also covers the JIT compiler of Node.js."""
-    def run(seconds: float) -> Run:
-        assert process.stdin and process.stdout
-        print(seconds, file=process.stdin, flush=True)
-        if not select.select([process.stdout], [], [], seconds + TIMEOUT_S)[0]:
-            raise Trouble(f"BullMQ did not finish its jobs within {TIMEOUT_S} s")
-        line = process.stdout.readline()
-        if not line:
-            raise Trouble("BullMQ failed with the error above")
-        return Run(**json.loads(line))
-
-    with subprocess.Popen(
-            ["node", os.path.join(os.path.dirname(__file__), "jobs.js"), *map(str, ports)],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env={**os.environ, "NODE_PATH": NODE_MODULES},
-            preexec_fn=end_with_parent) as process:
-        try:
-            yield run
-        finally:
-            process.kill()
+    with closing(JobRunner()) as runner:
+        yield runner.queue(ports, workers=1)

@@ -27,6 +27,7 @@ REDIS_VERSION = "8.8"
 INSTALL = (f"run `micromamba create -p DIR -c conda-forge redis-server={REDIS_VERSION}`, "
            "and pass --redis-server DIR/bin/redis-server")
 WARM_UP_STEP_S = 2
+WARM_UP_MAX_S = 60
 REDIS_WARM_UP_S = 0.5
 BULLMQ_WARM_UP_S = 4
 CATCH_UP_MAX_MS = 10_000
@@ -66,8 +67,9 @@ class Result:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group(
-        "options of the applications scenario", "--setting, --redis-server and --warm-up also apply to strings")
-    group.add_argument("--load", action="extend", nargs="+", choices=LOADS, metavar="NAME",
+        "options of the applications scenario",
+        "--setting, --redis-server and --warm-up also apply to strings and deployed")
+    group.add_argument("--load", action="extend", nargs="+", metavar="NAME",
                        help=f"run only these loads: {', '.join(LOADS)}")
     group.add_argument("--setting", action="append", default=[], metavar="NAME=VALUE",
                        help="an extra setting for every Torc node, such as shards=4; can be repeated")
@@ -75,8 +77,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
                        help=f"the Redis {REDIS_VERSION} executable (default: redis-server on the PATH)")
     group.add_argument("--entry-nodes", type=int, choices=(1, 2, 3), default=3,
                        help="the number of Torc nodes that the clients are spread over (default 3)")
-    group.add_argument("--warm-up", type=float, default=60, metavar="S",
-                       help="the longest warm-up of a load; it ends earlier once the JIT compiler is idle (default 60)")
+    group.add_argument("--warm-up", type=float, metavar="S",
+                       help="the longest warm-up of a load; it ends earlier once the JIT compiler is idle "
+                            f"(default {WARM_UP_MAX_S}, but see deployed)")
 
 
 def measure(options: argparse.Namespace, settings: Settings, quiet: bool) -> dict[str, Any]:
@@ -158,7 +161,8 @@ def measure_load(load: Load, servers: list[Contender], options: argparse.Namespa
             if is_redis:
                 note_errors(server, client(REDIS_WARM_UP_S), result)
             else:
-                are_warm.append(warm_up(server, client, options.warm_up, result))
+                seconds_max = WARM_UP_MAX_S if options.warm_up is None else options.warm_up
+                are_warm.append(warm_up(server, client, seconds_max, result))
             sides.append((server, client))
         result.is_warm = all(are_warm)
         for number in range(settings.rounds):
@@ -191,14 +195,18 @@ def take_sample(server: Contender, client: clients.Client, settings: Settings, r
     before = server.processor_seconds()
     run = client(settings.seconds)
     if isinstance(server, Redis):
-        # The work that lagging replicas still have to do counts as CPU time, but does not lower the rate.
-        replicas = len(server.processes) - 1
-        clients.execute(server.ports[0], ["INCR", "rounds"], ["WAIT", str(replicas), str(CATCH_UP_MAX_MS)])
+        wait_for_replicas(server)
     used = server.processor_seconds() - before
     note_errors(server, run, result)
     scale = 1e6 / run.operations if run.operations else math.nan
     return Sample(run.operations / run.seconds, run.p50_ms, run.p99_ms, used * scale, run.client_seconds * scale,
                   run.errors, busy)
+
+
+def wait_for_replicas(server: Redis) -> None:
+    """The work that lagging replicas still have to do counts as CPU time, but does not lower the rate."""
+    replicas = len(server.processes) - 1
+    clients.execute(server.ports[0], ["INCR", "rounds"], ["WAIT", str(replicas), str(CATCH_UP_MAX_MS)])
 
 
 def note_errors(server: Contender, run: clients.Run, result: Result) -> None:

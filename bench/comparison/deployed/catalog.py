@@ -1,0 +1,70 @@
+"""The configurations and loads of the scenario. All loads share their servers, and SET reuses the keys of GET."""
+from dataclasses import dataclass, replace
+
+from comparison.applications.catalog import VALUE, Commands
+from comparison.scenarios import LIMITER
+
+CLIENTS = 48
+WORKERS = 3
+REDIS = "redis"
+REDIS_WAITAOF = "redis-waitaof"
+DEV = "dev"
+WAITAOF = "WAITAOF 1 1 0"  # the primary's log and one replica's: two of three, like QUORUM
+INTEGER = r":[1-9]\d*\r\n"
+ALLOWED_OR_NOT = r":[01]\r\n"
+
+
+@dataclass(frozen=True)
+class Configuration:
+    nodes: int
+    shards: int
+
+
+CONFIGURATIONS = {f"{nodes}x{shards}": Configuration(nodes, shards) for nodes in (3, 6) for shards in (1, 4)}
+SERVER_TITLES = {
+    **{name: f"{each.nodes} nodes, {each.shards} shard{'s' if each.shards > 1 else ''}"
+       for name, each in CONFIGURATIONS.items()},
+    DEV: "`torc dev --nodes 1`", REDIS: "Redis", REDIS_WAITAOF: "Redis with `WAITAOF`"}
+
+
+@dataclass(frozen=True)
+class Load:
+    """A load without `commands` is BullMQ. It never sends WAITAOF, and an application cannot make it do so."""
+
+    name: str
+    title: str
+    commands: Commands | None = None
+    writes: bool = True
+    is_tagged: bool = False
+
+
+def unpipelined(command: str, pattern: str) -> Commands:
+    return Commands("", (command,), pattern=pattern, clients=CLIENTS, pipeline=1)
+
+
+def limiter(key: str) -> Commands:
+    return replace(unpipelined(f"EVALSHA <sha> 1 {key} 100", ALLOWED_OR_NOT), script=LIMITER)
+
+
+def with_waitaof(commands: Commands) -> Commands:
+    """WAITAOF follows the reply to the write.
+
+    If both were sent together, a replica could answer before its sync, and not report again for up to a second.
+    """
+    return replace(commands, follow_up=WAITAOF, pattern=commands.pattern + r"\*2\r\n:1\r\n:[12]\r\n")
+
+
+# The limiter on many keys comes last, because its keys expire a minute later, which would disturb the next load.
+CLUSTER_LOADS = (
+    Load("get", "`GET`", replace(unpipelined("GET key:<n>", rf"\${len(VALUE)}\r\n{VALUE}\r\n"), fills=True),
+         writes=False),
+    Load("set", "`SET`", unpipelined(f"SET key:<n> {VALUE}", r"\+OK\r\n")),
+    Load("incr", "`INCR`", unpipelined("INCR counter:<n>", INTEGER)),
+    Load("lpush", "`LPUSH` to one key", unpipelined("LPUSH list job", INTEGER)),
+    Load("limiter-one-key", "Lua limiter, one key", limiter("limit")),
+    Load("bullmq", "BullMQ"),
+    Load("bullmq-tagged", "BullMQ, hash tag", is_tagged=True),
+    Load("limiter", "Lua limiter, many keys", limiter("limit:<n>")),
+)
+DEV_LOAD = Load("bullmq-dev", "BullMQ, `everysec`, no delay")
+LOADS = {load.name: load for load in (*CLUSTER_LOADS, DEV_LOAD)}
