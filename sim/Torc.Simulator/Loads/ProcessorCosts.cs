@@ -2,7 +2,7 @@ namespace Torc.Simulator.Loads;
 
 /// <summary>
 /// What a node's work costs its one processor, in microseconds. The defaults are fitted to the scenarios <c>memory</c> and <c>quorum</c> of
-/// docs/reference/benchmarks.md. One node takes 12.1, 1.60 and 1.05 for a SET in pipelines of 1, 16 and 64: that is 0.9 for a command, and 11.2 for the
+/// bench/compare. One node takes 12.1, 1.60 and 1.05 for a SET in pipelines of 1, 16 and 64: that is 0.9 for a command, and 11.2 for the
 /// read and the write of a socket. Three nodes take 9.0 in pipelines of 16, for which they pass four messages.
 /// </summary>
 public sealed record ProcessorCosts
