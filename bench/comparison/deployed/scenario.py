@@ -18,7 +18,8 @@ from comparison.processes import Trouble
 from comparison.scenarios import DEPLOYED
 
 ROUND_TRIPS = "round-trips"
-STEPS = (*(load.name for load in CLUSTER_LOADS), ROUND_TRIPS, DEV_LOAD.name)
+*FIRST_LOADS, LAST_LOAD = (load.name for load in CLUSTER_LOADS)
+STEPS = (*FIRST_LOADS, ROUND_TRIPS, LAST_LOAD, DEV_LOAD.name)
 ROUND_TRIP_MAX_MS = 100
 FIRST_WARM_UP_MAX_S = 9  # New nodes also compile the code that all loads share.
 WARM_UP_MAX_S = 3
