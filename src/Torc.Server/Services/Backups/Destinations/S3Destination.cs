@@ -40,7 +40,7 @@ internal sealed class S3Destination : IBackupDestination
         _prefix = string.Concat(parts[1..].Select(static part => part + "/"));
         Address = BackupSettings.S3Scheme + string.Join('/', parts);
         _errors = new S3Errors(Address, settings);
-        _http = new HttpClient(new ReplyBuffer(handler)) { Timeout = Timeout.InfiniteTimeSpan };
+        _http = new HttpClient(new ReplyBuffer(new ETagFilter(handler))) { Timeout = Timeout.InfiniteTimeSpan };
         AmazonS3Config config = ConfigFor(settings);
         (string id, string secret) = (settings.Get(BackupSettings.AccessKey), settings.Get(BackupSettings.SecretKey));
         _client = settings.Get(BackupSettings.Credentials) == CredentialsChoice.Aws ? new AmazonS3Client(config)
@@ -105,14 +105,7 @@ internal sealed class S3Destination : IBackupDestination
     public Task<bool> Read(string name, Stream into, CancellationToken cancelled) => IfThere(async token =>
     {
         using GetObjectResponse response = await _client.GetObjectAsync(_bucket, _prefix + name, token);
-        try
-        {
-            await response.ResponseStream.CopyToAsync(into, token);
-        }
-        catch (AmazonClientException error)
-        {
-            throw new IOException(error.Message, error); // The body does not match its ETag.
-        }
+        await response.ResponseStream.CopyToAsync(into, token);
     }, cancelled);
 
     [SuppressMessage("Security", "CA5351", Justification = "Content-MD5 is the checksum that every S3 server checks.")]
@@ -244,6 +237,21 @@ internal sealed class S3Destination : IBackupDestination
                 reply.Dispose();
                 throw;
             }
+        }
+    }
+
+    /// <summary>
+    /// Hides ETags from the library, which would reject an object whose ETag is not its MD5. Not every server computes
+    /// them that way. Uploads carry Content-MD5, and the files of a backup have checksums of their own.
+    /// </summary>
+    private sealed class ETagFilter(HttpMessageHandler inner) : DelegatingHandler(inner)
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken token)
+        {
+            HttpResponseMessage reply = await base.SendAsync(request, token);
+            reply.Headers.Remove("ETag");
+            return reply;
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -59,6 +60,12 @@ internal sealed class S3StandIn : IDisposable
     /// <summary>So many of the next objects or listings that are read end a byte early.</summary>
     internal int RepliesToBreak { get; set; }
 
+    /// <summary>How far the server's clock is ahead. It refuses a request whose date is 15 minutes off.</summary>
+    internal TimeSpan ClockOffset { get; set; }
+
+    /// <summary>The ETag of every object.</summary>
+    internal string? ETag { get; set; }
+
     /// <summary>The settings that lead here, by name.</summary>
     internal Dictionary<string, string> Settings => new()
     {
@@ -100,9 +107,13 @@ internal sealed class S3StandIn : IDisposable
     private (int Status, string Code)? Check(HttpRequest request, string bucket, string key, byte[] content)
     {
         string signature = request.Headers.Authorization.ToString();
+        bool isTimely = DateTime.TryParseExact(request.Headers["x-amz-date"], "yyyyMMdd'T'HHmmss'Z'",
+                CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTime signed)
+            && (DateTime.UtcNow + ClockOffset - signed).Duration() < TimeSpan.FromMinutes(15);
         return IsDown ? (503, "ServiceUnavailable")
             : !signature.Contains($"Credential={AccessKey}/", StringComparison.Ordinal)
                 || !signature.Contains($"/{Region}/s3/", StringComparison.Ordinal) ? (403, "InvalidAccessKeyId")
+            : !isTimely ? (403, "RequestTimeTooSkewed")
             : request.Headers["x-amz-content-sha256"] != Convert.ToHexStringLower(SHA256.HashData(content))
                 ? (400, "XAmzContentSHA256Mismatch")
             : request.Method == "PUT" && request.Headers.ContentMD5 != Convert.ToBase64String(MD5.HashData(content))
@@ -123,6 +134,8 @@ internal sealed class S3StandIn : IDisposable
         using var content = new MemoryStream();
         await request.Body.CopyToAsync(content);
         LastHost = request.Host.Host;
+        context.Response.Headers.Date = (DateTime.UtcNow + ClockOffset).ToString("R", CultureInfo.InvariantCulture);
+        context.Response.Headers.ETag = ETag;
         bool isVirtualHosted = request.Host.Host.StartsWith($"{Bucket}.", StringComparison.Ordinal);
         string[] path = (isVirtualHosted ? Bucket + request.Path.Value : request.Path.Value![1..]).Split('/', 2);
         string key = path.ElementAtOrDefault(1) ?? "";

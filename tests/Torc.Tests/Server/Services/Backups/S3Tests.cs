@@ -53,6 +53,41 @@ public sealed class S3Tests
         (await Should.ThrowAsync<BackupException>(() => place.ListPage("a", "", Token))).IsTransient.ShouldBeTrue();
     }
 
+    /// <summary>The library remembers a correction by endpoint, so each case has a host name of its own.</summary>
+    [Theory]
+    [InlineData(1, "ahead.test")]
+    [InlineData(-1, "behind.test")]
+    public async Task A_request_is_repeated_with_the_servers_time_if_the_clock_is_wrong(int hours, string host)
+    {
+        using var server = new S3StandIn { ClockOffset = TimeSpan.FromHours(hours) };
+        List<BackupException> failures = [];
+        var policy = RetryPolicy.OfNode with { Retrying = failures.Add, Delay = static (_, _) => Task.CompletedTask };
+        using var place = new RetryingDestination(Open(server, ("backup-s3-endpoint", $"http://{host}")), policy);
+
+        await place.Write("a", new byte[1], Token);
+        await place.Write("b", new byte[1], Token);
+        failures.ShouldHaveSingleItem().Message.ShouldContain("RequestTimeTooSkewed");
+
+        server.ClockOffset = TimeSpan.Zero;
+        (await place.ListPage("", "", Token)).Files.Count.ShouldBe(2);
+    }
+
+    [Theory]
+    [InlineData("\"0123456789abcdef0123456789abcdef\"")]
+    [InlineData("\"CKih16GjycICEAE=\"")]
+    [InlineData("W/\"0123456789abcdef0123456789abcdef\"")]
+    public async Task An_ETag_does_not_have_to_be_the_MD5_of_the_content(string tag)
+    {
+        using var server = new S3StandIn { ETag = tag };
+        using S3Destination place = Open(server);
+        using var content = new MemoryStream();
+
+        await place.Write("a", new byte[] { 1, 2, 3 }, Token);
+        (await place.Read("a", content, Token)).ShouldBeTrue();
+
+        content.ToArray().ShouldBe([1, 2, 3]);
+    }
+
     [Theory]
     [InlineData("auto", "storage.test")]
     [InlineData("path", "storage.test")]
