@@ -81,6 +81,9 @@ public sealed record NodeOptions
     /// <summary>How long a member must be down before self-healing may give it up. 0 turns self-healing off.</summary>
     public long SelfHealAfterMs { get; init; }
 
+    /// <summary>Whether a member whose rack differs from the one in the cluster map proposes to move.</summary>
+    public bool MovesOnRackChange { get; init; }
+
     /// <summary>Which keys go when a shard's memory is full.</summary>
     public EvictionPolicy Eviction { get; init; } = EvictionPolicy.None;
 

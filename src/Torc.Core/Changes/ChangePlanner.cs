@@ -25,6 +25,7 @@ public static class ChangePlanner
             ChangeRequest.Replace replace => Leave(draft, [replace.Old], replace.IsGone) ?? Join(map, draft, [replace.New]) ?? FindUnlike(draft, replace),
             ChangeRequest.Weight weight => ChangeWeight(draft, weight),
             ChangeRequest.MoveWeight move => AddWeight(draft, move.From, -move.Amount) ?? AddWeight(draft, move.To, move.Amount),
+            ChangeRequest.Rack rack => ChangeRack(draft, rack),
             ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Copies),
             ChangeRequest.Keyspaces keyspaces => ChangeKeyspaces(draft, keyspaces.Settings),
             _ => throw new InvariantException("Unknown kind of change request"),
@@ -99,6 +100,15 @@ public static class ChangePlanner
 
     private static string? AddWeight(ClusterMapDraft draft, ushort node, int amount) =>
         ChangeWeight(draft, new ChangeRequest.Weight(node, (Array.Find(draft.Nodes, member => member.Id == node)?.Weight ?? 0) + amount));
+
+    private static string? ChangeRack(ClusterMapDraft draft, ChangeRequest.Rack rack)
+    {
+        int index = Array.FindIndex(draft.Nodes, node => node.Id == rack.Node);
+        if (index < 0)
+            return $"Node {rack.Node} is not a member of the cluster.";
+        draft.Nodes[index] = draft.Nodes[index] with { Rack = rack.Name };
+        return null;
+    }
 
     private static string? ChangeFactor(ClusterMapDraft draft, ReplicationFactor copies)
     {

@@ -22,6 +22,9 @@ public abstract record ChangeRequest
     /// <summary>One node gets as much more weight as another gets less, so that the others keep their parts.</summary>
     public sealed record MoveWeight(ushort From, ushort To, int Amount) : ChangeRequest;
 
+    /// <summary>A member is in another rack of its data center.</summary>
+    public sealed record Rack(ushort Node, string Name) : ChangeRequest;
+
     public sealed record ReplicationFactor(Maps.ReplicationFactor Copies) : ChangeRequest;
 
     public sealed record Keyspaces(IReadOnlyList<KeyspaceSettings> Settings) : ChangeRequest;

@@ -45,8 +45,14 @@ internal static class FixedSettings
         {
             object given = settings.Written(setting).Value;
             bool isChosen = !settings.IsDefault(setting) && given is not 0; // 0 shards: as many as fit
-            if (isChosen && !setting.IsSame(given, counts))
-                yield return $"{setting.Name} is {setting.Show(counts)}, not {setting.Show(given)} ({settings.PlaceOf(setting)}): {setting.HowToChange}";
+            bool moves = setting == SettingTable.Rack
+                && settings.Get(HealingSettings.MoveOnRackChange) == SwitchChoice.On;
+            if ((isChosen || moves) && !setting.IsSame(given, counts))
+            {
+                yield return $"{setting.Name} is {setting.Show(counts)}, not {setting.Show(given)} "
+                    + $"({settings.PlaceOf(setting)}): "
+                    + (moves ? "the node will move once all members are up and in sync" : setting.HowToChange);
+            }
         }
     }
 

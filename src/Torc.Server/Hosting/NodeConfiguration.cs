@@ -31,6 +31,7 @@ internal static class NodeConfiguration
         RepairBytesPerSecondMax = settings.Get(SettingTable.RepairBytesPerSecondMax),
         TombstoneAgeMs = settings.Get(SettingTable.TombstoneAgeMinutes) * 60_000L,
         SelfHealAfterMs = settings.Get(HealingSettings.AfterSeconds) * 1_000L,
+        MovesOnRackChange = settings.Get(HealingSettings.MoveOnRackChange) == SwitchChoice.On,
         Eviction = settings.Get(CacheSettings.Policy),
         ProcessBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Process),
         DataBytesMax = CacheSettings.LimitOf(settings, MemoryScope.Data),

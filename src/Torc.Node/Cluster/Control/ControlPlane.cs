@@ -376,11 +376,11 @@ public sealed class ControlPlane
             ProposeAutomatically);
     }
 
-    /// <summary>Both steps always run, because they also keep track of time.</summary>
+    /// <summary>The two steps always run, because they also keep track of time.</summary>
     private ClusterMap? ProposeAutomatically(ClusterMap map, Instant now)
     {
         ClusterMap? scaled = _node.Scaling?.Step(map, now);
-        return Healing.Step(map, _reports, now) ?? scaled;
+        return Healing.Step(map, _reports, now) ?? scaled ?? Healing.CorrectRack(map, _self, now);
     }
 
     /// <summary>The id that a map gives this node becomes its own; its links know it by none and are opened anew.</summary>

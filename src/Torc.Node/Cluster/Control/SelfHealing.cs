@@ -3,7 +3,7 @@ using Torc.Core.Maps;
 
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>Runs this node's <see cref="SelfHealer"/> in the turns of the control plane.</summary>
+/// <summary>Runs <see cref="SelfHealer"/> and <see cref="RackCorrection"/> in the control plane's turns.</summary>
 public sealed class SelfHealing
 {
     private const long StepMicros = 1_000_000;
@@ -12,6 +12,7 @@ public sealed class SelfHealing
     private readonly SelfHealer _healer = new();
     private volatile HealingStatus _status = HealingStatus.Idle;
     private long _nextMicros;
+    private long _nextRackMicros;
 
     internal SelfHealing(TorcNode node) => _node = node;
 
@@ -40,5 +41,16 @@ public sealed class SelfHealing
             _healer.Yield();
         _status = _healer.Status;
         return next;
+    }
+
+    /// <summary>Returns the map that moves this node to the rack it was started with, or null.</summary>
+    internal ClusterMap? CorrectRack(ClusterMap map, NodeInfo self, Instant now)
+    {
+        ClusterView view = _node.View;
+        bool isDue = _node.Options.MovesOnRackChange && now.MonotonicMicros >= _nextRackMicros;
+        if (!isDue || view.Map != map || !RackCorrection.IsNeeded(map, self) || _node.Scaling is not { } scaling)
+            return null;
+        _nextRackMicros = now.MonotonicMicros + StepMicros;
+        return RackCorrection.Plan(scaling.Observe(view, now), self);
     }
 }

@@ -29,5 +29,16 @@ public static class HealingSettings
         + "self-healing deletes the volume claim and the pod, which then starts empty on another machine.",
         ScalingSettings.IsKubernetesName);
 
-    public static IReadOnlyList<Setting> All { get; } = [AfterSeconds, Command, StatefulSet];
+    public static readonly Setting<int> VolumeGraceSeconds = Number(Group, "self-heal-volume-grace-seconds", 300, 0,
+        86_400, "",
+        "With self-heal-stateful-set, how long the Kubernetes Node of a local volume must stay missing before the "
+        + "volume claim is deleted. This time follows self-heal-after-seconds, and lets a machine register again.");
+
+    public static readonly Setting<SwitchChoice> MoveOnRackChange = Choice(Group, "move-on-rack-change",
+        SwitchChoice.Off,
+        "Whether a member that starts with a different rack moves to that rack, which redistributes replicas. With "
+        + "off, it keeps the rack with which it joined.", ("on", SwitchChoice.On), ("off", SwitchChoice.Off));
+
+    public static IReadOnlyList<Setting> All { get; } =
+        [AfterSeconds, Command, StatefulSet, VolumeGraceSeconds, MoveOnRackChange];
 }

@@ -108,7 +108,7 @@ public static class SettingTable
         "1 to 64 letters, digits, '-', '_', '.'",
         "Rack of this node, which is its failure domain within the data center.", IsLabel)
         with
-    { HowToChange = Moved };
+    { HowToChange = "it was stored when the node joined; to change it, restart with move-on-rack-change = on" };
     public static readonly Setting<int> Weight = Number(Cluster, "weight", 100, 1, NodeInfo.WeightMax, "",
         "Capacity of this node relative to the others. A node with weight 200 gets twice as many partitions as a node "
         + "with weight 100.")

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using k8s;
 using k8s.Models;
 using Torc.Core.Maps;
@@ -11,44 +12,79 @@ namespace Torc.Server.Services.Healing;
 /// </summary>
 /// <remarks>
 /// A machine that is only unreachable keeps its Node object and its pods, so a network partition never counts as a
-/// loss. Neither does a pod that is pending for another reason, such as a lack of memory.
+/// loss. Neither does a pod that is pending for another reason, such as a lack of memory. A deleted Node can register
+/// again with its disk intact, so every check during a grace period must find the same claims lost.
 /// </remarks>
 internal sealed class KubernetesMachineCheck(
-    StatefulSetPods pods, KubernetesApi api, ILogger log, CancellationToken stopping) : MachineCheck(log, stopping)
+    StatefulSetPods pods, KubernetesApi api, TimeSpan grace, ILogger log, CancellationToken stopping)
+    : MachineCheck(log, stopping)
 {
     private const string RoleAdvice = "Install the Helm chart with selfHealing.enabled, which grants the permission.";
 
+    /// <summary>Checks are 30 seconds apart. After a longer gap than this, the Node may have returned unseen.</summary>
+    private static readonly TimeSpan GapMax = TimeSpan.FromMinutes(2);
+
+    /// <summary>Each check removes it, and stores it again only if it finds a loss.</summary>
+    private Suspicion? _suspicion;
+
     public override bool RebuildsInPlace => true;
 
-    protected override Task<MachineFinding> Examine(NodeInfo node, CancellationToken cancelled) =>
-        api.Call(RoleAdvice, session => Examine(session, node.PeerAddress), cancelled);
+    /// <summary>A monotonic clock.</summary>
+    internal Func<TimeSpan> Clock { get; init; } = static () => Stopwatch.GetElapsedTime(0);
 
-    private async Task<MachineFinding> Examine(KubernetesSession session, string address)
+    protected override Task<MachineFinding> Examine(NodeInfo node, CancellationToken cancelled)
+    {
+        Suspicion? earlier = Interlocked.Exchange(ref _suspicion, null);
+        return api.Call(RoleAdvice, session => Examine(session, node.PeerAddress, earlier), cancelled);
+    }
+
+    private async Task<MachineFinding> Examine(KubernetesSession session, string address, Suspicion? earlier)
     {
         if (pods.OrdinalOf(address) is not (>= 0 and int ordinal))
             return new MachineFinding(false, $"{address} is not the name of a pod of {pods.Set}.");
         pods.CheckNamespace(address, session.Namespace);
         string name = $"{pods.Set}-{ordinal}";
-        ICoreV1Operations core = session.Client.CoreV1;
-        V1Pod? pod = await KubernetesSession.Find(
-            core.ReadNamespacedPodAsync(name, session.Namespace, cancellationToken: session.Cancelled));
+        V1Pod? pod = await KubernetesSession.Find(session.Client.CoreV1.ReadNamespacedPodAsync(
+            name, session.Namespace, cancellationToken: session.Cancelled));
         if (pod is null)
             return new MachineFinding(false, $"the pod {name} does not exist. Check the replica count of {pods.Set}.");
         if (!string.IsNullOrEmpty(pod.Spec.NodeName))
             return new MachineFinding(false, $"the pod {name} is assigned to the machine {pod.Spec.NodeName}.");
 
-        List<string> lost = [];
-        foreach (string claim in ClaimsOf(pod))
+        List<V1PersistentVolumeClaim> lost = [];
+        List<string> deleted = []; // for example by a check that was interrupted
+        string reasonToKeep = "it has no volume claim of its own";
+        foreach (string claimName in ClaimsOf(pod))
         {
-            if (await ReleaseIfLost(session, claim))
+            if (await session.FindClaim(claimName) is not { } claim)
+                deleted.Add(claimName);
+            else if (await LocalVolumes.FindReasonToKeep(session, claim) is { } reason)
+                reasonToKeep = reason;
+            else
                 lost.Add(claim);
         }
-        if (lost.Count == 0)
-            return new MachineFinding(false, $"the pod {name} is pending, but its volume is not lost.");
-        await KubernetesSession.Find(core.DeleteNamespacedPodAsync(
-            name, session.Namespace, Only(pod), cancellationToken: session.Cancelled));
-        return new MachineFinding(true, $"no machine can mount {string.Join(", ", lost)}. Deleted the claim and the "
-            + $"pod {name}, which will start with an empty volume.");
+        if (lost.Count + deleted.Count == 0)
+            return new MachineFinding(false, $"the pod {name} is pending, but its volume is not lost: {reasonToKeep}.");
+        IEnumerable<string> names = deleted.Concat(lost.Select(static claim => claim.Name()));
+        string loss = $"no machine can mount {string.Join(", ", names)}";
+        if (lost.Count > 0 && IsWithinGrace(lost, earlier))
+        {
+            return new MachineFinding(false, $"{loss}, but its Node may register again. The claim will be deleted if "
+                + $"the Node stays missing for {(long)grace.TotalSeconds} s.");
+        }
+        await Delete(session, lost, pod);
+        return new MachineFinding(
+            true, $"{loss}. Deleted the claim and the pod {name}, which will start with an empty volume.");
+    }
+
+    /// <summary>Records that the claims look lost now, and returns whether it is too early to delete them.</summary>
+    private bool IsWithinGrace(List<V1PersistentVolumeClaim> lost, Suspicion? earlier)
+    {
+        string uids = string.Join(',', lost.Select(static claim => claim.Uid()));
+        TimeSpan now = Clock();
+        TimeSpan since = earlier?.Uids == uids && now - earlier.LastSeen <= GapMax ? earlier.Since : now;
+        _suspicion = new Suspicion(uids, since, now);
+        return now - since < grace;
     }
 
     /// <summary>The claims that the StatefulSet made for this pod, as opposed to those that pods share.</summary>
@@ -56,65 +92,24 @@ internal sealed class KubernetesMachineCheck(
         .Where(volume => volume.PersistentVolumeClaim?.ClaimName == $"{volume.Name}-{pod.Name()}")
         .Select(static volume => volume.PersistentVolumeClaim.ClaimName);
 
-    /// <summary>Returns true once a lost claim no longer exists, also if an interrupted check deleted it.</summary>
-    private static async Task<bool> ReleaseIfLost(KubernetesSession session, string name)
+    /// <summary>The pod goes last, so that its successor cannot find an old claim.</summary>
+    private static async Task Delete(KubernetesSession session, List<V1PersistentVolumeClaim> claims, V1Pod pod)
     {
-        if (await session.FindClaim(name) is not { } claim)
-            return true;
-        if (!await IsLost(session, claim))
-            return false;
-        await KubernetesSession.Find(session.Client.CoreV1.DeleteNamespacedPersistentVolumeClaimAsync(
-            name, session.Namespace, Only(claim), cancellationToken: session.Cancelled));
-        await session.AwaitDeletion(name, claim.Uid());
-        return true;
-    }
-
-    private static async Task<bool> IsLost(KubernetesSession session, V1PersistentVolumeClaim claim)
-    {
-        if (claim.Status?.Phase == "Lost")
-            return true;
-        if (claim.Status?.Phase != "Bound")
-            return false;
         ICoreV1Operations core = session.Client.CoreV1;
-        V1PersistentVolume volume =
-            await core.ReadPersistentVolumeAsync(claim.Spec.VolumeName, cancellationToken: session.Cancelled);
-        if (volume.Spec.NodeAffinity?.Required?.NodeSelectorTerms is not { Count: > 0 } terms)
-            return false;
-        if (volume.Spec is { Local: null, HostPath: null } && !terms.All(NamesMachine))
-            return false;
-        foreach (V1NodeSelectorTerm term in terms)
+        foreach (V1PersistentVolumeClaim claim in claims)
         {
-            V1NodeList machines = await core.ListNodeAsync(
-                labelSelector: LabelSelectorOf(term), limit: 1, cancellationToken: session.Cancelled);
-            if (machines.Items.Count > 0 || !string.IsNullOrEmpty(machines.Metadata?.ContinueProperty))
-                return false;
+            await KubernetesSession.Find(core.DeleteNamespacedPersistentVolumeClaimAsync(
+                claim.Name(), session.Namespace, Only(claim), cancellationToken: session.Cancelled));
+            await session.AwaitDeletion(claim.Name(), claim.Uid());
         }
-        return true;
+        await KubernetesSession.Find(core.DeleteNamespacedPodAsync(
+            pod.Name(), session.Namespace, Only(pod), cancellationToken: session.Cancelled));
     }
-
-    /// <summary>
-    /// Whether a term ties a volume to one machine, as CSI drivers for local disks do. A network disk is tied only to a
-    /// zone, and survives while that zone has no machine.
-    /// </summary>
-    private static bool NamesMachine(V1NodeSelectorTerm term) => (term.MatchExpressions ?? []).Any(static condition =>
-        condition.Key.Split('/')[^1] is "hostname" or "node" or "nodename" or "nodeid");
-
-    /// <summary>
-    /// Leaves out the conditions that a label selector cannot express. More machines then match, which can only keep a
-    /// volume from counting as lost.
-    /// </summary>
-    private static string LabelSelectorOf(V1NodeSelectorTerm term) => string.Join(',', (term.MatchExpressions ?? [])
-        .Select(static condition => condition.OperatorProperty switch
-        {
-            "In" => $"{condition.Key} in ({string.Join(',', condition.Values)})",
-            "NotIn" => $"{condition.Key} notin ({string.Join(',', condition.Values)})",
-            "Exists" => condition.Key,
-            "DoesNotExist" => $"!{condition.Key}",
-            _ => null,
-        })
-        .OfType<string>());
 
     /// <summary>Keeps a deletion from hitting a newer object of the same name.</summary>
     private static V1DeleteOptions Only(IKubernetesObject<V1ObjectMeta> read) =>
         new() { Preconditions = new V1Preconditions { Uid = read.Uid() } };
+
+    /// <summary>The claims with these UIDs have looked lost in every check from one time to the other.</summary>
+    private sealed record Suspicion(string Uids, TimeSpan Since, TimeSpan LastSeen);
 }

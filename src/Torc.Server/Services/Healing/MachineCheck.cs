@@ -35,7 +35,8 @@ internal abstract partial class MachineCheck(ILogger log, CancellationToken stop
         if (set.Length == 0)
             return null;
         var api = KubernetesApi.Open(HealingSettings.StatefulSet, settings.Get(ScalingSettings.Kubeconfig));
-        return new KubernetesMachineCheck(new StatefulSetPods(set), api, log, stopping);
+        var grace = TimeSpan.FromSeconds(settings.Get(HealingSettings.VolumeGraceSeconds));
+        return new KubernetesMachineCheck(new StatefulSetPods(set), api, grace, log, stopping);
     }
 
     public void Begin(MachineInquiry inquiry) => _ = Task.Run(() => Answer(inquiry));

@@ -41,7 +41,8 @@ public sealed class FixedSettingsTests
         FixedSettings.Differences(settings, counting).ShouldBe(
         [
             "partitions is 8, not 64 (option --partitions): it was fixed when the cluster was created",
-            "rack is r1, not r9 (option --rack): it was fixed when the node joined; to move the node, run 'torc leave', empty its data directory, and join again",
+            "rack is r1, not r9 (option --rack): it was stored when the node joined; to change it, restart with "
+                + "move-on-rack-change = on",
             "read-consistency is quorum, not one (option --read-consistency): the cluster has stored its own value since it was created; change it with 'torc keyspace', or for one connection with TORC.CONSISTENCY",
             "replication-factor is 1, not 3 (option --replication-factor): the cluster has stored its own value since it was created; change it with 'torc copies'",
             "shards is 2, not 4 (option --shards): it was fixed when the data directory was created; to change it, replace the node with one that has an empty data directory",
@@ -55,6 +56,15 @@ public sealed class FixedSettingsTests
     [Fact]
     public void Nothing_is_told_of_what_the_user_left_open() =>
         FixedSettings.Differences(SettingSources.Read(new Dictionary<string, string> { ["shards"] = "0" }, None, null), FixedSettings.Counting(Directory, Map(), 0)).ShouldBeEmpty();
+
+    [Fact]
+    public void A_node_that_will_move_to_its_rack_says_so()
+    {
+        var options = new Dictionary<string, string> { ["rack"] = "r9", ["move-on-rack-change"] = "on" };
+
+        FixedSettings.Differences(SettingSources.Read(options, None, null), FixedSettings.Counting(Directory, Map(), 0))
+            .ShouldHaveSingleItem().ShouldStartWith("rack is r1, not r9 (option --rack): the node will move");
+    }
 
     private static ClusterMap Map() => Planner.Create(
         [new NodeInfo(0, "127.0.0.1:7379", "127.0.0.1", 6379, 8379, "dc1", "r1", 100, 1)], 8, 1,

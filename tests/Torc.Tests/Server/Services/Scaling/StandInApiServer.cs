@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.RegularExpressions;
 using k8s;
 using k8s.Models;
 using Microsoft.AspNetCore.Builder;
@@ -36,6 +37,11 @@ internal sealed class StandInApiServer : IAsyncDisposable
 
     /// <summary>What was asked for, as a Role says it: "update statefulsets/scale".</summary>
     public SortedSet<string> Uses { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Further objects that can be read and deleted, by path.</summary>
+    public Dictionary<string, object> Objects { get; } = [];
+
+    public List<V1Node> Nodes { get; } = [];
 
     public bool Forbids { get; set; }
 
@@ -80,6 +86,7 @@ internal sealed class StandInApiServer : IAsyncDisposable
         using var body = new StreamReader(context.Request.Body);
         object answer = context.Request.Headers.Authorization != $"Bearer {Token}" ? Failure(401)
             : Forbids ? Failure(403)
+            : context.Request.Path == "/api/v1/nodes" ? ListNodes(context.Request.Query)
             : Answer(context.Request.Method, context.Request.Path.Value!, await body.ReadToEndAsync());
         context.Response.StatusCode = (answer as Refusal)?.Code ?? 200;
         context.Response.ContentType = "application/json";
@@ -90,6 +97,10 @@ internal sealed class StandInApiServer : IAsyncDisposable
     {
         switch (method, path)
         {
+            case ("GET" or "DELETE", _) when Objects.TryGetValue(path, out object? found):
+                if (method == "DELETE")
+                    Objects.Remove(path);
+                return found;
             case ("GET", SetPath):
                 Uses.Add("get statefulsets");
                 return new V1StatefulSet
@@ -116,6 +127,18 @@ internal sealed class StandInApiServer : IAsyncDisposable
             default:
                 return Failure(404);
         }
+    }
+
+    /// <summary>It understands a name as the field selector, and label conditions of the form "key in (a,b)".</summary>
+    private V1NodeList ListNodes(IQueryCollection query)
+    {
+        string fields = query["fieldSelector"].ToString();
+        MatchCollection conditions = Regex.Matches(query["labelSelector"].ToString(), @"([^,]+) in \((.*?)\)");
+        return new V1NodeList
+        {
+            Items = [.. Nodes.Where(node => (fields.Length == 0 || fields == $"metadata.name={node.Name()}")
+                && conditions.All(one => one.Groups[2].Value.Split(',').Contains(node.GetLabel(one.Groups[1].Value))))],
+        };
     }
 
     private object Claim(string name, bool deletes)

@@ -1,0 +1,27 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Scaling;
+
+namespace Torc.Core.Healing;
+
+/// <summary>
+/// Moves a member to the rack that it was started with, for example after Kubernetes rebuilt its pod in another zone.
+/// Otherwise some keys could have two replicas in that zone, and would lose their quorum with it.
+/// </summary>
+/// <remarks>
+/// The first map of the change already has the new rack, so a change that the operator cancels is not proposed again.
+/// </remarks>
+public static class RackCorrection
+{
+    public static bool IsNeeded(ClusterMap map, NodeInfo self) =>
+        map.NodeOf(self.Id) is { } listed && listed.Birth == self.Birth && listed.Rack != self.Rack;
+
+    /// <summary>Returns the first map of the change, or null unless the cluster is healthy and idle.</summary>
+    public static ClusterMap? Plan(ClusterSnapshot cluster, NodeInfo self)
+    {
+        ClusterMap map = cluster.Map;
+        bool mayMove = IsNeeded(map, self) && ScalingState.Of(map).Task == ScalingTask.None
+            && cluster.Members.All(static member => member is { IsAlive: true, IsWhole: true, IsFull: false });
+        return mayMove ? ChangePlanner.Plan(map, new ChangeRequest.Rack(self.Id, self.Rack)).First : null;
+    }
+}
