@@ -6,6 +6,10 @@ spec:
   # Or the next 'kubectl apply' would end pods that hold data.
   replicas: null
   template:
+    metadata:
+      annotations:
+        # For ../kubernetes/scale-guard.yaml: the pods own the replica count.
+        torc/autoscaled: "true"
     spec:
       serviceAccountName: torc
       automountServiceAccountToken: true

@@ -3,6 +3,7 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - rollout-guard.yaml
+  - scale-guard.yaml
   - services.yaml
   - statefulset.yaml
   - disruption-budget.yaml

@@ -7,6 +7,11 @@ default() { # default SETTING VARIABLE VALUE
     printenv "$2" > /dev/null || grep -qiE "^[[:space:]]*$1[[:space:]=]" "$TORC_CONFIG" || export "$2=$3"
 }
 
+# The image's TORC_BIND covers only IPv4, and would override torc.conf.
+if [ "${TORC_BIND:-}" = 0.0.0.0 ]; then
+    unset TORC_BIND
+fi
+default bind TORC_BIND "0.0.0.0 -::*"
 # The remaining quarter is for the page cache, and for commands that run through kubectl exec.
 default maxmemory TORC_MAXMEMORY "$((POD_MEMORY_BYTES * 3 / 4))"
 # DOTNET_PROCESSOR_COUNT is rounded up, so it would overstate the budget of a pod with a fraction of a CPU.
@@ -16,6 +21,8 @@ fi
 if [ -n "${ZONE_FILE:-}" ]; then
     zone=$(cat "$ZONE_FILE")
     default rack TORC_RACK "$zone"
+    # Only its volume keeps a pod in its zone, so a pod that has lost its volume can start in another one.
+    default move-on-rack-change TORC_MOVE_ON_RACK_CHANGE on
     default availability-zone TORC_AVAILABILITY_ZONE "$zone"
 fi
 

@@ -29,6 +29,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
+        # On OpenShift, remove these three IDs, so that the platform assigns them.
         runAsUser: 1654
         runAsGroup: 1654
         fsGroup: 1654

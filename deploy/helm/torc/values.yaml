@@ -43,7 +43,7 @@ storage:
 
 zones:
   # Spreads the pods evenly over zones, and sets each node's rack to its zone, so that the replicas of a key are in
-  # different zones. Decide before you install, because a node keeps its first rack. It creates a ClusterRole.
+  # different zones. If a node starts in another zone, replicas are moved to match. It creates a ClusterRole.
   enabled: false
   # The label of a Kubernetes Node that names its zone.
   label: topology.kubernetes.io/zone
@@ -54,8 +54,9 @@ zones:
 onePodPerMachine: false
 
 rolloutGuard:
-  # Creates cluster-wide admission policies that pause a rollout while a pod is down. If you may not create them, set
-  # this to false: the StatefulSet then uses OnDelete, and you replace the pods by evicting them.
+  # Creates cluster-wide admission policies that pause a rollout while a pod is down, and refuse a replica count that
+  # would stop a member. If you may not create them, set this to false: the StatefulSet then uses OnDelete, and you
+  # replace the pods by evicting them.
   enabled: true
 
 tls:
@@ -92,6 +93,7 @@ selfHealing:
   # Gives a pod a new volume when the machine with its local volume is gone. The pods may then delete any pod and
   # volume claim in the namespace. It creates a ClusterRole.
   enabled: false
+  # After this time, the machine's Node must also stay missing for settings.self-heal-volume-grace-seconds.
   afterSeconds: 600
 
 monitoring:
@@ -119,6 +121,13 @@ networkPolicy:
 serviceAccount:
   # For example {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/torc-backups"}.
   annotations: {}
+
+# Added to runAsNonRoot, fsGroupChangePolicy and seccompProfile, which it can also override.
+# On OpenShift, set each of the three IDs to null, so that the platform assigns them.
+podSecurityContext:
+  runAsUser: 1654
+  runAsGroup: 1654
+  fsGroup: 1654
 
 # These are passed to the pods as they are.
 podAnnotations: {}

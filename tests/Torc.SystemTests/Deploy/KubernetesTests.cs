@@ -56,6 +56,12 @@ public sealed class KubernetesTests : IDisposable
     public void A_pod_derives_the_limits_that_its_settings_leave_open(string settings, int milliCpus, string limits) =>
         Start("torc-0", settings, milliCpus, "echo $TORC_MAXMEMORY/$TORC_PROCESSOR_BUDGET_PERCENT").ShouldBe([limits]);
 
+    [SystemTheory]
+    [InlineData("", "0.0.0.0 -::*")]
+    [InlineData("bind = ::", "unset")]
+    public void The_image_does_not_limit_a_pod_to_IPv4(string settings, string variable) =>
+        Start("torc-0", settings, 1000, "echo \"${TORC_BIND-unset}\"").ShouldBe([variable]);
+
     /// <summary>Kustomize rewrites names, so only the rendered objects show what a cluster would get.</summary>
     [SystemFact]
     public void The_rendered_Role_lets_the_pods_scale_their_own_StatefulSet_and_no_more()
@@ -150,7 +156,7 @@ public sealed class KubernetesTests : IDisposable
         return Tool.Run(
                 "env", "-i", $"POD_NAME={pod}", "POD_NAMESPACE=default", $"FIRST_PODS={Pods}", "POD_MEMORY_BYTES=4000",
                 $"POD_MILLICPUS={milliCpus}", $"TORC_CONFIG={folder}/torc.conf", $"PATH={folder}:/usr/bin:/bin",
-                "sh", Checkout.Sub($"{Folder}/start.sh"))
+                "TORC_BIND=0.0.0.0", "sh", Checkout.Sub($"{Folder}/start.sh"))
             .ShouldSucceed().Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 

@@ -59,6 +59,24 @@ public sealed class ChartTests
             .GetProperty("automountServiceAccountToken").GetBoolean().ShouldBeFalse();
     }
 
+    /// <summary>The last case is what <c>--reuse-values</c> passes for a release that predates the value.</summary>
+    [SystemTheory]
+    [InlineData("replicas=3", "1654 1654 1654")]
+    [InlineData("podSecurityContext.runAsUser=20000", "20000 1654 1654")]
+    [InlineData(
+        "podSecurityContext.runAsUser=null,podSecurityContext.runAsGroup=null,podSecurityContext.fsGroup=null", "")]
+    [InlineData("podSecurityContext=null", "1654 1654 1654")]
+    public void The_IDs_of_the_pods_can_be_changed_or_removed(string values, string ids)
+    {
+        JsonElement context = Render(values).One("StatefulSet").GetProperty("spec").GetProperty("template")
+            .GetProperty("spec").GetProperty("securityContext");
+
+        string[] fields = ["runAsUser", "runAsGroup", "fsGroup"];
+        string.Join(' ', fields.Where(field => context.TryGetProperty(field, out _)).Select(context.GetProperty))
+            .ShouldBe(ids);
+        context.GetProperty("runAsNonRoot").GetBoolean().ShouldBeTrue();
+    }
+
     [SystemFact]
     public void An_empty_list_of_clients_admits_only_the_other_nodes()
     {
@@ -70,14 +88,15 @@ public sealed class ChartTests
     }
 
     [SystemFact]
-    public void The_chart_and_the_manifests_have_the_same_rollout_guard()
+    public void The_chart_and_the_manifests_have_the_same_guards()
     {
         static IEnumerable<string> Policies(Manifests manifests) => manifests.Objects
             .Where(static one => one.GetProperty("kind").ValueEquals("ValidatingAdmissionPolicy"))
             .Select(static policy => policy.GetProperty("spec").GetRawText());
-        string file = File.ReadAllText(Checkout.Sub("deploy/kubernetes/rollout-guard.yaml"));
+        IEnumerable<string> ofManifests = Directory.GetFiles(Checkout.Sub("deploy/kubernetes"), "*-guard.yaml")
+            .SelectMany(static file => Policies(Manifests.Parse(File.ReadAllText(file))));
 
-        Policies(Render("replicas=3")).ShouldBe(Policies(Manifests.Parse(file)), ignoreOrder: true);
+        Policies(Render("replicas=3")).ShouldBe(ofManifests, ignoreOrder: true);
     }
 
     private static Manifests Render(string values, params string[] options) =>

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
 
@@ -105,7 +106,7 @@ public sealed class OperationTests : IDisposable
         _cluster.Install("""
             selfHealing: {enabled: true, afterSeconds: 3}
             zones: {enabled: true}
-            settings: {partitions: 8}
+            settings: {partitions: 8, self-heal-volume-grace-seconds: 50}
             """);
         _cluster.WriteKeys();
         string claims = _cluster.Get("pvc", ".items[*].metadata.uid");
@@ -115,7 +116,14 @@ public sealed class OperationTests : IDisposable
         AwaitFinding($"the pod torc-2 is assigned to the machine {machine}");
         _cluster.Run($"kubectl cordon {machine}; kubectl delete pod torc-2 --force");
         AwaitFinding("the pod torc-2 is pending, but its volume is not lost");
-        _cluster.Run($"kubectl label node {machine} power-; kubectl uncordon {machine}");
+        _cluster.Run($"kubectl get node {machine} -o yaml > node.yaml; kubectl delete node {machine}");
+        AwaitFinding("no machine can mount data-torc-2");
+        _cluster.Uid("pvc/data-torc-2").ShouldBeOneOf(claims.Split(' '));
+        _cluster.Run($"""
+            kubectl create -f node.yaml
+            kubectl label node {machine} power-
+            kubectl uncordon {machine}
+            """);
         _cluster.AwaitReady(3);
 
         _cluster.Run($"""
@@ -129,7 +137,7 @@ public sealed class OperationTests : IDisposable
         _cluster.Get("pvc", ".items[*].metadata.uid").ShouldBe(claims);
 
         _cluster.Follow("Replacing a dead machine");
-        AwaitFinding("no machine can mount data-torc-2");
+        AwaitFinding("Deleted the claim and the pod torc-2");
         _cluster.AwaitReady(3);
         _cluster.Get("pvc", ".items[*].metadata.uid").Split(' ').Except(claims.Split(' '))
             .ShouldBe([_cluster.Uid("pvc/data-torc-2")]);
@@ -148,6 +156,48 @@ public sealed class OperationTests : IDisposable
         _cluster.Follow("Replacing a dead machine", block: 1);
 
         ShouldHaveRebuiltLastPod(machine);
+    }
+
+    [SystemFact(Need.Network)]
+    public void A_pod_that_is_rebuilt_in_another_zone_moves_to_that_rack()
+    {
+        _cluster.Install("zones: {enabled: true}\nsettings: {partitions: 8}");
+        _cluster.WriteKeys();
+        _cluster.Grow(4);
+        string ZoneOf(int pod) => $"zone-{_cluster.MachineOf(pod)[0]}";
+        string oldZone = ZoneOf(3);
+
+        _cluster.Run($"""
+            kubectl cordon -l topology.kubernetes.io/zone={oldZone}
+            kubectl delete pvc data-torc-3 --wait=false
+            kubectl delete pod torc-3
+            """);
+        _cluster.Await("the new pod", () => _cluster.Logs("torc-3").Contains("this node has lost its data"));
+        _cluster.AwaitReady(4);
+
+        string newZone = ZoneOf(3);
+        newZone.ShouldNotBe(oldZone);
+        _cluster.Await("the new rack", () => _cluster.Setting(3, "rack") == newZone);
+        _cluster.Await("each zone to have one replica of each of the 8 partitions", () =>
+            Regex.Matches(_cluster.Run("kubectl exec torc-0 -- torc ring"), @"dc1/(\S+) +100 +(\d+)")
+                .GroupBy(static row => row.Groups[1].Value, static row => Convert.ToInt32(row.Groups[2].Value, 10))
+                .Select(static replicas => replicas.Sum()).SequenceEqual([8, 8, 8]));
+        _cluster.ShouldHaveKeys();
+    }
+
+    [SystemFact(Need.Network)]
+    public void Pods_run_with_only_IPv6_addresses_and_with_the_user_that_the_platform_assigns()
+    {
+        _cluster.Install("""
+            podAnnotations: {stand-in.test/ipv6: "true"}
+            podSecurityContext: {runAsUser: null, runAsGroup: null, fsGroup: null}
+            settings: {partitions: 8}
+            """);
+
+        _cluster.Run("kubectl exec torc-0 -- id -u").ShouldBe("1000680000");
+        _cluster.WriteKeys();
+        _cluster.Command(0, "-h torc-1.torc-peers.torc.svc get key1").ShouldBe("1");
+        _cluster.ShouldHaveKeys(pod: 2);
     }
 
     private void ShouldHaveRebuiltLastPod(string deadMachine)

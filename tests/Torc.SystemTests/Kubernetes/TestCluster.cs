@@ -53,6 +53,14 @@ internal sealed class TestCluster : IDisposable
         Follow("Installing", block: 1);
     }
 
+    /// <summary>Raises the chart's replica count by one, and admits the new pod.</summary>
+    internal void Grow(int pods)
+    {
+        Run($"helm upgrade torc deploy/helm/torc --values my-values.yaml --set replicas={pods}");
+        Await("the new pod to join", () => Try("kubectl exec torc-0 -- torc join").ExitCode == 0);
+        AwaitReady(pods);
+    }
+
     /// <summary>Runs one <c>sh</c> block of a section of the guide, as it is written there.</summary>
     internal string Follow(string heading, int block = 0)
     {

@@ -39,6 +39,19 @@ labels:
 {{ .Values.tls.secretName | default (printf "%s-tls" (include "torc.name" .)) }}
 {{- end }}
 
+{{/* With --reuse-values, a release of an older chart has no podSecurityContext, and keeps its IDs. */}}
+{{- define "torc.podSecurityContext" -}}
+{{- $context := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch"
+    "seccompProfile" (dict "type" "RuntimeDefault") }}
+{{- $ids := dict "runAsUser" 1654 "runAsGroup" 1654 "fsGroup" 1654 }}
+{{- range $field, $value := hasKey .Values "podSecurityContext" | ternary .Values.podSecurityContext $ids }}
+  {{- if not (kindIs "invalid" $value) }}
+    {{- $_ := set $context $field $value }}
+  {{- end }}
+{{- end }}
+{{- toYaml $context }}
+{{- end }}
+
 {{/* The ports for clients, by name. */}}
 {{- define "torc.clientPorts" -}}
 redis: 6379

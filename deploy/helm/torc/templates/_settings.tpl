@@ -1,6 +1,6 @@
 {{/* The settings that follow from other values. */}}
 {{- define "torc.derivedSettings" -}}
-bind: 0.0.0.0
+bind: "0.0.0.0 -::*"
 data: /data
 replication-factor: {{ .Values.replicationFactor }}
 {{- with .Values.backup }}

@@ -34,6 +34,10 @@ spec:
         {{- merge (include "torc.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ include "torc.files" . | sha256sum }}
+        {{- if .Values.autoscaling.enabled }}
+        # For scale-guard.yaml: the pods own the replica count.
+        torc/autoscaled: "true"
+        {{- end }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -43,13 +47,7 @@ spec:
       terminationGracePeriodSeconds: 30
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 1654
-        runAsGroup: 1654
-        fsGroup: 1654
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
+        {{- include "torc.podSecurityContext" . | nindent 8 }}
       {{- range $field := list "nodeSelector" "tolerations" "priorityClassName" }}
       {{- with get $.Values $field }}
       {{ $field }}: {{ toJson . }}

@@ -1,6 +1,7 @@
 """Stands in for a container runtime: a network namespace per pod, and a read-only root per container.
 
-Every image is this machine's /usr, plus the Torc build in /opt/torc. Resource limits are not enforced.
+Every image is this machine's /usr, plus the Torc build in /opt/torc. Resource limits are not enforced. A pod with the
+annotation stand-in.test/ipv6 has only an IPv6 address.
 """
 import base64
 import os
@@ -13,10 +14,13 @@ from pathlib import Path
 from api import path_of
 
 GATEWAY = "10.244.0.1"
+IPV6_GATEWAY = "fd00:244::1"
+# What OpenShift gives a pod that names no IDs: a user and a group from the namespace's range, and the root group.
+ASSIGNED_IDS = {"runAsUser": 1000680000, "runAsGroup": 0, "fsGroup": 1000680000}
 # The processor count is what a container sees of its machine, unless its pod says otherwise.
 IMAGE_VARIABLES = {
     "PATH": "/opt/torc:/usr/bin:/bin", "HOME": "/home/app", "DOTNET_ROOT": "/opt/dotnet", "DOTNET_PROCESSOR_COUNT": 4,
-    "KUBERNETES_SERVICE_HOST": GATEWAY, "KUBERNETES_SERVICE_PORT": 443}
+    "TORC_BIND": "0.0.0.0", "KUBERNETES_SERVICE_HOST": GATEWAY, "KUBERNETES_SERVICE_PORT": 443}
 # All pods share one machine with the control plane, so they allow each other more time.
 SHARED_MACHINE_VARIABLES = {
     "DOTNET_TieredPGO": 0, "TORC_PEER_DOWN_MS": 15000,
@@ -49,21 +53,24 @@ class Runtime:
         host = f"{name}.{pod['spec']['subdomain']}.{namespace}.svc"
         if host not in self.addresses:
             number = len(self.addresses) + 2
-            address = self.addresses[host] = f"10.244.0.{number}"
+            is_ipv6 = "stand-in.test/ipv6" in pod["metadata"].get("annotations", {})
+            address = self.addresses[host] = f"fd00:244::{number}" if is_ipv6 else f"10.244.0.{number}"
+            prefix = "64 nodad" if is_ipv6 else "24"
             run("ip", "-batch", "-", input=f"netns add {address}\n"
                 f"link add pod{number} type veth peer name eth0 netns {address}\nlink set pod{number} master pods up\n")
             run("ip", "-netns", address, "-batch", "-",
-                input=f"link set lo up\naddress add {address}/24 dev eth0\nlink set eth0 up\n")
+                input=f"link set lo up\naddress add {address}/{prefix} dev eth0\nlink set eth0 up\n")
             with open("hosts", "a") as hosts:
                 hosts.write(f"{address} {host}\n")
         return self.addresses[host]
 
     def start(self, pod, container):
-        name, security = pod["metadata"]["name"], pod["spec"]["securityContext"]
+        name, security = pod["metadata"]["name"], ASSIGNED_IDS | pod["spec"]["securityContext"]
         variables = self.environment(pod, container)
         root = self.root(pod, container)
         enter = ["nsenter", f"--net=/run/netns/{self.address_of(pod)}",
-                 "chroot", f"--userspec={security['runAsUser']}:{security['runAsGroup']}", str(root),
+                 "chroot", f"--userspec={security['runAsUser']}:{security['runAsGroup']}",
+                 f"--groups={security['fsGroup']}", str(root),
                  "env", "-i", *(f"{key}={value}" for key, value in variables.items())]
         Path("exec", name).write_text(f'exec {shlex.join(enter)} "$@"\n')
         with open(f"logs/{name}", "a") as log:
@@ -129,7 +136,7 @@ class Runtime:
             for name, text in self.files(pod, source).items():
                 (folder / name).write_text(text)
         if "emptyDir" in volume or claim:
-            os.chown(folder, 0, pod["spec"]["securityContext"]["fsGroup"])
+            os.chown(folder, 0, (ASSIGNED_IDS | pod["spec"]["securityContext"])["fsGroup"])
             folder.chmod(0o2775)
         return folder.absolute()
 

@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 from api import API_PORT, Api
-from containers import GATEWAY, run
+from containers import GATEWAY, IPV6_GATEWAY, run
 from kubelet import Kubelet
 
 LIFETIME_SECONDS = 3600
@@ -118,7 +118,8 @@ def main():
     os.mkdir("logs")
     run("mount", "-t", "tmpfs", "tmpfs", "/run")
     run("ip", "-batch", "-", input=f"link set lo up\nlink add pods type bridge\n"
-        f"address add {GATEWAY}/24 dev pods\nlink set pods address 02:00:00:00:00:01 up\n")
+        f"address add {GATEWAY}/24 dev pods\naddress add {IPV6_GATEWAY}/64 dev pods nodad\n"
+        "link set pods address 02:00:00:00:00:01 up\n")
     api = Api(write_credentials())
     start_control_plane(api)
     threading.Thread(target=relay_api, daemon=True).start()
