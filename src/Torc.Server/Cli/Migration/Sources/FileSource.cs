@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Torc.Commands.Migration;
 using Torc.Server.Cli.Migration.Text;
@@ -11,6 +12,8 @@ namespace Torc.Server.Cli.Migration.Sources;
 internal sealed class FileSource(string path, FileFormat? format) : IImportSource
 {
     private const int TransferMarkBytes = 40;
+
+    private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789abcdef"u8);
 
     public string Name => path;
 
@@ -81,7 +84,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         if (input.Peek() is < 0 or '*' or '#' or '\r' or '\n')
             return;
         long offset = input.Offset;
-        if (bytesLeft != TransferMarkBytes || input.Take(TransferMarkBytes).ContainsAnyExcept("0123456789abcdef"u8))
+        if (bytesLeft != TransferMarkBytes || input.Take(TransferMarkBytes).ContainsAnyExcept(HexDigits))
         {
             throw new MigrationException($"{name}, offset {offset}: the snapshot is followed by "
                 + $"{RestoreText.Of(bytesLeft, "byte")} of something other than commands. If they hold no data, remove "
