@@ -43,7 +43,8 @@ public sealed class SqlException(string code, string message, int at = -1) : Exc
     public string? Hint { get; init; }
 
     /// <summary>A user's text within a message.</summary>
-    public static string Quote(string text) => text.Length <= QuotedMax ? $"\"{text}\"" : $"\"{text[..QuotedMax]}…\"";
+    public static string Quote(string text) => text.Length <= QuotedMax ? $"\"{text}\""
+        : $"\"{text[..(char.IsLowSurrogate(text[QuotedMax]) ? QuotedMax - 1 : QuotedMax)]}…\"";
 
     public static SqlException NotSupported(string what, int at = -1, string? hint = null) => new(SqlState.NotSupported, $"{what} is not supported", at) { Hint = hint };
 

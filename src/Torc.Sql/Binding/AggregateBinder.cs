@@ -112,10 +112,19 @@ internal sealed class AggregateBinder(Translation translation, Scope scope, Expr
 
     private Typed Whole(Call call)
     {
+        int volatileCalls = translation.VolatileCalls;
         Typed[] arguments = expressions.ArgumentsOf(call);
         Typed[] keys = [.. call.Order.Select(by => expressions.Settled(by.Key))];
         string order = QueryBinder.OrderBy(keys.Select(static key => key.Collated), call.Order);
-        string behind = (call.Filter is null ? "" : $" FILTER (WHERE {expressions.Condition(call.Filter, "FILTER")})")
+        string? filter = call.Filter is null ? null : expressions.Condition(call.Filter, "FILTER");
+        if (call is { Name: "avg", Over: null } && arguments is [var term] && translation.VolatileCalls > volatileCalls)
+        {
+            // The sum and the count are separate aggregates, which must see the same values.
+            term = filter is null ? term : new Typed($"(CASE WHEN {filter} THEN {term.Sql} END)", term.Type);
+            arguments = [scope.RowValues.Add(translation, term)];
+            filter = null;
+        }
+        string behind = (filter is null ? "" : $" FILTER (WHERE {filter})")
             + (call.Over is null ? "" : $" OVER ({new WindowBinder(translation, scope, expressions).Bind(call.Over)})");
         string Of(string function, params Typed[] values) => call.IsDistinct
             ? $"{function}(DISTINCT {Typed.CollatedList(values.Select(static value => value.AsKey))}{order}){behind}"

@@ -37,6 +37,8 @@ internal sealed class ExpressionBinder
         int loose = _scope.Loose.Count;
         Typed bound = BindNode(expression) with { At = expression.At };
         _translation.Count(bound.Sql.Length, bound.At);
+        if (_scope.VolatileKeys.Count > 0 && _scope.VolatileKeys.TryGetValue(bound.Sql, out string? key))
+            bound = bound with { Sql = key };
         if (_scope.Grouped.Count > 0 && _scope.Grouped.Contains(bound.Sql))
             _scope.Loose.RemoveRange(loose, _scope.Loose.Count - loose);
         return bound;

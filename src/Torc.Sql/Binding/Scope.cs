@@ -64,6 +64,11 @@ internal sealed class Scope(Scope? outer)
     /// <summary>The SQL of what GROUP BY names.</summary>
     public HashSet<string> Grouped { get; } = [];
 
+    /// <summary>For the SQL of each volatile key of GROUP BY, the SQL that reads its value.</summary>
+    public Dictionary<string, string> VolatileKeys { get; } = [];
+
+    public RowValues RowValues { get; } = new();
+
     /// <summary>Columns that were used outside of aggregates and of what is grouped by.</summary>
     public List<(Attribute Attribute, int At)> Loose { get; } = [];
 

@@ -49,7 +49,7 @@ internal sealed class SelectBinder
             throw new SqlException(_items.Count == 0 ? SqlState.Syntax : "54011", _items.Count == 0 ? "SELECT * with "
                 + "no tables specified is not valid"
                     : $"a select list can have at most {ColumnsMax} entries", select.At);
-        Typed[] groups = [.. (select.GroupBy ?? []).Select(key => Expressions.Within("GROUP BY", () => GroupKey(key)))];
+        Typed[] groups = Expressions.Within("GROUP BY", () => GroupKeys(select.GroupBy ?? []));
         Scope.Grouped.UnionWith(groups.Select(static group => group.Sql));
         Scope.Loose.Clear();
 
@@ -113,7 +113,10 @@ internal sealed class SelectBinder
             .. _from.Select((sql, place) => place > 0 && hasJoins ? $"({sql()})" : sql()),
             .. Scope.Rows is { } rows ? [rows.Source()] : (string[])[],
         ];
-        return (from.Length == 0 ? "" : " FROM " + string.Join(" JOIN ", from)) + (_conditions.Count == 0 ? "" : " WHERE " + ExpressionBinder.Balanced([.. _conditions], "AND"));
+        string joined = string.Join(" CROSS JOIN ",
+            [.. from.Length == 0 ? [] : (string[])[string.Join(" JOIN ", from)], .. Scope.RowValues.Sources]);
+        return (joined.Length == 0 ? "" : " FROM " + joined)
+            + (_conditions.Count == 0 ? "" : " WHERE " + ExpressionBinder.Balanced([.. _conditions], "AND"));
     }
 
     private IEnumerable<Attribute> AttributesOf(Star star) =>
@@ -128,13 +131,38 @@ internal sealed class SelectBinder
         ? [(item.Alias ?? ExpressionBinder.NameOf(item.Value), () => Expressions.Bind(item.Value))]
         : AttributesOf(star).Select(attribute => (attribute.Name, (Func<Typed>)(() => Scope.Use(attribute, star.At))));
 
-    /// <summary>A name means a column of FROM first, and one of the select list then.</summary>
-    private Typed GroupKey(Expression key)
+    /// <summary>Binds the keys of GROUP BY, and makes later expressions read the values of the volatile ones.</summary>
+    private Typed[] GroupKeys(Expression[] keys)
     {
-        bool isOfFrom = key is ColumnName name && Scope.FindHere(name) is not null;
-        int? shown = isOfFrom ? null : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY");
-        return _translation.Settled(shown is int place ? _items[place].Bind() : Expressions.Bind(key));
+        List<(string Written, string Read)> replacements = [];
+        Typed[] bound = Array.ConvertAll(keys, key =>
+        {
+            int? place = PlaceOfGroupKey(key);
+            int volatileCalls = _translation.VolatileCalls;
+            Typed written = _translation.Settled(place is null ? Expressions.Bind(key) : _items[place.Value].Bind());
+            if (_translation.VolatileCalls == volatileCalls)
+                return written;
+            Typed read = Scope.RowValues.Add(_translation, written);
+            replacements.Add((written.Sql, read.Sql));
+            if (place is not null)
+                _items[place.Value] = (_items[place.Value].Name, () => read);
+            return read;
+        });
+
+        // Expressions are bound from the inside out, so a key that is part of a longer key has been replaced there.
+        foreach ((string written, string read) in replacements.DistinctBy(static key => key.Written)
+            .OrderBy(static key => key.Written.Length))
+        {
+            Scope.VolatileKeys[Scope.VolatileKeys.Aggregate(written, static (sql, inner) =>
+                sql.Replace(inner.Key, inner.Value, StringComparison.Ordinal))] = read;
+        }
+        return bound;
     }
+
+    /// <summary>A name means a column of FROM first, and one of the select list then.</summary>
+    private int? PlaceOfGroupKey(Expression key) => key is ColumnName name && Scope.FindHere(name) is not null
+        ? null
+        : QueryBinder.PlaceOf(key, _items.Select(static item => item.Name), "GROUP BY");
 
     /// <summary>Here it is the other way round.</summary>
     private Typed OutputKey(Expression key, Typed[] items)

@@ -1,10 +1,14 @@
+using System.Text;
 using System.Text.RegularExpressions;
 using Torc.Sql.Tables;
 
 namespace Torc.Sql.Functions;
 
-/// <summary>A regular expression with PostgreSQL's meaning. .NET's non-backtracking engine does the search.</summary>
-internal sealed class CompiledPattern
+/// <summary>
+/// A regular expression with PostgreSQL's meaning. .NET's non-backtracking engine does the search, unless it would
+/// misread a surrogate pair in the text. The slower <see cref="PatternMatcher"/> searches such a text.
+/// </summary>
+internal sealed partial class CompiledPattern
 {
     /// <summary>Compilation cannot be interrupted, and its time grows quickly with both of these numbers.</summary>
     private const int PatternLengthMax = 2_000, DifferentLettersMax = 200;
@@ -17,18 +21,19 @@ internal sealed class CompiledPattern
     /// <summary>Most statements have one pattern, and use it for each row.</summary>
     private static CompiledPattern? _last;
 
-    private readonly (string Pattern, bool IgnoresCase) _source;
+    private readonly (string Pattern, string Flags) _source;
     private readonly PatternNode _root;
     private readonly Regex _regex;
     private readonly int _groupCount;
+    private readonly bool _isApproximate;
 
     /// <summary>With no alternatives and only one repeated character to decide on, .NET finds the same match.</summary>
     private readonly bool _isSimple;
 
-    private CompiledPattern(string pattern, bool ignoresCase)
+    private CompiledPattern(string pattern, string flags)
     {
-        var parser = new PatternParser(pattern, ignoresCase);
-        _source = (pattern, ignoresCase);
+        var parser = new PatternParser(pattern, new PatternOptions().With(flags));
+        _source = (pattern, flags);
         _root = parser.Parse();
         if (QuantifierDepth(_root) > NestedQuantifiersMax)
         {
@@ -36,58 +41,87 @@ internal sealed class CompiledPattern
                 $"quantifiers in a regular expression can be nested at most {NestedQuantifiersMax} deep");
         }
         _groupCount = parser.GroupCount;
-        _regex = new Regex(_root.Translation, parser.Options | RegexOptions.NonBacktracking, MatchTimeout);
+        _regex = new Regex(
+            _root.Translation, RegexOptions.CultureInvariant | RegexOptions.NonBacktracking, MatchTimeout);
+        _isApproximate = _root.Descendants.Any(static node => node is PatternNode.Atom { IsApproximate: true });
         PatternNode[] decisions = [.. _root.Descendants.Where(static node =>
             node is PatternNode.Choice or PatternNode.Repeat { Greed: not Greed.None }
                 or PatternNode.Repeat { Parts: [not PatternNode.Atom] })];
-        _isSimple = decisions is [] or [PatternNode.Repeat { Parts: [PatternNode.Atom] }];
+        _isSimple = decisions is [] or [PatternNode.Repeat { Parts: [PatternNode.Atom] }]
+            && _root.Descendants.OfType<PatternNode.Capture>().Count() == _groupCount; // {0} drops its groups
     }
 
     public static CompiledPattern Of(string pattern, string flags)
     {
-        bool ignoresCase = flags.LastIndexOf('i') > flags.LastIndexOf('c');
-        bool areFlagsKnown = !flags.AsSpan().ContainsAnyExcept("gic");
-        if (areFlagsKnown && _last is { } last && last._source == (pattern, ignoresCase))
+        if (_last is { } last && last._source == (pattern, flags))
             return last;
-        if (!areFlagsKnown || pattern.Length > PatternLengthMax
-            || pattern.Distinct().Count() + pattern.AsSpan().Count("\\u") > DifferentLettersMax)
+        if (flags.AsSpan().ContainsAnyExcept("g" + PatternOptions.Letters) || pattern.Length > PatternLengthMax
+            || pattern.Distinct().Count() + WideEscape().Count(pattern) > DifferentLettersMax)
         {
             throw new SqlException(SqlState.BadRegex,
                 $"a regular expression is limited to {PatternLengthMax} characters, {DifferentLettersMax} distinct "
-                    + "characters, and the flags g, i and c");
+                    + $"characters, and the flags g, {string.Join(", ", PatternOptions.Letters.AsEnumerable())}");
         }
         try
         {
-            return _last = new CompiledPattern(pattern, ignoresCase);
+            return _last = new CompiledPattern(pattern, flags);
         }
         catch (Exception refusal) when (refusal is ArgumentException or NotSupportedException)
         {
             throw new SqlException(SqlState.BadRegex, $"invalid regular expression: {SqlException.Quote(pattern)}")
             {
-                Hint = "Backreferences, lookahead, lookbehind, \\m, \\M, and embedded options other than (?i), (?c) "
-                    + "and (?s) are not supported.",
+                Hint = "Backreferences, lookahead, lookbehind, \\m, \\M, and the options (?b) and (?e) are not "
+                    + "supported.",
             };
         }
     }
 
-    public bool IsMatch(string text) => _regex.IsMatch(text);
+    public bool IsMatch(string text, Budget budget) =>
+        FindStartsIfMisread(text, budget) is { } starts ? starts.Count > 0 : _regex.IsMatch(text);
 
     /// <summary>For each match, its range followed by the ranges of its groups. An unmatched group is null.</summary>
     public IEnumerable<Range?[]> Matches(string text, Budget budget)
     {
-        for (int from = 0; from <= text.Length && _regex.Match(text, from) is { Success: true } found;)
+        List<int>? starts = FindStartsIfMisread(text, budget);
+        for (int from = 0; from <= text.Length && FirstMatch(text, from, starts, budget) is { } groups;)
         {
-            Range?[] groups = _isSimple
-                ? [.. found.Groups.Values.Select(static group => group.Index..(group.Index + group.Length))]
-                : new PatternMatcher(text, _groupCount, budget).Match(_root, found.Index);
             yield return groups;
             budget.Check();
-            from = groups[0]!.Value.End.Value;
-            if (from == found.Index)
+            Range whole = groups[0]!.Value;
+            from = whole.End.Value;
+            if (from == whole.Start.Value)
                 from += from < text.Length && char.IsHighSurrogate(text[from]) ? 2 : 1;
         }
     }
 
+    private Range?[]? FirstMatch(string text, int from, List<int>? starts, Budget budget)
+    {
+        Range?[] MatchAt(int start) => new PatternMatcher(text, _groupCount, budget).Match(_root, start);
+        if (starts is not null)
+        {
+            int place = starts.BinarySearch(from);
+            place = place < 0 ? ~place : place;
+            return place < starts.Count ? MatchAt(starts[place]) : null;
+        }
+        Match found = _regex.Match(text, from);
+        return !found.Success ? null
+            : _isSimple ? [.. found.Groups.Values.Select(static group => group.Index..(group.Index + group.Length))]
+            : MatchAt(found.Index);
+    }
+
+    /// <summary>Returns null if .NET can search the text.</summary>
+    private List<int>? FindStartsIfMisread(string text, Budget budget)
+    {
+        bool isMisread = text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF')
+            && (_isApproximate || text.EnumerateRunes().Any(IsSupplementaryWordCharacter));
+        return isMisread ? new PatternMatcher(text, _groupCount, budget).FindStarts(_root) : null;
+    }
+
+    private static bool IsSupplementaryWordCharacter(Rune letter) => !letter.IsBmp && CharacterSet.IsWord(letter);
+
     private static int QuantifierDepth(PatternNode node) =>
         (node is PatternNode.Repeat ? 1 : 0) + node.Parts.Select(QuantifierDepth).DefaultIfEmpty().Max();
+
+    [GeneratedRegex(@"\\(?:[uU]|x[0-9A-Fa-f]{3})")]
+    private static partial Regex WideEscape();
 }

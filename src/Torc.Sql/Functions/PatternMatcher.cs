@@ -24,6 +24,19 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
         return _groups;
     }
 
+    /// <summary>Returns, in ascending order, all positions at which a match starts.</summary>
+    public List<int> FindStarts(PatternNode root)
+    {
+        if (text.Length > PositionsMax)
+        {
+            throw new SqlException(SqlState.LimitExceeded, "this regular expression can search at most "
+                + $"{PositionsMax} characters of a text that has characters above U+FFFF");
+        }
+        List<int> ends =
+            [.. Enumerable.Range(0, text.Length).Where(at => !char.IsLowSurrogate(text[at])), text.Length];
+        return [.. Move(root, ends, 0, isForward: false).Order()];
+    }
+
     private static int Preferred(PatternNode node, IEnumerable<int> ends) =>
         node.Greed == Greed.Shortest ? ends.Min() : ends.Max();
 
@@ -137,7 +150,7 @@ internal sealed class PatternMatcher(string text, int groupCount, Budget budget)
     private int Step(PatternNode.Atom atom, int at, int limit, bool isForward)
     {
         CountStep();
-        if (atom.IsAnchor)
+        if (atom is PatternNode.Anchor)
             return atom.IsAt(text, at) ? at : -1;
         if (isForward ? at >= limit : at <= limit)
             return -1;

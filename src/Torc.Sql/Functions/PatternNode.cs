@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Torc.Sql.Functions;
@@ -30,16 +31,43 @@ internal abstract class PatternNode(Greed own, PatternNode[] parts)
 
     public IEnumerable<PatternNode> Descendants => parts.SelectMany(static part => part.Descendants).Prepend(this);
 
-    /// <summary>One character out of a set, or an anchor.</summary>
-    public sealed class Atom(string translation, bool isAnchor, RegexOptions options) : PatternNode(Greed.None, [])
+    public abstract class Atom(string translation) : PatternNode(Greed.None, [])
     {
-        private Regex? _test;
-
-        public bool IsAnchor => isAnchor;
-
         public override string Translation => translation;
 
-        public bool IsAt(string text, int at) => (_test ??= new Regex(@"\G" + translation, options)).IsMatch(text, at);
+        /// <summary>Whether the translation may be wrong for any text that contains a surrogate pair.</summary>
+        public abstract bool IsApproximate { get; }
+
+        protected Regex Test => field ??= new Regex(@"\G" + translation, RegexOptions.CultureInvariant);
+
+        public abstract bool IsAt(string text, int at);
+    }
+
+    /// <summary>One character out of a set.</summary>
+    public sealed class Letter(CharacterSet set) : Atom(set.Translation)
+    {
+        public override bool IsApproximate => set.IsApproximate;
+
+        public override bool IsAt(string text, int at) =>
+            char.IsSurrogate(text[at]) ? set.Contains(Rune.GetRuneAt(text, at)) : Test.IsMatch(text, at);
+    }
+
+    public sealed class Anchor(string translation) : Atom(translation)
+    {
+        public const string Boundary = @"\b", NonBoundary = @"\B";
+
+        /// <summary>.NET also finds a non-boundary between the halves of a surrogate pair.</summary>
+        public override bool IsApproximate => Translation == NonBoundary;
+
+        public override bool IsAt(string text, int at) => Translation is Boundary or NonBoundary
+            ? Test.IsMatch($"{StandIn(text, at - 1)}{StandIn(text, at)}", 1)
+            : Test.IsMatch(text, at);
+
+        /// <summary>A code unit that is a word character exactly if the character at this position is.</summary>
+        private static char StandIn(string text, int at) => at < 0 || at == text.Length ? ' '
+            : !char.IsSurrogate(text[at]) ? text[at]
+            : CharacterSet.IsWord(Rune.GetRuneAt(text, char.IsLowSurrogate(text[at]) ? at - 1 : at)) ? 'a'
+            : ' ';
     }
 
     public sealed class Sequence(PatternNode[] items) : PatternNode(Greed.None, items)

@@ -1,85 +1,39 @@
 using System.Globalization;
+using System.Text;
 using System.Text.RegularExpressions;
 
 namespace Torc.Sql.Functions;
 
 /// <summary>
-/// Parses a regular expression in PostgreSQL's syntax, and translates its atoms to .NET's. The two look alike, but
-/// some constructs differ in meaning: in .NET, <c>$</c> also matches before a final newline, <c>\b</c> is a word
-/// boundary, and <c>.</c> matches half of a surrogate pair.
+/// Parses a regular expression in PostgreSQL's syntax. .NET's syntax looks alike, but some constructs differ in
+/// meaning: in .NET, <c>$</c> also matches before a final newline, <c>\b</c> is a word boundary, and <c>.</c> matches
+/// half of a surrogate pair.
 /// </summary>
-internal sealed partial class PatternParser(string pattern, bool ignoresCase)
+/// <remarks>
+/// A released version accepted .NET's syntax, so the parser also accepts these forms, which are errors in PostgreSQL:
+/// <c>\z</c>, <c>\p{…}</c>, named groups, <c>(?i)</c> and <c>(?-i)</c> for part of a pattern, and counts above 255.
+/// </remarks>
+internal sealed partial class PatternParser(string pattern, PatternOptions options)
 {
-    private const int DepthMax = 100, CountMax = 255;
-    private const string Surrogates = @"\uD800-\uDFFF", SurrogatePair = @"[\uD800-\uDBFF][\uDC00-\uDFFF]";
+    private const int DepthMax = 100, CodePointMax = 0x10FFFF;
 
-    private int _at;
+    private PatternOptions _options = options;
+    private int _at, _namedGroups;
 
     public int GroupCount { get; private set; }
-
-    /// <summary>The options that the translation needs. <see cref="Parse"/> sets them.</summary>
-    public RegexOptions Options { get; private set; }
 
     /// <exception cref="NotSupportedException">The pattern is invalid, or has an unsupported construct.</exception>
     public PatternNode Parse()
     {
-        string flags = (ignoresCase ? "i" : "c") + Take(EmbeddedOptions())?.Value;
-        Options = RegexOptions.CultureInvariant
-            | (flags.LastIndexOf('i') > flags.LastIndexOf('c') ? RegexOptions.IgnoreCase : 0);
+        if (!_options.IsLiteral && Take(EmbeddedOptions()) is { } embedded)
+            _options = _options.With(embedded.Value);
+        if (_options.IsLiteral)
+            return new PatternNode.Sequence([.. pattern[_at..].EnumerateRunes().Select(rune => Literal(rune.Value))]);
         PatternNode root = Alternatives(0);
-        return _at == pattern.Length ? root : throw new NotSupportedException();
+        // .NET numbers named groups after all others, and other dialects number them from left to right.
+        bool isAmbiguous = _namedGroups > 0 && _namedGroups < GroupCount;
+        return _at == pattern.Length && !isAmbiguous ? root : throw new NotSupportedException();
     }
-
-    private static string AllExcept(string members) => $"(?:{SurrogatePair}|[^{Surrogates}{members}])";
-
-    /// <summary>Whether a bracket expression lists a class that contains the characters outside the BMP.</summary>
-    private static bool HasNegatedClass(string members) =>
-        Member().Matches(members).Any(static member => member.Value is @"\D" or @"\S" or @"\W");
-
-    private static string Translate(string atom) => atom switch
-    {
-        "^" or @"\A" => @"\A",
-        "$" or @"\Z" => @"\z",
-        @"\y" => @"\b",
-        @"\Y" => @"\B",
-        "." => AllExcept(""),
-        @"\d" => "[0-9]",
-        @"\D" => AllExcept("0-9"),
-        @"\S" => AllExcept(@"\s"),
-        @"\W" => AllExcept(@"\w"),
-        ['[', '^', .. var members, ']'] when HasNegatedClass(members) => $"[^{Surrogates}{Members(members)}]",
-        ['[', '^', .. var members, ']'] => AllExcept(Members(members)),
-        ['[', .. var members, ']'] when HasNegatedClass(members) =>
-            $"(?:{SurrogatePair}|[{Members(members)}-[{Surrogates}]])",
-        ['[', .. var members, ']'] => $"[{Members(members)}]",
-        ['\\', ..] => Escape(atom),
-        _ => $"(?:{Regex.Escape(atom)})",
-    };
-
-    private static string Members(string members) => Member().Replace(members, static member => member.Value switch
-    {
-        "[:alpha:]" => @"\p{L}",
-        "[:digit:]" or @"\d" => "0-9",
-        "[:xdigit:]" => "0-9A-Fa-f",
-        "[:alnum:]" => @"\p{L}0-9",
-        "[:space:]" => @"\s",
-        "[:upper:]" => @"\p{Lu}",
-        "[:lower:]" => @"\p{Ll}",
-        "[" or "]" or "-" => $@"\u{(int)member.Value[0]:x4}",
-        ['\\', ..] => Escape(member.Value),
-        _ => throw new NotSupportedException(),
-    });
-
-    private static string Escape(string escape) => escape[1] switch
-    {
-        'b' => @"\x08",
-        'B' => @"\\",
-        'a' or 'e' or 'f' or 'n' or 'r' or 't' or 'v' or 's' or 'S' or 'w' or 'W' or 'D' => escape,
-        'x' when escape.Length == 4 => escape,
-        'u' when escape.Length == 6 => escape,
-        var letter when char.IsLetterOrDigit(letter) || char.IsSurrogate(letter) => throw new NotSupportedException(),
-        var letter => $@"\u{(int)letter:x4}",
-    };
 
     private PatternNode Alternatives(int depth)
     {
@@ -87,8 +41,11 @@ internal sealed partial class PatternParser(string pattern, bool ignoresCase)
         do
         {
             List<PatternNode> items = [];
-            while (_at < pattern.Length && pattern[_at] is not ('|' or ')'))
-                items.Add(Quantified(pattern[_at] == '(' ? Group(depth + 1) : Atom()));
+            for (SkipComments(); _at < pattern.Length && pattern[_at] is not ('|' or ')'); SkipComments())
+            {
+                if (!TakeCaseOption(')'))
+                    items.Add(Quantified(pattern[_at] == '(' ? Group(depth + 1) : Atom()));
+            }
             branches.Add(new PatternNode.Sequence([.. items]));
         }
         while (Take("|"));
@@ -97,22 +54,130 @@ internal sealed partial class PatternParser(string pattern, bool ignoresCase)
 
     private PatternNode Group(int depth)
     {
-        int? number = !Take("(?:") && Take("(") ? ++GroupCount : null;
+        PatternOptions outside = _options;
+        bool isNamed = Take(GroupName()) is not null;
+        int? number = isNamed || (!Take("(?:") && !TakeCaseOption(':') && Take("(")) ? ++GroupCount : null;
+        _namedGroups += isNamed ? 1 : 0;
         PatternNode inner = depth <= DepthMax ? Alternatives(depth) : throw new NotSupportedException();
+        _options = outside;
         return !Take(")") ? throw new NotSupportedException()
             : number is null ? inner
             : new PatternNode.Capture(number.Value, inner);
     }
 
+    private bool TakeCaseOption(char end)
+    {
+        bool isOn = Take($"(?i{end}");
+        if (!isOn && !Take($"(?-i{end}"))
+            return false;
+        _options = _options with { IgnoresCase = isOn };
+        return true;
+    }
+
     private PatternNode.Atom Atom()
     {
-        string atom = Take(AtomForm())?.Value ?? throw new NotSupportedException();
-        return new PatternNode.Atom(Translate(atom), atom is "^" or "$" or ['\\', 'A' or 'Z' or 'y' or 'Y'], Options);
+        if (Take(AnchorForm()) is { } anchor)
+            return Anchor(anchor.Value);
+        if (Take("."))
+            return new PatternNode.Letter(NewSet(isNegated: true));
+        if (Take("["))
+            return new PatternNode.Letter(Bracketed());
+        if (Take(ClassEscape()) is { } escape)
+        {
+            CharacterSet set = NewSet(isNegated: false);
+            set.AddClass(escape.Value);
+            return new PatternNode.Letter(set);
+        }
+        return pattern.AsSpan(_at) is ['*' or '+' or '?', ..] or ['{', >= '0' and <= '9', ..]
+            ? throw new NotSupportedException()
+            : Literal(Character());
+    }
+
+    private PatternNode.Anchor Anchor(string anchor) => new(anchor switch
+    {
+        "^" or "$" when _options.AnchorsLines => $"(?m:{anchor})",
+        "^" or @"\A" => @"\A",
+        @"\y" => PatternNode.Anchor.Boundary,
+        @"\Y" => PatternNode.Anchor.NonBoundary,
+        _ => @"\z",
+    });
+
+    private PatternNode.Letter Literal(int codePoint) => new(CharacterSet.Of(codePoint, _options.IgnoresCase));
+
+    private CharacterSet NewSet(bool isNegated)
+    {
+        var set = new CharacterSet(isNegated, _options.IgnoresCase);
+        if (isNegated && _options.StopsAtNewline)
+            set.AddRange('\n', '\n');
+        return set;
+    }
+
+    /// <summary>A bracket expression, after its opening bracket. Its first member may be a closing bracket.</summary>
+    private CharacterSet Bracketed()
+    {
+        CharacterSet set = NewSet(isNegated: Take("^"));
+        do
+        {
+            if ((Take(ClassEscape()) ?? Take(NamedClass())) is { } name)
+            {
+                set.AddClass(name.Value);
+                continue;
+            }
+            int first = Character();
+            bool isRange = pattern.AsSpan(_at) is ['-', not ']', ..] and not ['-', '[', ':', ..];
+            set.AddRange(first, isRange && Take("-") ? Character() : first);
+            if (pattern.AsSpan(_at) is ['-', '[', not (':' or ']'), ..])
+                throw new NotSupportedException(); // a subtraction in .NET, and an error in PostgreSQL
+        }
+        while (!Take("]"));
+        return set;
+    }
+
+    /// <summary>Returns the code point of the next character, which may be written as an escape.</summary>
+    private int Character()
+    {
+        if (Take(CodeEscape()) is { } code)
+            return CodePointOf(code.Value[1..]);
+        bool isEscaped = Take(@"\");
+        Rune letter = _at < pattern.Length ? Rune.GetRuneAt(pattern, _at) : throw new NotSupportedException();
+        _at += letter.Utf16SequenceLength;
+        return !isEscaped || !Rune.IsLetterOrDigit(letter) ? letter.Value : letter.Value switch
+        {
+            'a' => '\a',
+            'b' => '\b',
+            'B' => '\\',
+            'e' => '\e',
+            'f' => '\f',
+            'n' => '\n',
+            'r' => '\r',
+            't' => '\t',
+            'v' => '\v',
+            _ => throw new NotSupportedException(),
+        };
+    }
+
+    private int CodePointOf(string escape)
+    {
+        static int Hex(string digits) =>
+            uint.TryParse(digits, NumberStyles.AllowHexSpecifier, null, out uint code) && code <= CodePointMax
+                ? (int)code
+                : throw new NotSupportedException();
+        return escape[0] switch
+        {
+            'c' => escape[1] & 0x1F,
+            'u' when escape.Split(@"\u") is [var high, var low] =>
+                char.ConvertToUtf32((char)Hex(high[1..]), (char)Hex(low)),
+            'u' or 'U' or 'x' => Hex(escape[1..]),
+            not '0' when int.Parse(escape, CultureInfo.InvariantCulture) <= GroupCount =>
+                throw new NotSupportedException(), // a backreference
+            _ => Convert.ToInt32(escape, 8),
+        };
     }
 
     private PatternNode Quantified(PatternNode item)
     {
-        if (item is PatternNode.Atom { IsAnchor: true } || Take(Quantifier()) is not { } quantifier)
+        SkipComments();
+        if (item is PatternNode.Anchor || Take(Quantifier()) is not { } quantifier)
             return item;
         int? Count(string name) => quantifier.Groups[name] is { Success: true } digits
             ? int.Parse(digits.ValueSpan, CultureInfo.InvariantCulture)
@@ -121,11 +186,12 @@ internal sealed partial class PatternParser(string pattern, bool ignoresCase)
         int min = Count("min") ?? (quantifier.Value == "+" ? 1 : 0);
         int? max = isExact ? min : quantifier.Value == "?" ? 1 : Count("max");
         Greed greed = Take("?") ? Greed.Shortest : Greed.Longest;
-        return min > (max ?? CountMax) || max > CountMax ? throw new NotSupportedException()
-            : max != 0 ? new PatternNode.Repeat(item, min, max, isExact ? Greed.None : greed)
-            : item.HasGroups ? throw new NotSupportedException()
-            : new PatternNode.Sequence([]);
+        return min > max ? throw new NotSupportedException()
+            : max == 0 ? new PatternNode.Sequence([])
+            : new PatternNode.Repeat(item, min, max, isExact ? Greed.None : greed);
     }
+
+    private void SkipComments() => Take(_options.IsExpanded ? CommentsAndSpaces() : Comments());
 
     private bool Take(string expected)
     {
@@ -141,23 +207,34 @@ internal sealed partial class PatternParser(string pattern, bool ignoresCase)
         return found.Success ? found : null;
     }
 
-    [GeneratedRegex("""
-        \G(?: \\x[0-9A-Fa-f]+ | \\u[0-9A-Fa-f]{4} | \\.
-            | \[ (?>\^?\]?) (?>\[:[a-z]+:\] | \\. | [^\]])* \]
-            | [\uD800-\uDBFF]. | \{(?![0-9]) | [^*+?{\[\\] )
-        """, RegexOptions.Singleline | RegexOptions.IgnorePatternWhitespace)]
-    private static partial Regex AtomForm();
-
-    /// <summary>The option s, by which a dot matches a newline, is the default.</summary>
-    [GeneratedRegex(@"\G\(\?[ics]+\)")]
+    [GeneratedRegex($@"\G\(\?[{PatternOptions.Letters}]+\)")]
     private static partial Regex EmbeddedOptions();
 
-    [GeneratedRegex(@"\G(?:[*+?]|\{(?<min>[0-9]{1,3})(?:,(?<max>[0-9]{1,3})?)?\})")]
-    private static partial Regex Quantifier();
+    [GeneratedRegex(@"\G(?:\(\?#[^)]*\)?)*")]
+    private static partial Regex Comments();
 
-    /// <summary>The members of a bracket expression that need translating.</summary>
-    [GeneratedRegex(
-        @"\\x[0-9A-Fa-f]+|\\u[0-9A-Fa-f]{4}|\\.|\[:[a-z]+:\]|\[[.=]?|^[-\]]|-\z|[\uD800-\uDBFF]",
-        RegexOptions.Singleline)]
-    private static partial Regex Member();
+    [GeneratedRegex(@"\G(?:\(\?#[^)]*\)?|\s|#.*)*")]
+    private static partial Regex CommentsAndSpaces();
+
+    [GeneratedRegex(@"\G\(\?(?:<[A-Za-z_]\w*>|'[A-Za-z_]\w*')")]
+    private static partial Regex GroupName();
+
+    [GeneratedRegex(@"\G(?:[$^]|\\[AZzyY])")]
+    private static partial Regex AnchorForm();
+
+    [GeneratedRegex(@"\G\\(?:[dDsSwW]|[pP]\{[\w-]+\})")]
+    private static partial Regex ClassEscape();
+
+    /// <summary>Also matches the start of a collating element or an equivalence class, which are refused.</summary>
+    [GeneratedRegex(@"\G\[(?::[a-z]+:\]|[.=])")]
+    private static partial Regex NamedClass();
+
+    [GeneratedRegex("""
+        \G\\ (?: u[dD][89abAB][0-9A-Fa-f]{2} \\u[dD][c-fC-F][0-9A-Fa-f]{2} | u[0-9A-Fa-f]{4} | U[0-9A-Fa-f]{8}
+            | x[0-9A-Fa-f]+ | c[\x20-\x7E] | [0-3][0-7]{2} | [0-7]{2} | 0 )
+        """, RegexOptions.IgnorePatternWhitespace)]
+    private static partial Regex CodeEscape();
+
+    [GeneratedRegex(@"\G(?:[*+?]|\{(?<min>[0-9]{1,4})(?:,(?<max>[0-9]{1,4})?)?\})")]
+    private static partial Regex Quantifier();
 }

@@ -14,8 +14,9 @@ internal static partial class Patterns
         new("~~*(text, text) bool", static a => IsLike(a.Text(0).ToLowerInvariant(), a.Text(1).ToLowerInvariant(), a.Session.Budget)),
         new("like_escape(text, text) text", static a => WithBackslashes(a.Text(0), a.Text(1))),
         new("~ regexp_like(text, text, text?) bool", static a =>
-            CompiledPattern.Of(a.Text(1), FlagsOfOneMatch(a)).IsMatch(a.Text(0))),
-        new("~*(text, text) bool", static a => CompiledPattern.Of(a.Text(1), "i").IsMatch(a.Text(0))),
+            CompiledPattern.Of(a.Text(1), FlagsOfOneMatch(a)).IsMatch(a.Text(0), a.Session.Budget)),
+        new("~*(text, text) bool", static a =>
+            CompiledPattern.Of(a.Text(1), "i").IsMatch(a.Text(0), a.Session.Budget)),
         new("substring(text, text) text", static a =>
             Matches(a, "").Select(found => Groups(a.Text(0), found).First()).FirstOrDefault()),
         new("regexp_replace(text, text, text, text?) text", static a => Replace(a, a.Count > 3 ? a.Text(3) : "")),
@@ -71,7 +72,7 @@ internal static partial class Patterns
 
     private static string WithBackslashes(string pattern, string escape)
     {
-        if (escape.Length > 1)
+        if (TextForm.OffsetOf(escape, 1) < escape.Length)
             throw new SqlException("22025", "invalid escape string")
             {
                 Hint = "The escape string must be empty or one character.",
@@ -79,8 +80,10 @@ internal static partial class Patterns
         var plain = new StringBuilder();
         for (int at = 0; at < pattern.Length; at++)
         {
-            bool escapes = escape.Contains(pattern[at], StringComparison.Ordinal) && at + 1 < pattern.Length;
-            plain.Append(escapes || pattern[at] == '\\' ? "\\" : "").Append(pattern[escapes ? ++at : at]);
+            bool escapes = escape.Length > 0 && at + escape.Length < pattern.Length
+                && pattern.AsSpan(at).StartsWith(escape, StringComparison.Ordinal);
+            at += escapes ? escape.Length : 0;
+            plain.Append(escapes || pattern[at] == '\\' ? "\\" : "").Append(pattern[at]);
         }
         return plain.ToString();
     }

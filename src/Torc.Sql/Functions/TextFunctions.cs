@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -17,13 +19,13 @@ internal static partial class TextFunctions
         new("octet_length(bpchar) int4", static a => Encoding.UTF8.GetByteCount(a.Text(0))),
         new("lower(text) text", static a => a.Text(0).ToLowerInvariant()),
         new("upper(text) text", static a => a.Text(0).ToUpperInvariant()),
-        new("initcap(text) text", static a => Word().Replace(a.Text(0), static word => char.ToUpperInvariant(word.Value[0]) + word.Value[1..].ToLowerInvariant())),
+        new("initcap(text) text", static a => CapitalizeWords(a.Text(0))),
         new("substr substring(text, int4, int4?) text", static a => Part(a.Text(0), a.Integer(1) - 1, a.Count < 3 ? int.MaxValue : a.Integer(2) >= 0 ? a.Integer(1) - 1 + a.Integer(2) : throw new SqlException("22011", "negative substring length not allowed"))),
         new("left(text, int4) text", static a => Part(a.Text(0), 0, a.Integer(1) >= 0 ? a.Integer(1) : Letters(a.Text(0)) + a.Integer(1))),
         new("right(text, int4) text", static a => Part(a.Text(0), a.Integer(1) >= 0 ? Letters(a.Text(0)) - a.Integer(1) : -a.Integer(1), int.MaxValue)),
-        new("btrim(text, text?) text", static a => a.Text(0).AsSpan().Trim(a.Count > 1 ? a.Text(1) + '\0' : " ").ToString()) { Searches = true },
-        new("ltrim(text, text?) text", static a => a.Text(0).AsSpan().TrimStart(a.Count > 1 ? a.Text(1) + '\0' : " ").ToString()) { Searches = true },
-        new("rtrim(text, text?) text", static a => a.Text(0).AsSpan().TrimEnd(a.Count > 1 ? a.Text(1) + '\0' : " ").ToString()) { Searches = true },
+        new("btrim(text, text?) text", static a => Trim(a, start: true, end: true)),
+        new("ltrim(text, text?) text", static a => Trim(a, start: true, end: false)),
+        new("rtrim(text, text?) text", static a => Trim(a, start: false, end: true)),
         new("replace(text, text, text) text", static a => Replace(a.Text(0), a.Text(1), a.Text(2))) { Searches = true },
         new("translate(text, text, text) text", static a => Translate(a.Text(0), a.Text(1), a.Text(2))),
         new("strpos position(text, text) int4", static a => a.Text(0).IndexOf(a.Text(1), StringComparison.Ordinal) is >= 0 and var at ? Letters(a.Text(0)[..at]) + 1 : 0) { Searches = true },
@@ -77,6 +79,39 @@ internal static partial class TextFunctions
 
     private static string Part(string text, long start, long end) => end <= start ? "" : text[TextForm.OffsetOf(text, start)..TextForm.OffsetOf(text, end)];
 
+    private static string Trim(in Arguments a, bool start, bool end)
+    {
+        HashSet<Rune> removed = [.. (a.Count > 1 ? a.Text(1) : " ").EnumerateRunes()];
+        ReadOnlySpan<char> text = a.Text(0);
+        while (start && Rune.DecodeFromUtf16(text, out Rune first, out int length) == OperationStatus.Done
+            && removed.Contains(first))
+        {
+            text = text[length..];
+        }
+        while (end && Rune.DecodeLastFromUtf16(text, out Rune last, out int length) == OperationStatus.Done
+            && removed.Contains(last))
+        {
+            text = text[..^length];
+        }
+        return text.ToString();
+    }
+
+    private static string CapitalizeWords(string text)
+    {
+        var result = new StringBuilder(text.Length);
+        bool isAfterWord = false;
+        foreach (Rune letter in text.EnumerateRunes())
+        {
+            bool isInWord = Rune.IsLetterOrDigit(letter);
+            Rune changed = !isInWord ? letter
+                : isAfterWord ? Rune.ToLowerInvariant(letter)
+                : Rune.ToUpperInvariant(letter);
+            result.Append(CultureInfo.InvariantCulture, $"{changed}");
+            isAfterWord = isInWord;
+        }
+        return result.ToString();
+    }
+
     private static string SplitPart(string[] parts, long place) =>
         place == 0 ? throw Scalar.Refusal("field position must not be zero") : Math.Abs(place) > parts.Length ? "" : parts[place > 0 ? place - 1 : parts.Length + place];
 
@@ -124,9 +159,6 @@ internal static partial class TextFunctions
                     "format() supports only %s, %L, %% and %I, and the argument of %I must not be null"),
             });
     }
-
-    [GeneratedRegex(@"[\p{L}\p{Nd}]+")]
-    private static partial Regex Word();
 
     [GeneratedRegex(@"^[a-z_][a-z0-9_]*\z")]
     private static partial Regex PlainName();

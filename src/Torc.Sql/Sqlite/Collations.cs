@@ -8,7 +8,10 @@ namespace Torc.Sql.Sqlite;
 /// <summary>Registers each of <see cref="ValueOrder.Collations"/> with a connection, under its name.</summary>
 internal sealed unsafe class Collations : IDisposable
 {
-    /// <summary>The order of numerics, in which 1.1 and 1.10 are an error instead of being equal.</summary>
+    /// <summary>
+    /// The order of numerics, in which 1.1 and 1.10 are an error instead of being equal, because they may be two
+    /// versions. 10 and 10.0 are equal, both as amounts and as versions.
+    /// </summary>
     public const string BySpelling = "by_spelling";
 
     private readonly List<GCHandle> _states = [];
@@ -44,7 +47,7 @@ internal sealed unsafe class Collations : IDisposable
     {
         ReadOnlySpan<byte> one = new(left, leftLength), other = new(right, rightLength);
         int order = DecimalText.Compare(one, other);
-        if (order == 0 && !one.SequenceEqual(other)
+        if (order == 0 && !one.SequenceEqual(other) && DecimalText.Trim(one).Contains((byte)'.')
             && GCHandle.FromIntPtr(state).Target is Database { HasFailed: false } database)
         {
             database.Fail(new SqlException(SqlState.IndeterminateType,

@@ -16,13 +16,15 @@ internal static unsafe class NativeValues
         _ => default,
     };
 
-    /// <summary>Bytes of a text that are no UTF-8 become U+FFFD.</summary>
-    public static object? ObjectOf(nint value) => CellOf(value) switch
+    public static object? ObjectOf(nint value) => ObjectOf(CellOf(value));
+
+    /// <summary>Bytes of a text that are not UTF-8 become U+FFFD.</summary>
+    public static object? ObjectOf(Cell cell) => cell.Kind switch
     {
-        { Kind: CellKind.Integer } cell => cell.Integer,
-        { Kind: CellKind.Real } cell => cell.Real,
-        { Kind: CellKind.Text } cell => Encoding.UTF8.GetString(cell.Bytes),
-        { Kind: CellKind.Bytes } cell => (object)cell.Bytes.ToArray(),
+        CellKind.Integer => cell.Integer,
+        CellKind.Real => cell.Real,
+        CellKind.Text => Encoding.UTF8.GetString(cell.Bytes),
+        CellKind.Bytes => (object)cell.Bytes.ToArray(),
         _ => null,
     };
 

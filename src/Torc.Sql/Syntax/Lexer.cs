@@ -134,8 +134,18 @@ internal sealed class Lexer(string text, int at = 0)
             else if (text[_at] != quote || (++_at < text.Length && text[_at] == quote))
                 value.Append(text[_at]);
             else
-                return value.ToString();
+                return hasEscapes ? RequireWholePairs(value.ToString(), start) : value.ToString();
         }
+    }
+
+    private static string RequireWholePairs(string value, int start)
+    {
+        for (int at = 0; at < value.Length; at++)
+        {
+            if (char.IsSurrogate(value[at]) && !char.IsSurrogatePair(value, at++))
+                throw Mistake("invalid Unicode surrogate pair", start);
+        }
+        return value;
     }
 
     /// <summary>From the backslash to the last letter of the escape.</summary>

@@ -7,6 +7,9 @@ namespace Torc.Sql.Values;
 /// <summary>Values of json and jsonb, which are their text.</summary>
 internal static class JsonValues
 {
+    private static readonly Comparer<byte[]> NameOrder = Comparer<byte[]>.Create(static (one, other) =>
+        one.Length != other.Length ? one.Length.CompareTo(other.Length) : one.AsSpan().SequenceCompareTo(other));
+
     /// <summary>As deep as the store's own documents may be.</summary>
     public const int DepthMax = JsonLimits.ReadDepthMax;
 
@@ -52,7 +55,8 @@ internal static class JsonValues
     };
 
     public static IEnumerable<JsonProperty> Members(JsonElement value) =>
-        value.EnumerateObject().Reverse().DistinctBy(static member => member.Name).OrderBy(static member => Encoding.UTF8.GetByteCount(member.Name)).ThenBy(static member => member.Name, StringComparer.Ordinal);
+        value.EnumerateObject().Reverse().DistinctBy(static member => member.Name)
+            .OrderBy(static member => Encoding.UTF8.GetBytes(member.Name), NameOrder);
 
     /// <summary>A string without its quotes, and null for null.</summary>
     public static string? AsText(JsonElement value) => value.ValueKind switch { JsonValueKind.String => value.GetString(), JsonValueKind.Null => null, _ => Normal(value) };

@@ -31,7 +31,7 @@ public sealed class ExpressionTests : IDisposable
     [InlineData("bool_and(u = u) FROM (SELECT gen_random_uuid() u FROM generate_series(1, 9)) x", "t")]
     [InlineData("* FROM (WITH x AS (SELECT random() r FROM generate_series(1, 99)) SELECT bool_and(r < 0.5) FROM x WHERE r < 0.5) y", "t")]
     [InlineData("count(CASE (random() * 2)::int WHEN 0 THEN 1 WHEN 1 THEN 1 WHEN 2 THEN 1 END) FROM generate_series(1, 99)", "99")]
-    public void Gives_what_PostgreSQL_gives(string query, string rows) => _sql.Run("SELECT " + query).ShouldBe(rows, _sql.Error?.Message);
+    public void Gives_what_PostgreSQL_gives(string query, string rows) => _sql.ShouldAnswer(rows, "SELECT " + query);
 
     [Theory]
     [InlineData("SELECT 1 +", "42601", 11)]

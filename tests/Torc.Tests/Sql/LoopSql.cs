@@ -71,6 +71,16 @@ internal sealed class LoopSql : ISqlHost, IDisposable
         }
     }
 
+    /// <summary>
+    /// Like <c>Run(…).ShouldBe(…)</c>, whose message splits surrogate pairs. <c>dotnet test</c> cannot transmit such a
+    /// message, and then reports neither the test nor its failure.
+    /// </summary>
+    public void ShouldAnswer(string expected, string text, params string?[] parameters)
+    {
+        string actual = Run(text, parameters);
+        (actual == expected).ShouldBeTrue($"expected {expected}, but got {actual} {Error?.Message}");
+    }
+
     public SqlException? Error { get; private set; }
 
     public RespValue[] Call(ReadOnlySpan<byte> commands, int count)

@@ -141,6 +141,18 @@ public sealed class MisfitTests : IDisposable
             .ShouldBe("1.1;1.10;2");
     }
 
+    [Theory]
+    [InlineData("SELECT count(*) FROM pay GROUP BY amount ORDER BY amount", "1;3")]
+    [InlineData("SELECT count(DISTINCT amount) FROM pay", "2")]
+    [InlineData("SELECT count(*) FROM pay a JOIN pay b USING (amount)", "10")]
+    [InlineData("SELECT count(*) FROM pay WHERE amount = '10'", "3")]
+    [InlineData("DELETE FROM pay WHERE amount = $1", "DELETE 3", "10.0")]
+    public void All_spellings_of_a_whole_number_are_equal(string statement, string result, params string[] parameters)
+    {
+        Redis("HSET pay:a amount 10", "HSET pay:b amount 10.0", "HSET pay:c amount 10.00", "HSET pay:d amount 2.5");
+        _sql.Run(statement, parameters).ShouldBe(result);
+    }
+
     [Fact]
     public void Amounts_with_fixed_decimal_places_are_found_by_any_spelling_but_not_changed_by_it()
     {

@@ -52,7 +52,7 @@ public sealed class ValueTests : IDisposable
         """{"z":1e2,  "b":1}|json""")]
     [InlineData("""* FROM json_each('{"b":1,"a":2,"b":3}')""", "b|1;a|2;b|3")]
     public void An_expression_has_its_exact_value(string query, string rows) =>
-        _sql.Run("SELECT " + query).ShouldBe(rows, _sql.Error?.Message);
+        _sql.ShouldAnswer(rows, "SELECT " + query);
 
     [Theory]
     [InlineData("9223372036854775807 * 10 / 100", "22003")]

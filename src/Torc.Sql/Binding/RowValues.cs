@@ -1,0 +1,31 @@
+using Torc.Search.Rows;
+using Torc.Sql.Sqlite;
+using Torc.Sql.Values;
+
+namespace Torc.Sql.Binding;
+
+/// <summary>
+/// The volatile expressions of one SELECT that must be evaluated once for each input row. SQLite evaluates an
+/// expression wherever it is written, so a key of GROUP BY would get a second value in the select list. Each such
+/// expression becomes the argument of a one-row table at the end of FROM, which is SQLite's only lateral join.
+/// </summary>
+internal sealed class RowValues
+{
+    private readonly List<string> _sources = [];
+
+    /// <summary>Must be joined with CROSS JOIN, which keeps SQLite from moving them to an outer loop.</summary>
+    public IReadOnlyList<string> Sources => _sources;
+
+    /// <summary>Returns an expression that reads the row's value.</summary>
+    public Typed Add(Translation translation, Typed value)
+    {
+        // JSON would round doubles and refuse bytes, so the value travels as an encoded cell.
+        string alias = translation.NewName();
+        string encoded = translation.Call("encode cell", static given =>
+            $"\"{Convert.ToHexString(Casts.CellOf(given[0]).Encode())}\"", value.Sql);
+        _sources.Add($"json_each({encoded}) AS {alias}");
+        string decoded = translation.Call("decode cell", static given =>
+            NativeValues.ObjectOf(Cell.At(Convert.FromHexString((string)given[0]!))), $"{alias}.value");
+        return new Typed(decoded, value.Type, value.At);
+    }
+}

@@ -1,0 +1,97 @@
+using System.Text;
+
+namespace Torc.Sql.Functions;
+
+/// <summary>
+/// The characters that one atom of a regular expression matches. A .NET character class matches a single UTF-16 code
+/// unit, so <see cref="Contains"/> answers for the supplementary characters (those above U+FFFF).
+/// <see cref="Translation"/> treats all of them like an emoji, and never matches half of a surrogate pair.
+/// </summary>
+internal sealed class CharacterSet(bool isNegated, bool ignoresCase)
+{
+    private const string Surrogates = @"\uD800-\uDFFF", SurrogatePair = @"[\uD800-\uDBFF][\uDC00-\uDFFF]";
+
+    private static readonly Rune Emoji = new(0x1F600);
+    private static readonly string[] WordCategories = ["L", "Mn", "Nd", "Pc"];
+
+    /// <summary>In the order of <see cref="System.Globalization.UnicodeCategory"/>.</summary>
+    private static readonly string[] Categories =
+        "Lu Ll Lt Lm Lo Mn Mc Me Nd Nl No Zs Zl Zp Cc Cf Cs Co Pc Pd Ps Pe Pi Pf Po Sm Sc Sk So Cn".Split(' ');
+
+    private readonly StringBuilder _members = new();
+    private readonly List<Predicate<Rune>> _supplementary = [];
+    private Rune? _literal;
+
+    /// <summary>Whether the set distinguishes supplementary characters other than letters and digits.</summary>
+    public bool IsApproximate { get; private set; }
+
+    public string Translation => $"(?{(ignoresCase ? "i" : "")}:{_literal switch
+    {
+        { } literal => string.Concat(literal.ToString().Select(static unit => Escaped(unit))),
+        _ when Contains(Emoji) => $"{SurrogatePair}|{BasicClass}",
+        _ => BasicClass,
+    }})";
+
+    private string BasicClass => $"[{(isNegated ? "^" : "")}{_members}{Surrogates}-[{Surrogates}]]";
+
+    public static CharacterSet Of(int codePoint, bool ignoresCase)
+    {
+        var set = new CharacterSet(isNegated: false, ignoresCase);
+        set.AddRange(codePoint, codePoint);
+        set._literal = Rune.IsValid(codePoint) ? new Rune(codePoint) : null;
+        set.IsApproximate = false;
+        return set;
+    }
+
+    public static bool IsWord(Rune letter) => HasCategory(letter, WordCategories);
+
+    /// <summary>Only for supplementary characters.</summary>
+    public bool Contains(Rune letter) => isNegated != (Lists(letter) || (ignoresCase && ListsOtherCase(letter)));
+
+    public void AddRange(int first, int last)
+    {
+        if (first > last)
+            throw new NotSupportedException();
+        if (first <= char.MaxValue)
+            _members.Append(Escaped(first)).Append('-').Append(Escaped(Math.Min(last, char.MaxValue)));
+        if (last > char.MaxValue)
+        {
+            _supplementary.Add(letter => letter.Value >= first && letter.Value <= last);
+            IsApproximate = true;
+        }
+    }
+
+    /// <param name="name">As it is written in a pattern, such as <c>\w</c> or <c>[:alpha:]</c>.</param>
+    public void AddClass(string name)
+    {
+        (string members, string[] categories) = name switch
+        {
+            @"\d" or "[:digit:]" => ("0-9", []),
+            @"\D" => (@"\u0000-/:-\uFFFF", []),
+            "[:xdigit:]" => ("0-9A-Fa-f", []),
+            "[:alpha:]" => (@"\p{L}", ["L"]),
+            "[:alnum:]" => (@"\p{L}0-9", ["L"]),
+            "[:upper:]" => (@"\p{Lu}", ["Lu"]),
+            "[:lower:]" => (@"\p{Ll}", ["Ll"]),
+            "[:space:]" => (@"\s", []),
+            @"\s" or @"\S" => (name, []),
+            @"\w" or @"\W" => (name, WordCategories),
+            ['\\', 'p' or 'P', '{', .. var category, '}'] => (name, (string[])[category]),
+            _ => throw new NotSupportedException(),
+        };
+        bool isComplement = char.IsAsciiLetterUpper(name[1]);
+        _members.Append(members);
+        _supplementary.Add(letter => isComplement != HasCategory(letter, categories));
+        IsApproximate |= name[1] is 'p' or 'P';
+    }
+
+    private static string Escaped(int codeUnit) => $@"\u{codeUnit:x4}";
+
+    private static bool HasCategory(Rune letter, string[] prefixes) => Array.Exists(prefixes, prefix =>
+        Categories[(int)Rune.GetUnicodeCategory(letter)].StartsWith(prefix, StringComparison.Ordinal));
+
+    private bool Lists(Rune letter) => _supplementary.Exists(test => test(letter));
+
+    private bool ListsOtherCase(Rune letter) =>
+        Lists(Rune.ToLowerInvariant(letter)) || Lists(Rune.ToUpperInvariant(letter));
+}
