@@ -116,8 +116,6 @@ internal sealed class CertificatesCommand
 
     private static string[] HostsOf(string node)
     {
-        if (node.StartsWith('-'))
-            throw new SettingException($"unknown option {node}. See 'torc certificates --help'.");
         string[] hosts = [.. node.Split(',', StringSplitOptions.TrimEntries).Select(static host => host.Trim('[', ']').ToLowerInvariant())];
         return Array.Find(hosts, static host => !System.Text.Ascii.IsValid(host) || Uri.CheckHostName(host.StartsWith("*.", StringComparison.Ordinal) ? host[2..] : host) == UriHostNameType.Unknown) is { } wrong
             ? throw new SettingException(

@@ -51,7 +51,7 @@ public static class TorcCommands
     {
         ParseResult parsed = Make().Parse(
             arguments.Count == 0 ? ["--help"] : arguments, arguments is ["config", ..] ? new ParserConfiguration { ResponseFileTokenReplacer = null } : null); // a value may begin with @
-        if ((FindMisspelledOption(parsed) ?? (parsed.Errors.Count > 0 ? Explain(parsed) : null)) is { } mistake)
+        if (UsageErrors.Find(parsed) is { } mistake)
             return Complain($"{mistake} {Where(parsed)}", ExitCode.Usage);
         return await parsed.InvokeAsync(new InvocationConfiguration { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null });
     }
@@ -98,47 +98,6 @@ public static class TorcCommands
     {
         Console.Error.WriteLine($"torc: {message}");
         return code;
-    }
-
-    /// <summary>
-    /// Recognizes the names that redis-cli has for <c>--node</c> and <c>--db</c>. A command that takes a list of words
-    /// would otherwise accept them as words, and send them to the default node.
-    /// </summary>
-    private static string? FindMisspelledOption(ParseResult parsed)
-    {
-        Command command = parsed.CommandResult.Command;
-        IEnumerable<string> suspects = parsed.Errors.Count > 0
-            ? parsed.Tokens.Select(static token => token.Value)
-            : command.Arguments.Where(static argument => argument.Arity.MaximumNumberOfValues > 1)
-                .SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(static token => token.Value);
-        foreach (string name in suspects.Select(static word => word.Split('=')[0]))
-        {
-            string? meant = name switch
-            {
-                "-p" or "--port" or "--host" or "-u" or "--uri" => "--node",
-                "-n" or "--database" => "--db",
-                _ => null,
-            };
-            if (command.Options.Any(option => option.Name == meant))
-                return $"unknown option {name}. Did you mean {meant}?";
-        }
-        return null;
-    }
-
-    private static string Explain(ParseResult parsed)
-    {
-        if (parsed.UnmatchedTokens.Count == 0)
-            return parsed.Errors[0].Message;
-        string unknown = parsed.UnmatchedTokens[0];
-        string kind = unknown.StartsWith('-') ? "option" : "command or argument";
-        string text = $"unknown {kind} {unknown}.";
-        Command command = parsed.CommandResult.Command;
-        IEnumerable<string> known = command.Options.Where(static option => !option.Hidden).Select(static option => option.Name)
-            .Concat(command.Subcommands.Select(static sub => sub.Name));
-        string name = unknown.Split('=')[0];
-        string? meant = command.Options.Any(static option => option is SettingOption) ? SettingSuggestion.Of(name.TrimStart('-'))?.Option : null;
-        string? nearest = known.Contains(meant) ? meant : NearestName.Of(name, known);
-        return nearest is null ? text : $"{text} Did you mean {nearest}?";
     }
 
     private static string Where(ParseResult parsed)

@@ -53,7 +53,6 @@ public sealed class CertificatesCommandTests : IDisposable
     [InlineData("db1,", "'' is not a host name")]
     [InlineData("db1 db1", "Name each node and client once")]
     [InlineData("db1 --days=0", "--days 0 is not between")]
-    [InlineData("db1 --renwe", "unknown option --renwe")]
     [InlineData("--client=../x", "is not a valid name")]
     public void A_mistake_is_named_and_nothing_is_written(string arguments, string cause)
     {
