@@ -21,22 +21,34 @@ internal sealed class CsvRowReader : IRowReader
     {
         (char separator, bool isPadded) = FindHeader(text, warn);
         long headerLine = Line;
+        int literalQuotes = 0;
         var settings = new CsvConfiguration(CultureInfo.InvariantCulture)
         {
             Delimiter = $"{separator}",
             IgnoreBlankLines = false,
             TrimOptions = isPadded ? TrimOptions.Trim : TrimOptions.None,
-            BadDataFound = static _ => throw MisplacedQuote(),
+            BadDataFound = bad => literalQuotes += CountLiteralQuotes(bad.Field, separator),
         };
         using var csv = new CsvParser(text, settings, leaveOpen: true);
         for (Line++; csv.Read(); Line = headerLine + csv.RawRow + 1)
         {
-            if (csv.RawRecord.AsSpan().Count('"') % 2 != 0)
+            literalQuotes = 0;
+            string[] cells = csv.Record ?? []; // calls BadDataFound
+            if ((csv.RawRecord.AsSpan().Count('"') - literalQuotes) % 2 != 0)
                 throw MisplacedQuote();
-            if (csv.Record is { } cells && !cells.All(string.IsNullOrWhiteSpace))
+            if (!cells.All(string.IsNullOrWhiteSpace))
                 yield return RowOf(cells);
         }
     }
+
+    /// <summary>
+    /// CSV writers quote a cell that contains a quote. Files with tabs or bars usually come from programs that quote
+    /// nothing, such as database shells, so a quote there is data unless it begins the cell.
+    /// </summary>
+    private static int CountLiteralQuotes(string cell, char separator) =>
+        separator is '\t' or '|' && cell.AsSpan().TrimStart(' ') is not ['"', ..]
+            ? cell.AsSpan().Count('"')
+            : throw MisplacedQuote();
 
     private static InvalidDataException MisplacedQuote() => new("a quote is misplaced or never closed. Put a cell that "
         + "contains quotes in quotes, and double those inside it");

@@ -15,17 +15,8 @@ namespace Torc.Server.Cli.Migration.Text;
 internal sealed record TextRow(
     string? Database, string? Key, string? Type, string? ExpiresAt, string? Value, string? KeyBase64, string? Dump)
 {
-    /// <summary>A smaller number could also be Unix seconds, or a TTL.</summary>
-    private const long UnixMsMin = 100_000_000_000;
-
-    /// <summary>
-    /// Spreadsheets and pandas write whole numbers as 2.0 or 2E+00. A time must have all its digits, because a
-    /// spreadsheet rounds a long number when it adds an exponent.
-    /// </summary>
-    private const NumberStyles TimeStyles = NumberStyles.AllowDecimalPoint,
-        DatabaseStyles = NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
-
-    private const string TimeFormat = "yyyy-MM-dd'T'HH:mm:ss.FFFFFFF";
+    /// <summary>Spreadsheets and pandas write whole numbers as 2.0 or 2E+00.</summary>
+    private const NumberStyles DatabaseStyles = NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
 
     /// <summary>The names of the <see cref="Fields"/>.</summary>
     internal static readonly string[] Names = ["db", "key", "type", "expires_at", "value", "key_base64", "dump"];
@@ -40,7 +31,7 @@ internal sealed record TextRow(
     {
         string? key = value.Key.Length > 0 ? TextValue.TryText(value.Key) : null, text = TextValue.TryFormat(value);
         return new TextRow(
-            $"{database}", key, TextValue.NameOf(value.Head.Kind), FormatTime(value.Head.DeadlineMs), text,
+            $"{database}", key, TextValue.NameOf(value.Head.Kind), ExpiryText.Format(value.Head.DeadlineMs), text,
             key is null ? (value.Key.Length > 0 ? Convert.ToBase64String(value.Key) : "=") : null,
             text is null ? Convert.ToBase64String(RdbValues.Dump(value)) : null);
     }
@@ -55,38 +46,21 @@ internal sealed record TextRow(
         if ((Value is null) == (Dump is null))
             throw new InvalidDataException("a row must have either value or dump");
         byte[] key = Key is null ? FromBase64(KeyBase64!, "key_base64") : Encoding.UTF8.GetBytes(Key);
+        long expiresAtMs = ExpiryText.Parse(ExpiresAt);
         if (Dump is not null)
         {
-            SavedValue? value = RdbValues.TryRestore(key, ParseTime(), FromBase64(Dump, "dump"), out string problem);
+            SavedValue? value = RdbValues.TryRestore(key, expiresAtMs, FromBase64(Dump, "dump"), out string problem);
             return new KeyRecord(database, value ?? throw new InvalidDataException(problem));
         }
         RowKind kind = TextValue.KindOf(Type ?? "string");
-        var head = new ValueHead(kind, ParseTime());
+        var head = new ValueHead(kind, expiresAtMs);
         return new KeyRecord(database, new SavedValue(key, head, TextValue.Parse(kind, Value!)));
     }
 
     internal static string Quote(string text) => KeyText.Of(Encoding.UTF8.GetBytes(text));
 
-    private static string? FormatTime(long unixMs) => unixMs == 0 ? null
-        : unixMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() ? $"{unixMs}"
-        : DateTimeOffset.FromUnixTimeMilliseconds(unixMs).ToString(TimeFormat + "'Z'", CultureInfo.InvariantCulture);
-
     /// <summary>Padding alone stands for no bytes, because an empty cell is an absent field.</summary>
     private static byte[] FromBase64(string text, string field) => text == "=" ? []
         : System.Buffers.Text.Base64.IsValid(text) ? Convert.FromBase64String(text)
         : throw new InvalidDataException($"{field} is not Base64");
-
-    private long ParseTime()
-    {
-        if (ExpiresAt is null)
-            return 0;
-        if (long.TryParse(ExpiresAt, TimeStyles, CultureInfo.InvariantCulture, out long ms) && ms >= UnixMsMin)
-            return ms;
-        return DateTimeOffset.TryParseExact(
-            ExpiresAt.Replace(' ', 'T'), [TimeFormat + "'Z'", TimeFormat + "zzz"], CultureInfo.InvariantCulture,
-            DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
-            ? Math.Max(1, time.ToUnixTimeMilliseconds())
-            : throw new InvalidDataException($"expires_at {Quote(ExpiresAt)} is neither Unix milliseconds nor a time "
-                + "with a zone, such as 2030-01-31T12:00:00Z");
-    }
 }

@@ -49,6 +49,54 @@ public sealed class TextFileTests
     }
 
     [Theory]
+    [InlineData("2030-01-31 12:00:00+00", 0)]
+    [InlineData("2030-01-31 04:00:00.5-08", 500)]
+    [InlineData("2030-01-31T12:00:00.123456789Z", 123)]
+    [InlineData("2030-01-31T12:00:00,999999999999+00:00", 999)]
+    [InlineData("2030-01-31T17:30:00+0530", 0)]
+    [InlineData("2030-01-31 13:00:00.0000000 +01:00", 0)]
+    [InlineData("2030-01-31 12:00:00 UTC", 0)]
+    [InlineData("2030-01-31 13:00:00 +0100 CET", 0)]
+    [InlineData("2030-01-31T13:00+01:00[Europe/Paris]", 0)]
+    [InlineData("2030-01-31t12:00:00z", 0)]
+    [InlineData("2030-01-31T12:00:00.Z", 0)]
+    [InlineData("2030-01-31T13:00:00+1:00", 0)]
+    [InlineData("20300131T120000Z", 0)]
+    [InlineData("Thu, 31 Jan 2030 12:00:00 GMT", 0)]
+    public void Common_spellings_of_a_time_are_read(string time, int milliseconds)
+    {
+        byte[] file = Encoding.UTF8.GetBytes($"key,value,expires_at\na,1,\"{time}\"\n");
+
+        Read(file, FileFormat.Csv).OfType<KeyRecord>().Single().Value.Head.DeadlineMs
+            .ShouldBe(1_896_091_200_000 + milliseconds);
+    }
+
+    [Theory]
+    [InlineData("""{"x":1}""", """{"x":1}""")]
+    [InlineData("5\" disk", "5\" disk")]
+    [InlineData("say \"\" and \"", "say \"\" and \"")]
+    [InlineData("\"{\"\"x\"\":\t|\n1}\"", "{\"x\":\t|\n1}")]
+    public void Between_tabs_or_bars_only_a_leading_quote_starts_a_quoted_cell(string cell, string expected)
+    {
+        foreach (char separator in "\t|")
+        {
+            string text = $"value{separator}key\r\n{cell}{separator}a\"\r\n{cell}{separator}b";
+
+            Read(Encoding.UTF8.GetBytes(text), FileFormat.Csv).OfType<KeyRecord>()
+                .Select(static row => Encoding.UTF8.GetString([.. row.Value.Key, (byte)'=', .. row.Value.Bytes]))
+                .ShouldBe([$"a\"={expected}", $"b={expected}"]);
+        }
+    }
+
+    [Theory]
+    [InlineData("key\tvalue\na\t\"1\nb\t2\n", "line 2: a quote")]
+    [InlineData("key\tvalue\na\t\"1\"\"", "line 2: a quote")]
+    [InlineData("key\tvalue\na\t\"1\" and 2\n", "line 2: a quote")]
+    [InlineData("key,value\na,{\"\"x\"\":1}\n", "line 2: a quote")]
+    [InlineData("key,value,expires_at\na,1,2030-01-31 12:00:00\n", "has no time zone")]
+    [InlineData("key,value,expires_at\na,1,2030-01-31 12:00:00 CST\n", "line 2: expires_at")]
+    [InlineData("key,value,expires_at\na,1,2030-02-30T12:00:00Z\n", "line 2: expires_at")]
+    [InlineData("key,value,expires_at\na,1,2030-01-31T12:00:00+25\n", "line 2: expires_at")]
     [InlineData("db,key,value\n2.5,a,1\n", "line 2: db")]
     [InlineData("key,value,expires_at\na,1,2.22222E+12\n", "line 2: expires_at")]
     [InlineData("""[{"key":"a","value":"1"}]""", "To convert a JSON array")]
