@@ -19,8 +19,17 @@ internal sealed class AclConversion
     private readonly CommandTable _commands = CommandFamilies.CreateTable();
     private readonly SortedDictionary<string, string[]> _users = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _denials = new(StringComparer.Ordinal);
+    private bool _hasFile;
 
     internal bool IsNeeded => _users.Count + _denials.Count > 0;
+
+    /// <summary>
+    /// Whether Redis accepts clients without a password whatever requirepass says. It resets the default user when it
+    /// loads an ACL file or that user's rules.
+    /// </summary>
+    internal bool LeavesDefaultOpen => _users.TryGetValue(DefaultUser, out string[]? rules)
+        ? IsOpen([.. rules.Select(static rule => rule.ToLowerInvariant())])
+        : _hasFile;
 
     internal Outcome AddUser(string[] arguments)
     {
@@ -57,6 +66,7 @@ internal sealed class AclConversion
             if (words is ["user", ..] && AddUser(words[1..]) is { Status: DirectiveStatus.Unresolved } failure)
                 return failure;
         }
+        _hasFile = true;
         return _users.Count > 0
             ? new Outcome(DirectiveStatus.Converted, "Its users are copied to the new aclfile.")
             : new Outcome(DirectiveStatus.Review, "The file defines no users, so only requirepass protects the node.");
@@ -106,6 +116,10 @@ internal sealed class AclConversion
         foreach (string denial in _denials)
             yield return denial;
     }
+
+    private static bool IsOpen(string[] rules) =>
+        Array.FindLast(rules, static rule => rule is "on" or "off" or "reset") == "on"
+        && Array.FindLast(rules, static rule => rule is "nopass" or "resetpass" or "reset" or ['#', ..]) == "nopass";
 
     /// <summary>An ACL file has no quotes, so a password with spaces can only be written as a hash.</summary>
     private static string HashPassword(string rule) => rule is ['>' or '<', .. string password]

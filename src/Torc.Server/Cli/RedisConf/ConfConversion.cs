@@ -30,8 +30,9 @@ internal sealed class ConfConversion
     internal ConfConversion(RedisConfFile file, string aclPath, IReadOnlyDictionary<string, string> overrides)
     {
         _file = file;
-        foreach (ConfLine line in file.Lines)
-            Report($"{line.Place}: {line.Redacted}", ConvertLine(line));
+        Outcome[] outcomes = [.. file.Lines.Select(ConvertLine)]; // users may be defined after requirepass
+        foreach ((ConfLine line, Outcome outcome) in file.Lines.Zip(outcomes))
+            Report($"{line.Place}: {line.Redacted}", ReviewPassword(line, outcome));
         foreach ((string name, string value) in overrides)
             Report($"option --{name}", Set(SettingTable.Find(name)!, value));
         if (_acl.IsNeeded && overrides.ContainsKey(UserSettings.File.Name))
@@ -98,6 +99,13 @@ internal sealed class ConfConversion
             _ => SettingTable.Find(line.Name) is { } setting ? Copy(setting, line) : LookUp(line.Name, value),
         };
     }
+
+    private Outcome ReviewPassword(ConfLine line, Outcome outcome) =>
+        line is { Name: "requirepass", Value.Length: > 0 } && outcome.Status == DirectiveStatus.Converted
+        && _acl.LeavesDefaultOpen
+            ? outcome.WithCaveat("Redis ignores this password, because its ACL rules let the default user in without "
+                + "one. Torc requires it, so give it to your clients or remove the setting.")
+            : outcome;
 
     private Outcome Copy(Setting setting, ConfLine line) => line.Arguments.Length > 1
         ? Outcome.Unresolved("Expected one value. In redis.conf, a comment needs a line of its own.")

@@ -110,6 +110,28 @@ public sealed class ConversionTests : IDisposable
         node.Call("ACL", "SETUSER", user, "+flushall").ShouldStartWith("-NOPERM");
     }
 
+    [Theory]
+    [InlineData("user default on nopass ~* &* +@all", true)]
+    [InlineData("user default reset >old ON NOPASS ~* +@all", true)]
+    [InlineData("aclfile users.acl", true)]
+    [InlineData("aclfile empty.acl", true)]
+    [InlineData("user default on nopass >other ~* +@all", false)]
+    [InlineData("user default off nopass", false)]
+    [InlineData("user app on nopass ~* +@all", false)]
+    [InlineData("rename-command FLUSHALL \"\"", false)]
+    [InlineData("aclfile \"\"", false)]
+    public void A_password_that_Redis_ignored_is_listed_for_review(string users, bool isIgnored)
+    {
+        File.WriteAllText(_directory.File("users.acl"), "user app on >secret ~* +@all\n");
+        File.WriteAllText(_directory.File("empty.acl"), "");
+
+        string report = Convert($"requirepass hunter2\ndir {_directory.Path}\n{users}", ExitCode.Done);
+
+        report.Split("To review")[1].Contains("conf:1: requirepass", StringComparison.Ordinal).ShouldBe(isIgnored);
+        report.ShouldNotContain("hunter2");
+        Load().Get(SettingTable.RequirePass).ShouldBe("hunter2");
+    }
+
     [Fact]
     public void An_existing_file_is_not_replaced()
     {
