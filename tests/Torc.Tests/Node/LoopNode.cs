@@ -9,6 +9,7 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
 using Torc.Simulator.Defects;
 using Torc.Simulator.Disks;
@@ -434,6 +435,8 @@ internal sealed class LoopNode
             LastReplyBarrier = _outbox.ReadyReplies.Count > 0 ? 0 : _outbox.Barrier;
         _cluster.Events.AddRange(_outbox.Events);
         _outbox.Clear();
+        if (HeldLogReplies is not null)
+            replies = HoldLogReplies(replies, bytes);
         for (ReadOnlySpan<SessionReply> rest = replies; !rest.IsEmpty;)
         {
             int count = SessionReply.OfOneSession(rest);
@@ -463,6 +466,24 @@ internal sealed class LoopNode
             else
                 HeldReads.Enqueue((shard!.Index, read));
         }
+    }
+
+    /// <summary>If set, replies that report a transaction as logged wait here until a test invokes them.</summary>
+    public Queue<Action>? HeldLogReplies { get; set; }
+
+    /// <summary>Returns the other replies.</summary>
+    private SessionReply[] HoldLogReplies(SessionReply[] replies, byte[] bytes)
+    {
+        static bool IsOfLog(SessionReply reply) => reply.Request.Spec?.Name == LockCommands.Logged;
+        foreach (SessionReply reply in replies.Where(IsOfLog))
+        {
+            HeldLogReplies!.Enqueue(() =>
+            {
+                reply.Request.Session!.Deliver(bytes, [reply], Now);
+                Dispatch();
+            });
+        }
+        return Array.FindAll(replies, static reply => !IsOfLog(reply));
     }
 
     /// <summary>Not null: reads from disk, and other work outside of turns, wait here until a test runs them with <see cref="Read"/>.</summary>

@@ -170,7 +170,10 @@ public sealed class Login
     }
 
     /// <summary>Whether the user may still run an admitted command. This records no denial.</summary>
-    internal bool MayRun(Request request) => IsUnrestricted || User.Authorize(request.Spec, request.Arguments).IsNone;
+    internal bool MayRun(Request request) => MayRun(request.Spec, request.Arguments);
+
+    internal bool MayRun(CommandSpec spec, CommandBuffer arguments) =>
+        IsUnrestricted || User.Authorize(spec, arguments).IsNone;
 
     /// <summary>Judges an admitted command that uses all keys of a prefix. False: the error is written.</summary>
     internal bool TryAdmitPrefix(Request request, ReadOnlySpan<byte> prefix, KeyRights needed, ByteWriter reply)

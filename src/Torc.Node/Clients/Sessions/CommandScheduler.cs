@@ -122,7 +122,8 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
     /// <summary>
     /// Whether the pipeline has to start before more input is parsed. While a command is blocked, later commands must
     /// not run, and a protocol error in them must not close the connection. So parsing continues only if the input
-    /// begins with another complete call of the same command.
+    /// begins with another complete call of the same command, and one that the user may run. Any other call is
+    /// checked when its turn comes, by which time the user may have gained the permission.
     /// </summary>
     public bool MustStartBefore(ReadOnlySpan<byte> input) =>
         _gatheredBlocking is not null && !MayGatherNext(input);
@@ -131,7 +132,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
         !input.IsEmpty && Pipeline.Count < PipelineMax && MayGather
         && (_peek ??= new CommandPeek()).TryRead(input, session.Node.Limits)
         && session.FindCommand(_peek.Arguments[0]) is { } next && ReferenceEquals(next, _gatheredBlocking)
-        && next.AcceptsArgumentCount(_peek.Arguments.Count);
+        && next.AcceptsArgumentCount(_peek.Arguments.Count) && session.Login.MayRun(next, _peek.Arguments);
 
     /// <summary>Keeps a command that cannot join the pipeline until the pipeline has run.</summary>
     public bool TryHold(Request request)

@@ -49,6 +49,25 @@ public sealed class GatheredCommandTests
         _cluster[2].Call("EXISTS", "b1", "b2").ShouldBe(":0");
     }
 
+    [Theory]
+    [InlineData("~a*", "~b*", @"^\*-1 \*2 \$1 b \$1 x$")]
+    [InlineData("~*", "resetkeys ~a*", @"^\*-1 -NOPERM ")]
+    public void A_call_behind_a_blocked_one_needs_the_permissions_of_its_own_start(
+        string before, string change, string replies)
+    {
+        ChangeUser($"on >secret {before} +@all");
+        _cluster.Elapse(1_000);
+        _cluster[1].TakeOutput().ShouldBe("+OK");
+        _cluster[2].Call("RPUSH", "b", "x").ShouldBe(":1");
+        _cluster[0].Call("AUTH", "ada", "secret").ShouldBe("+OK");
+        Send("BLPOP a 2", "BLPOP b 0");
+        ChangeUser(change);
+
+        _cluster.Elapse(3_000);
+
+        _cluster[0].TakeOutput().ShouldMatch(replies);
+    }
+
     /// <summary>Hands the change to node 1's control plane, as the server does.</summary>
     private void ChangeUser(string rules)
     {

@@ -1,5 +1,7 @@
 using Torc.Core.Replication;
+using Torc.Node;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Clients.Transactions;
@@ -7,7 +9,7 @@ namespace Torc.Tests.Node.Clients.Transactions;
 /// <summary>On a single node, a transaction meets a key that another transaction holds.</summary>
 public sealed class HeldKeyTests
 {
-    private readonly LoopCluster _cluster = new(1, shards: 1);
+    private LoopCluster _cluster = new(1, shards: 1);
 
     /// <summary>Each hold in the queue would force the next transaction to take a hold as well.</summary>
     [Theory]
@@ -39,6 +41,49 @@ public sealed class HeldKeyTests
         _cluster.Elapse(3_000);
 
         _cluster[0].TakeOutput().ShouldBe("$1 x");
+    }
+
+    [Fact]
+    public void The_wait_of_an_earlier_call_does_not_use_up_the_time_for_locks()
+    {
+        _cluster[0].Call("RPUSH", "a", "x").ShouldBe(":1");
+        _cluster[0].CallTogether("BLPOP empty 11", "BLPOP a 0").ShouldBeEmpty();
+        _cluster.Elapse(10_500);
+        RunLockCommand(LockCommands.Lock);
+        for (int halfSeconds = 0; halfSeconds < 18; halfSeconds++)
+        {
+            _cluster.Elapse(500);
+            RunLockCommand(LockCommands.Extend);
+        }
+        _cluster[0].TakeOutput().ShouldBe("*-1");
+
+        RunLockCommand(LockCommands.Release);
+        _cluster.Elapse(100);
+
+        _cluster[0].TakeOutput().ShouldBe("*2 $1 a $1 x");
+    }
+
+    [Fact]
+    public void Its_notifications_wait_until_the_attempt_that_committed_is_in_the_log()
+    {
+        KeyEventLetters.TryParse("Kl", out KeyEventKinds kinds).ShouldBeTrue();
+        _cluster = new LoopCluster(1, shards: 1, options: new NodeOptions { KeyEvents = kinds });
+        LoopNode node = _cluster[0];
+        node.Call("RPUSH", "a", "x").ShouldBe(":1");
+        node.Call("SUBSCRIBE", "__keyspace@0__:b").ShouldEndWith(":1");
+        RunLockCommand(LockCommands.Lock);
+        node.HeldLogReplies = [];
+        node.ReceiveFromOther("LMOVE a b LEFT LEFT\r\n"u8);
+        RunLockCommand(LockCommands.Release);
+        node.HeldLogReplies.Count.ShouldBe(2, "one for each attempt");
+
+        node.HeldLogReplies.Dequeue().Invoke();
+        _cluster.Elapse(100);
+        node.TakeOutput().ShouldBeEmpty();
+
+        node.HeldLogReplies.Dequeue().Invoke();
+        _cluster.Elapse(100);
+        node.TakeOutput().ShouldEndWith("lpush");
     }
 
     /// <summary>Acts as another client's transaction on the key "a", and returns the key's gate.</summary>

@@ -110,6 +110,20 @@ public sealed class PipelinedBlockingTests
         cluster[0].TakeOutput().ShouldMatch("""^[^"]*"BLPOP" "queue" "7"[^"]*"BLPOP" "queue" "8"$""");
     }
 
+    [Fact]
+    public void Calls_that_wait_for_a_group_take_nothing_after_their_client_has_gone()
+    {
+        var cluster = new LoopCluster(3, shards: 1);
+        cluster[0].Call("RPUSH", "q", "a", "b", "c").ShouldBe(":3");
+        cluster[0].ReceiveFromOther("BLPOP q 0\r\n"u8); // its commit keeps the key until the cluster runs
+        Send(cluster[0], "BLPOP q 0", "BLPOP q 0");
+
+        cluster[0].Reconnect();
+        cluster.Elapse(500);
+
+        cluster[1].Call("LRANGE", "q", "0", "-1").ShouldBe("*2 $1 b $1 c");
+    }
+
     private static void Send(LoopNode node, params string[] commands) =>
         node.Receive(Encoding.ASCII.GetBytes(string.Join("\r\n", commands) + "\r\n"));
 }
