@@ -435,6 +435,24 @@ async function useTheConsole() {
   assert.equal(await redis.exists("counter"), 0);
 }
 
+async function pasteSeveralLines() {
+  await run("RPUSH pasted a\n\n  RPUSH pasted b \\\n  'c\nd'\n", /^\(integer\) \d+$/);
+  assert.deepEqual(await redis.lrange("pasted", 0, -1), ["a", "b", "c\nd"]);
+
+  const input = field(page, "Command or statement");
+  await run('RPUSH pasted e\nRPUSH pasted "open');
+  await see(page.getByRole("alert"), "Unbalanced quotes");
+  await run("INCR pasted\nRPUSH pasted e\nRPUSH pasted f");
+  await see(page.getByRole("alert"), "were not run");
+  await see(newest(), "WRONGTYPE");
+  assert.equal(await input.inputValue(), "RPUSH pasted e\nRPUSH pasted f");
+  await run("RPOP pasted\nDEL pasted\nRPUSH pasted e");
+  await answer({}, "Not now");
+  await page.getByRole("button", { name: "Run", exact: true }).waitFor();
+  assert.equal(await input.inputValue(), "DEL pasted\nRPUSH pasted e");
+  assert.deepEqual(await redis.lrange("pasted", 0, -1), ["a", "b"]);
+}
+
 async function searchAndQuery() {
   await click(page, "Clear history");
   for (const [id, user, device] of [["a1", "ada", "phone"], ["b2", "bob", "phone"], ["c3", "ada", "laptop"]])
@@ -524,7 +542,8 @@ async function restrictedUser() {
 
 const STEPS = [
   newcomerSeesTheKey, createEveryType, editEveryType, changesOfOthersAreKept, changeWholeKeys, bytesAndMarkupSurvive,
-  largeThingsArePaged, useTheConsole, searchAndQuery, killAClient, seeAnHourOfMemory, restrictedUser,
+  largeThingsArePaged, useTheConsole, pasteSeveralLines, searchAndQuery, killAClient, seeAnHourOfMemory,
+  restrictedUser,
 ];
 
 async function main() {

@@ -38,7 +38,7 @@ export function escaped(bytes) {
     ?? bytes.replace(/\\|[^ -~]/g, escapeAll);
 }
 
-/** As redis-cli prints a string, and as splitArguments() reads it back. */
+/** As redis-cli prints a string, and as splitCommands() reads it back. */
 export function quoted(bytes) {
   return `"${escaped(bytes).replaceAll('"', '\\"')}"`;
 }
@@ -96,17 +96,24 @@ export function readable(bytes) {
 }
 
 /**
- * Splits a command line as redis-cli does: "…" takes escape sequences, and '…' takes only \'.
- * @type {(line: string) => Bytes[]}
+ * Splits text into commands, one for each line, and those into arguments as redis-cli does: "…" takes escape
+ * sequences, and '…' takes only \'. A line break inside quotes is data, and a final " \" continues a line.
+ * @type {(text: string) => {line: string, command: Bytes[]}[]}
  */
-export function splitArguments(line) {
-  const word = /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
-  const bytes = fromText(line.trim()), words = [];
-  while (word.lastIndex < bytes.length) {
-    const [, bare, double = "", single = ""] = word.exec(bytes) ?? [];
+export function splitCommands(text) {
+  const word = /([^ \t\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?((?:[ \t]+(?:\\[ \t]*\n)?|\n)+|$)/sy;
+  const lines = text.trim(), commands = [];
+  let command = [], start = 0;
+  while (word.lastIndex < lines.length) {
+    const [, bare, double = "", single = "", gap] = word.exec(lines) ?? [];
     if (bare === undefined)
       throw new Error("Unbalanced quotes. Close each quote, and put a space after the closing quote.");
-    words.push(bare + unescaped(double, letter => letter) + single.replaceAll("\\'", "'"));
+    command.push(fromText(bare) + unescaped(fromText(double), letter => letter)
+      + fromText(single).replaceAll("\\'", "'"));
+    if (word.lastIndex === lines.length || gap.replace(/\\[ \t]*\n/g, "").includes("\n")) {
+      commands.push({ line: lines.slice(start, word.lastIndex - gap.length), command });
+      [command, start] = [[], word.lastIndex];
+    }
   }
-  return words;
+  return commands;
 }

@@ -1,6 +1,6 @@
 // The console for commands, searches and SQL. Its history is kept in memory only, and never holds a password.
 
-import { fromText, label, splitArguments } from "./bytes.mjs";
+import { fromText, label, splitCommands } from "./bytes.mjs";
 import { ask, close, problem } from "./dialog.mjs";
 import { fill, h } from "./dom.mjs";
 import { micros } from "./format.mjs";
@@ -8,7 +8,7 @@ import { databaseField, menuField, VERBATIM } from "./forms.mjs";
 import { button, empty, heading } from "./parts.mjs";
 import { replyView } from "./replies.mjs";
 import { state } from "./state.mjs";
-import { send } from "./store.mjs";
+import { isError, send } from "./store.mjs";
 
 const HISTORY_MAX = 100, ENTRIES_MAX = 30, ECHO_LENGTH_MAX = 1_000;
 const EXAMPLES = [
@@ -33,6 +33,10 @@ async function execute(database, command, line) {
     return null;
   close();
   return timed(true);
+}
+
+function commandsOf({ language, line }) {
+  return language === "sql" ? [{ line: line.trim(), command: ["TORC.SQL", fromText(line)] }] : splitCommands(line);
 }
 
 function entryView(database, command, { echo, tookMs, failure, replies }) {
@@ -89,19 +93,28 @@ export function mount() {
     event.preventDefault();
   }
 
-  async function runLine(typed) {
-    const { language, line } = typed, database = Number(databases.menu.value);
-    const command = language === "sql" ? ["TORC.SQL", fromText(line)] : splitArguments(line);
-    const answer = await execute(database, command, line.trim());
-    if (!answer)
-      return;
-    if (!answer.hasSecret)
-      history = [...history.filter(earlier => earlier.line !== line), typed].slice(-HISTORY_MAX);
+  /** Runs the commands in order, and stops at one that fails or is declined. The input keeps those that are left. */
+  async function runAll(typed) {
+    const database = Number(databases.menu.value), waiting = commandsOf(typed);
+    let shown = typed.line;
+    while (waiting.length > 0) {
+      const { line, command } = waiting.shift(), answer = await execute(database, command, line);
+      if (!answer)
+        return;
+      if (input.value === shown)
+        input.value = shown = waiting.map(next => next.line).join("\n");
+      record({ language: typed.language, line }, answer.hasSecret, entryView(database, command, answer));
+      if (waiting.length > 0 && (answer.failure || isError(answer.replies[0])))
+        throw new Error("A command failed, so the commands after it were not run.");
+    }
+  }
+
+  function record(typed, hasSecret, entry) {
+    if (!hasSecret)
+      history = [...history.filter(earlier => earlier.line !== typed.line), typed].slice(-HISTORY_MAX);
     [recalled, draft] = [0, null];
-    if (input.value === line)
-      input.value = "";
     introduction.remove();
-    entries.prepend(entryView(database, command, answer));
+    entries.prepend(entry);
     entries.children[ENTRIES_MAX]?.remove();
   }
 
@@ -112,7 +125,7 @@ export function mount() {
       return;
     setRunning(true);
     fill(failure);
-    await runLine(current()).catch(error => fill(failure, problem(error.message)));
+    await runAll(current()).catch(error => fill(failure, problem(error.message)));
     setRunning(false);
   }
 
