@@ -15,18 +15,30 @@ public sealed class MeetingTests(ITestOutputHelper output)
     {
         using TorcCluster cluster = TorcCluster.Start(3);
         Run("with all nodes up", cluster.Nodes, meetings => meetings.Count >= Scale.Meetings);
-        Task kills = Task.Run(() => KillAgainAndAgain(cluster[2]));
-        Run("while the third node dies and comes back", cluster.Nodes[..2], _ => kills.IsCompleted);
+        using var ended = new CancellationTokenSource();
+        Task kills = Task.Run(() => KillAgainAndAgain(cluster[2], ended.Token));
+        try
+        {
+            Run("while the third node dies and comes back", cluster.Nodes[..2], _ => kills.IsCompleted);
+        }
+        finally
+        {
+            // After a failure, the task must not start a node that outlives the cluster.
+            ended.Cancel();
+            Task.WaitAny(kills);
+        }
         kills.GetAwaiter().GetResult();
     }
 
-    private static void KillAgainAndAgain(TorcNode node)
+    private void KillAgainAndAgain(TorcNode node, CancellationToken ended)
     {
-        for (int kill = 0; kill < Scale.Kills; kill++)
+        for (int kill = 1; kill <= Scale.Kills && !ended.IsCancellationRequested; kill++)
         {
             Thread.Sleep(Random.Shared.Next(UpMsMax));
             node.Kill();
+            var restart = Stopwatch.StartNew();
             node.Restart();
+            output.WriteLine($"restart {kill} of {Scale.Kills} took {restart.Elapsed.TotalSeconds:0.0} s");
         }
     }
 
