@@ -49,9 +49,14 @@ internal abstract class NodeClient
     /// <summary>kill -9 of a node, after telling its clients to expect a lost connection.</summary>
     internal static void Kill(TorcNode node, IEnumerable<NodeClient> clients)
     {
+        ExpectDisconnect(node, clients);
+        node.Kill();
+    }
+
+    internal static void ExpectDisconnect(TorcNode node, IEnumerable<NodeClient> clients)
+    {
         foreach (NodeClient client in clients.Where(client => client.Node == node))
             client._kills++;
-        node.Kill();
     }
 
     /// <summary>Kills all nodes at once, and restarts them.</summary>

@@ -28,6 +28,9 @@ internal static class Nightly
     /// <summary>The test that runs a cluster under load for an hour.</summary>
     internal const string Soak = "soak";
 
+    /// <summary>Rolling upgrades from a release before the latest one, which has to be built first.</summary>
+    internal const string Upgrades = "upgrades";
+
     /// <summary>The long comparison of SQL expressions with PostgreSQL, and SQL during an upgrade.</summary>
     internal const string SqlValues = "sql-values";
 }

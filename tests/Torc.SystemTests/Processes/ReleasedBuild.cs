@@ -16,9 +16,17 @@ internal sealed record ReleasedBuild(string Commit, int Level, bool HasClusterPo
 
     internal static readonly ReleasedBuild Second = new("5bbd9a3a", Level: 5, HasClusterPort: true);
 
-    /// <summary>A later SDK may have new warnings, which must not fail the build of old code.</summary>
+    internal static readonly ReleasedBuild Third = new("55fdf1ba", Level: 7, HasClusterPort: true);
+
+    /// <summary>
+    /// A later SDK may have new warnings, which must not fail the build of old code. Precompiling takes longer than it
+    /// saves in one test.
+    /// </summary>
     private static readonly string[] Options =
-        ["-c", "Release", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false"];
+    [
+        "-c", "Release", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
+        "-p:GenerateDocumentationFile=false", "-p:Precompile=false",
+    ];
 
     private static readonly string Cache = Path.Combine(
         Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } home

@@ -9,11 +9,11 @@ using Torc.SystemTests.Wire;
 
 namespace Torc.SystemTests.Upgrades;
 
-/// <summary>The current build opens the data directories and the backup of both released versions.</summary>
+/// <summary>The current build opens the data directories and the backups of all released versions.</summary>
 public sealed class FixtureTests
 {
     private const string Strings = "data-c23edd0";
-    private const string Types = "types-5bbd9a3a";
+    private const string Second = "types-5bbd9a3a", Third = "types-55fdf1ba";
 
     [SystemTheory]
     [InlineData("clean")]
@@ -40,20 +40,24 @@ public sealed class FixtureTests
     }
 
     [SystemTheory]
-    [InlineData("clean")]
-    [InlineData("killed")]
-    public void Every_type_of_the_second_release_gives_the_recorded_replies(string folder)
+    [InlineData(Second, "clean")]
+    [InlineData(Second, "killed")]
+    [InlineData(Third, "clean")]
+    [InlineData(Third, "killed")]
+    public void Every_type_gives_the_recorded_replies(string name, string folder)
     {
-        using var fixture = new Fixture(Types);
+        using var fixture = new Fixture(name);
         using TorcCluster cluster = fixture.StartCluster(folder);
         foreach (TorcNode node in cluster.Nodes)
             RecordedReplies.Check(node, fixture.Expected.GetProperty(folder).EnumerateArray());
     }
 
-    [SystemFact]
-    public void An_encrypted_directory_of_the_second_release_opens_with_its_key()
+    [SystemTheory]
+    [InlineData(Second)]
+    [InlineData(Third)]
+    public void An_encrypted_directory_opens_with_its_key(string name)
     {
-        using var fixture = new Fixture(Types);
+        using var fixture = new Fixture(name);
         string[] options = [$"--encryption-key-file={fixture.Sub("key.txt")}"];
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), fixture.Sub("encrypted"), options);
         node.Restart();
@@ -61,10 +65,12 @@ public sealed class FixtureTests
     }
 
     /// <summary>The backup was taken of the cluster in the folder <c>clean</c>.</summary>
-    [SystemFact]
-    public void A_backup_of_the_second_release_is_restored()
+    [SystemTheory]
+    [InlineData(Second)]
+    [InlineData(Third)]
+    public void A_backup_is_restored(string name)
     {
-        using var fixture = new Fixture(Types);
+        using var fixture = new Fixture(name);
         using TorcCluster cluster = TorcCluster.Start(1);
         new RestoreProgram(fixture.Sub("backup")).Prove(cluster[0], "--users");
         JsonElement[] records = [.. fixture.Expected.GetProperty("clean").EnumerateArray()];

@@ -17,7 +17,7 @@ internal sealed class Workload
     private readonly List<Bank> _banks;
     private readonly List<QueueRing> _rings;
 
-    internal Workload(TorcCluster cluster, TorcNode victim, string name, Random random)
+    internal Workload(TorcCluster cluster, TorcNode? victim, string name, Random random)
     {
         _cluster = cluster;
         var sharedBank = new Bank($"{name}:shared");
@@ -65,9 +65,11 @@ internal sealed class Workload
     }
 
     /// <summary>Waits until every client has completed another write, and at least one audit.</summary>
-    internal void WaitForProgress()
+    /// <param name="except">A node that is down, so that its clients cannot make progress.</param>
+    internal void WaitForProgress(TorcNode? except = null)
     {
-        foreach ((WorkloadClient client, int before) in Clients.ConvertAll(static each => (each, each.Acknowledged)))
+        List<WorkloadClient> running = Clients.FindAll(client => client.Node != except);
+        foreach ((WorkloadClient client, int before) in running.ConvertAll(static each => (each, each.Acknowledged)))
         {
             Wait.Until(
                 $"a write and an audit of {client.Subject} at node {client.Node.Id}",

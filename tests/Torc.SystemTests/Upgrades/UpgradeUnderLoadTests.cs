@@ -1,0 +1,104 @@
+using System.Diagnostics;
+using Torc.Core.Maps;
+using Torc.SystemTests.Consistency;
+using Torc.SystemTests.Faults;
+using Torc.SystemTests.Faults.Atomicity;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Upgrades;
+
+/// <summary>A running cluster of a release is upgraded node by node, while clients use old and new nodes.</summary>
+public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
+{
+    private const int CountsBetween = 50;
+    private const string CountBoth = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
+
+    /// <summary>A string, collections, and scripts within one partition and across two.</summary>
+    private static readonly Counting[] Loads =
+    [
+        Counting.ByIncrement,
+        new(["HINCRBY", "hash", "count", "1"], ["HGET", "hash", "count"]),
+        new(["RPUSH", "list", "element"], ["LLEN", "list"]),
+        new(["EVAL", CountBoth, "2", "{tag}a", "{tag}b"], ["GET", "{tag}a"]),
+        new(["EVAL", CountBoth, "2", "untagged:a", "untagged:b"], ["GET", "untagged:a"]),
+    ];
+
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+
+    [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Upgrades)]
+    public void From_the_second_release_no_write_is_lost_repeated_or_refused()
+    {
+        using TorcCluster cluster = Start(ReleasedBuild.Second);
+        Upgrade(cluster, transactions: null);
+    }
+
+    /// <summary>This is the first release whose transactions are atomic across partitions.</summary>
+    [SystemFact]
+    public void From_the_third_release_transactions_across_partitions_and_shards_also_stay_atomic()
+    {
+        int seed = Environment.TickCount;
+        using TorcCluster cluster = Start(ReleasedBuild.Third, "--shards=3");
+        var transactions = new Workload(cluster, victim: null, $"{seed}", new Random(seed));
+        transactions.Start();
+        try
+        {
+            Upgrade(cluster, transactions);
+        }
+        finally
+        {
+            transactions.Stop();
+        }
+        transactions.Verify().ShouldBeEmpty($"seed {seed}");
+        Figures.Report(output, $"transfers and queue moves during that upgrade: {transactions.Acknowledged}");
+    }
+
+    private static TorcCluster Start(ReleasedBuild release, params string[] options)
+    {
+        TorcCluster cluster = TorcCluster.Prepare(3, options);
+        foreach (TorcNode node in cluster.Nodes)
+            node.Released = release;
+        return TorcCluster.Started(cluster);
+    }
+
+    private void Upgrade(TorcCluster cluster, Workload? transactions)
+    {
+        ReleasedBuild release = cluster[0].Released!;
+        var before = new KnownKeys("before", 1_000, 50);
+        before.Write(cluster[0]);
+        AlternatingClient[] clients = [.. Loads.Select(load => new AlternatingClient(cluster.Nodes, load))];
+        try
+        {
+            foreach (TorcNode node in cluster.Nodes)
+            {
+                WaitForMore(clients, transactions);
+                cluster.Nodes.Select(static member => member.Level).ShouldAllBe(level => level == release.Level);
+                NodeClient.ExpectDisconnect(node, transactions?.Clients ?? []);
+                node.StopCleanly();
+                WaitForMore(clients, transactions, stopped: node);
+                node.Released = null;
+                node.Restart();
+            }
+            foreach (TorcNode node in cluster.Nodes)
+                Wait.Until($"node {node.Id} to reach the newest level", () => node.Level == ClusterLevel.Newest);
+            WaitForMore(clients, transactions);
+        }
+        finally
+        {
+            Array.ForEach(clients, static client => client.Dispose());
+        }
+        Array.ForEach(clients, static client => client.Finish());
+        Array.ForEach(cluster.Nodes, before.Check);
+        int acknowledged = clients.Sum(static client => client.Acknowledged);
+        Figures.Report(output, $"upgrade from {release.Commit}: {acknowledged} changes acknowledged");
+    }
+
+    private void WaitForMore(AlternatingClient[] clients, Workload? transactions, TorcNode? stopped = null)
+    {
+        string state = stopped is null ? "all nodes are up" : $"node {stopped.Id} is stopped";
+        output.WriteLine($"{_clock.Elapsed.TotalSeconds:0.0} s: {state}");
+        Array.ForEach(clients, static client => client.WaitForMore(CountsBetween));
+        transactions?.WaitForProgress(except: stopped);
+    }
+}
