@@ -11,7 +11,8 @@ from typing import Any, Optional
 
 import redis  # type: ignore
 
-# The keys of one script share a {hash tag}: so they lie in one partition, and are changed together or not at all.
+# A script changes all of its keys or none. The {hash tag} in the key names is optional: it keeps the keys on the same
+# replicas, which makes the script faster.
 ACQUIRE = """
 local holder = redis.call('GET', KEYS[1])
 if holder and holder ~= ARGV[1] then return false end
