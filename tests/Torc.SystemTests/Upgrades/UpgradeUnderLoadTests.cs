@@ -11,7 +11,9 @@ namespace Torc.SystemTests.Upgrades;
 /// <summary>A running cluster of a release is upgraded node by node, while clients use old and new nodes.</summary>
 public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
 {
-    private const int CountsBetween = 50;
+    /// <summary>Counting is much slower while the clients of the transactions keep the nodes busy.</summary>
+    private const int CountsBetween = 50, CountsBesideTransactions = 6;
+
     private const string CountBoth = "redis.call('incr', KEYS[1]) return redis.call('incr', KEYS[2])";
 
     /// <summary>A string, collections, and scripts within one partition and across two.</summary>
@@ -98,7 +100,8 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
     {
         string state = stopped is null ? "all nodes are up" : $"node {stopped.Id} is stopped";
         output.WriteLine($"{_clock.Elapsed.TotalSeconds:0.0} s: {state}");
-        Array.ForEach(clients, static client => client.WaitForMore(CountsBetween));
+        int counts = transactions is null ? CountsBetween : CountsBesideTransactions;
+        Array.ForEach(clients, client => client.WaitForMore(counts));
         transactions?.WaitForProgress(except: stopped);
     }
 }
