@@ -12,6 +12,7 @@ namespace Torc.Sql.Functions;
 /// <remarks>
 /// A released version accepted .NET's syntax, so the parser also accepts these forms, which are errors in PostgreSQL:
 /// <c>\z</c>, <c>\p{…}</c>, named groups, <c>(?i)</c> and <c>(?-i)</c> for part of a pattern, and counts above 255.
+/// It also reads two <c>\u</c> escapes that form a surrogate pair as one character.
 /// </remarks>
 internal sealed partial class PatternParser(string pattern, PatternOptions options)
 {
