@@ -34,8 +34,8 @@ public sealed class CommandsPageTests
             This page lists the commands that Torc supports, in the groups that Redis uses. Replies and errors match
             Redis 7.2 unless a description says otherwise; `COMMAND DOCS` returns the same descriptions. Commands from
             later versions of Redis and from its modules, and Torc's own commands, are under
-            [Beyond Redis 7.2](#beyond-redis-72). [Redis versions](../start/coming-from-redis.md#redis-versions) explains
-            which version Torc implements and which it reports.
+            [Beyond Redis 7.2](#beyond-redis-72). [Redis versions](../start/coming-from-redis.md#redis-versions)
+            explains which version Torc implements and which it reports.
 
             """);
         foreach ((string group, string[] names) in ofRedis)
