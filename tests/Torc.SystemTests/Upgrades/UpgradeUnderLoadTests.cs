@@ -43,15 +43,7 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
         int seed = Environment.TickCount;
         using TorcCluster cluster = Start(ReleasedBuild.Third, "--shards=3");
         var transactions = new Workload(cluster, victim: null, $"{seed}", new Random(seed));
-        transactions.Start();
-        try
-        {
-            Upgrade(cluster, transactions);
-        }
-        finally
-        {
-            transactions.Stop();
-        }
+        Upgrade(cluster, transactions);
         transactions.Verify().ShouldBeEmpty($"seed {seed}");
         Figures.Report(output, $"transfers and queue moves during that upgrade: {transactions.Acknowledged}");
     }
@@ -69,6 +61,7 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
         ReleasedBuild release = cluster[0].Released!;
         var before = new KnownKeys("before", 1_000, 50);
         before.Write(cluster[0]);
+        transactions?.Start();
         AlternatingClient[] clients = [.. Loads.Select(load => new AlternatingClient(cluster.Nodes, load))];
         try
         {
@@ -88,6 +81,7 @@ public sealed class UpgradeUnderLoadTests(ITestOutputHelper output)
         }
         finally
         {
+            transactions?.Stop();
             Array.ForEach(clients, static client => client.Dispose());
         }
         Array.ForEach(clients, static client => client.Finish());
