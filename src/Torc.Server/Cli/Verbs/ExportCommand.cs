@@ -87,7 +87,7 @@ internal sealed class ExportCommand
                 File.SetUnixFileMode(file.SafeFileHandle, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             using IExportWriter writer = WriterFor(format, path, file);
             Exporter exporter = Export(cluster, writer, databases, cancelled);
-            file.Flush(flushToDisk: true);
+            DurableFile.Sync(file);
             DurableFile.Rename(partial, path, overwrite: parsed.GetValue(_replace));
             foreach (string warning in exporter.Warnings)
                 Console.Error.WriteLine($"torc: warning: {warning}.");

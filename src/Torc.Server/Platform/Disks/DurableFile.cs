@@ -40,7 +40,7 @@ internal static class DurableFile
             using (var file = new FileStream(temporary, options))
             {
                 file.Write(bytes);
-                file.Flush(flushToDisk: true);
+                Sync(file);
             }
             using LibcDisk directory = LibcDisk.OpenDirectory(Path.GetDirectoryName(target)!);
             directory.Rename(Path.GetFileName(temporary), Path.GetFileName(target));
@@ -53,6 +53,16 @@ internal static class DurableFile
                 throw new IOException(error.Message, error);
             throw;
         }
+    }
+
+    /// <summary>Use this instead of <c>FileStream.Flush(true)</c>, which ignores a failed fsync.</summary>
+    internal static void Sync(FileStream file)
+    {
+        file.Flush();
+        if (Libc.Sync((int)file.SafeFileHandle.DangerousGetHandle()) == 0)
+            return;
+        string cause = Libc.Describe(Libc.LastError);
+        throw new IOException($"sync of {file.Name} failed: {cause}");
     }
 
     /// <summary>Renames a synced file within its directory, and syncs the directory.</summary>
