@@ -85,9 +85,6 @@ internal sealed class SimulatedMachine
     /// <summary>Its data directory never held a map, or was lost.</summary>
     public bool IsBlank => PersistedMap is null;
 
-    /// <summary>Stopped itself because a disk failed; what the page cache shows is not to be trusted, so it loses power before it starts again.</summary>
-    public bool StoppedOnDiskFailure { get; private set; }
-
     public static NodeInfo Describe(int id, int dataCentres, ulong birth) => new(
         (ushort)id, AddressOf(id), $"10.0.0.{id.ToString(CultureInfo.InvariantCulture)}", 6379, 8379,
         DataCentreOf(id, dataCentres), "", 1, birth);
@@ -157,7 +154,6 @@ internal sealed class SimulatedMachine
         }
         foreach (CrashableDisk disk in Disks)
             disk.Crash(Random, options);
-        StoppedOnDiskFailure = false;
         _inbox.Clear();
         _isPaused = false;
     }
@@ -188,7 +184,6 @@ internal sealed class SimulatedMachine
     {
         _context.Observer.OnDiskFailed(Id);
         Exit();
-        StoppedOnDiskFailure = true;
     }
 
     /// <summary>Nothing runs, but clocks go on, disks keep their state and bytes that arrive wait.</summary>
@@ -230,8 +225,6 @@ internal sealed class SimulatedMachine
 
     private void Boot()
     {
-        if (StoppedOnDiskFailure)
-            LosePower(new CrashOptions { Mode = CrashMode.DropUnsynced });
         _starts++;
         ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.StampUsedAgain ? (ushort)1 : _starts);
         NodeInfo self = Describe(Id, _context.Settings.DataCentres, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };

@@ -48,6 +48,13 @@ internal sealed class CrashableFile : IDiskFile
         _disk.Sync(_content);
     }
 
+    public bool TryDropCache(long offset, long byteCount)
+    {
+        CheckUsable();
+        _content.DropCache(offset, byteCount);
+        return true;
+    }
+
     public DiskOutcome SetLength(long length)
     {
         CheckUsable();

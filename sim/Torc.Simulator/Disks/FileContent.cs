@@ -103,6 +103,16 @@ internal sealed class FileContent
         _unsynced.Clear();
     }
 
+    /// <summary>Replaces clean pages with the durable ones, which differ only after a failed sync.</summary>
+    public void DropCache(long offset, long byteCount)
+    {
+        for (long page = offset / SparsePages.PageBytes; page * SparsePages.PageBytes < offset + byteCount; page++)
+        {
+            if (!_dirty.Contains(page))
+                LivePages.Set(page, DurablePages.Find(page));
+        }
+    }
+
     /// <summary>Inverts a bit in place, on the medium and in the page cache.</summary>
     public void FlipBit(long offset, int bit)
     {

@@ -93,6 +93,12 @@ public interface IDiskFile : IDisposable
     /// <summary>Makes all writes to this file durable.</summary>
     void Sync();
 
+    /// <summary>
+    /// Discards the system's cached copy of a synced range, so that the next read shows what the disk holds. Returns
+    /// false if the file has no such cache.
+    /// </summary>
+    bool TryDropCache(long offset, long byteCount) => false;
+
     /// <summary>Shortens or lengthens (with zeros) the file.</summary>
     DiskOutcome SetLength(long length);
 }

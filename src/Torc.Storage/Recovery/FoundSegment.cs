@@ -47,4 +47,14 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
     public int End { get; set; } = SegmentHeader.Bytes;
 
     public bool IsDamaged { get; set; }
+
+    public void ForgetScan()
+    {
+        Index?.Dispose();
+        Index = null;
+        Bad.Clear();
+        Records = 0;
+        LastKind = default;
+        End = SegmentHeader.Bytes;
+    }
 }

@@ -33,7 +33,7 @@ internal sealed class SegmentReader(IDisk disk, ulong logId, int segmentBytes, l
             return;
         if (segment.HasOwnHeader && TryHint(segment))
             return;
-        Scan(segment);
+        ScanDurable(segment);
     }
 
     private bool TryHint(FoundSegment segment)
@@ -57,6 +57,27 @@ internal sealed class SegmentReader(IDisk disk, ulong logId, int segmentBytes, l
         return true;
     }
 
+    /// <summary>
+    /// Records above the known durable offset may exist only in the page cache. A sync does not settle that: after a
+    /// failed sync, Linux keeps the pages readable but marks them clean, and never writes them. So they are synced,
+    /// dropped from the cache and read again, which shows the log as a power loss would leave it.
+    /// </summary>
+    private void ScanDurable(FoundSegment segment)
+    {
+        long knownOffset = NamedOffset;
+        report.SegmentsScanned++;
+        Scan(segment);
+        long durableEnd = Math.Max(SegmentHeader.Bytes, knownOffset - (segment.Sequence * segmentBytes));
+        if (segment.End <= durableEnd)
+            return;
+        segment.File.Sync();
+        if (!segment.File.TryDropCache(durableEnd, segment.End - durableEnd))
+            return;
+        NamedOffset = knownOffset;
+        segment.ForgetScan();
+        Scan(segment);
+    }
+
     private void Scan(FoundSegment segment)
     {
         int length = (int)Math.Min(segment.File.Length, segmentBytes);
@@ -64,7 +85,6 @@ internal sealed class SegmentReader(IDisk disk, ulong logId, int segmentBytes, l
         Span<byte> bytes = memory.Span;
         SegmentFile.ReadLeniently(segment.File, bytes);
         report.ReadBytes += length;
-        report.SegmentsScanned++;
         using var builder = new SegmentIndexBuilder();
         var walker = new RecordWalker(bytes, SegmentHeader.Bytes, logId, segment.Sequence);
         for (WalkStep step = walker.Next(); step != WalkStep.End; step = walker.Next())

@@ -58,7 +58,7 @@ internal static class StoreOpener
         var supply = new SegmentSupply(options.ReservedSegments);
         if (cut.Dropped.Count > 0)
             SegmentManifest.Write(disk, logId, [.. missing, .. cut.Kept.Select(static segment => segment.Sequence)]);
-        Repair(disk, survey, cut, reader.NamedOffset, options, supply);
+        Repair(disk, survey, cut, options, supply);
         ShardStore store = Assemble(options, ReachedFile.Open(disk, logId), logId, survey.SequenceMax + 1, now, (segments, partitions, edited) => Fill(options, segments, partitions, edited, cut.Kept, missing, logId, report), supply,
             (segments, log) => StartRun(disk, options, segments, supply, log));
         report.Records = store.Statistics.Records;
@@ -113,9 +113,10 @@ internal static class StoreOpener
 
     /// <summary>
     /// Brings the files to what was decided: dropped segments go first, newest first, so that a crash on the way leaves a log that the
-    /// same decision cuts again. What is kept is synced before anything is built on it.
+    /// same decision cuts again. <see cref="SegmentReader"/> has synced the records that are kept.
     /// </summary>
-    private static void Repair(IDisk disk, DirectorySurvey survey, TailCut cut, long namedOffset, StorageOptions options, SegmentSupply supply)
+    private static void Repair(
+        IDisk disk, DirectorySurvey survey, TailCut cut, StorageOptions options, SegmentSupply supply)
     {
         foreach ((long number, DiskFileInfo spare) in survey.Spares)
         {
@@ -146,13 +147,11 @@ internal static class StoreOpener
                 disk.Delete(hint.Name);
         }
         disk.SyncDirectory();
-        foreach (FoundSegment segment in cut.Kept)
-        {
-            if (segment == cut.CutSegment && segment.File.Length > segment.End)
-                segment.File.SetLength(segment.End);
-            if (!segment.IsFromHint && (segment == cut.CutSegment || (segment.Sequence * options.SegmentBytes) + segment.End > namedOffset))
-                segment.File.Sync();
-        }
+        if (cut.CutSegment is not { } torn)
+            return;
+        if (torn.File.Length > torn.End)
+            torn.File.SetLength(torn.End);
+        torn.File.Sync();
     }
 
     private static void DismissWitness(IDisk disk, FoundSegment witness, bool isSucceeded)

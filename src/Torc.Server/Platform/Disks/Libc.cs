@@ -38,6 +38,9 @@ internal static partial class Libc
     /// <summary>Advice: read it into the page cache, and do not wait for that.</summary>
     internal const int WillNeed = 3;
 
+    /// <summary>Advice: remove clean pages from the page cache.</summary>
+    internal const int DontNeed = 4;
+
     /// <summary>In the place of a directory's descriptor.</summary>
     internal const int WorkingDirectory = -100;
 

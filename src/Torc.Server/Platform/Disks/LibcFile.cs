@@ -83,6 +83,15 @@ internal sealed class LibcFile(string path, int descriptor) : IDiskFile
             throw Failure("sync", Libc.LastError, null);
     }
 
+    public bool TryDropCache(long offset, long byteCount)
+    {
+        // The kernel keeps a cached page that is only partly in the range, and such a page may be a huge page.
+        const long hugePageBytes = 2 << 20;
+        long from = offset & -hugePageBytes;
+        long to = (offset + byteCount + hugePageBytes - 1) & -hugePageBytes;
+        return Libc.Advise(descriptor, from, to - from, Libc.DontNeed) == 0;
+    }
+
     public DiskOutcome SetLength(long length)
     {
         while (Libc.SetLength(descriptor, length) != 0)

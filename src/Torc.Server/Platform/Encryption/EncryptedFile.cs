@@ -60,6 +60,8 @@ internal sealed class EncryptedFile(IDiskFile file, KeyStream? stream, bool isWr
 
     public void Sync() => file.Sync();
 
+    public bool TryDropCache(long offset, long byteCount) => file.TryDropCache(offset, byteCount);
+
     public DiskOutcome SetLength(long length)
     {
         _isWritable &= length >= _writtenEnd;
