@@ -32,6 +32,9 @@ internal sealed class TorcNode : IDisposable
     /// <summary>File descriptors that its next process may have; 0: as many as this one.</summary>
     internal int OpenFilesMax { get; set; }
 
+    /// <summary>Environment variables for its next process, as NAME=VALUE.</summary>
+    internal string[] Variables { get; set; } = [];
+
     /// <summary>What its next process runs instead of this version.</summary>
     internal ReleasedBuild? Released { get; set; }
 
@@ -77,7 +80,7 @@ internal sealed class TorcNode : IDisposable
     internal void Start()
     {
         _process?.Dispose();
-        _process = TorcProcess.Serve(Arguments, NetworkNamespace, OpenFilesMax, Released?.FindProgram());
+        _process = TorcProcess.Serve(Arguments, NetworkNamespace, OpenFilesMax, Released?.FindProgram(), Variables);
     }
 
     internal void Restart()

@@ -69,10 +69,14 @@ internal sealed class TorcProcess : IDisposable
     /// <param name="networkNamespace">A host of a <see cref="Networks.TestNetwork"/>, or null.</param>
     /// <param name="openFilesMax">Its limit of file descriptors; 0: this process's.</param>
     /// <param name="executable">What <c>dotnet</c> runs; null: this build.</param>
-    internal static TorcProcess Serve(IEnumerable<string> arguments, string? networkNamespace = null, int openFilesMax = 0, string? executable = null) => StartIn(
+    /// <param name="variables">Additional environment variables, as NAME=VALUE.</param>
+    internal static TorcProcess Serve(
+        IEnumerable<string> arguments, string? networkNamespace = null, int openFilesMax = 0, string? executable = null,
+        string[]? variables = null) => StartIn(
         [
             .. networkNamespace is null ? (string[])[] : ["ip", "netns", "exec", networkNamespace],
             .. openFilesMax == 0 ? (string[])[] : ["prlimit", string.Create(CultureInfo.InvariantCulture, $"--nofile={openFilesMax}")],
+            .. variables is null or [] ? (string[])[] : ["env", .. variables],
         ],
         executable ?? Executable,
         ["serve", "--stop-with-input", .. arguments]);

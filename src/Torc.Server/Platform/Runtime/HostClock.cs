@@ -1,28 +1,38 @@
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Torc.Base;
 
 namespace Torc.Server.Platform.Runtime;
 
-/// <summary>The one place where a node reads the machine's clocks. Read once per turn and passed on.</summary>
+/// <summary>
+/// The one place where a node reads the machine's clocks. Read once per turn and passed on. Monotonic time includes the
+/// time for which the machine was suspended, which <c>Stopwatch</c> leaves out, because the other nodes keep running.
+/// </summary>
 internal static partial class HostClock
 {
     private const int ThreadCpuClock = 3; // CLOCK_THREAD_CPUTIME_ID on Linux
+    private const int BootClock = 7; // CLOCK_BOOTTIME
 
-    private static readonly long Start = Stopwatch.GetTimestamp();
+    private static readonly long StartNanos = NanosOf(BootClock);
 
     internal static Instant Now => new(MonotonicMicros, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
 
-    internal static long MonotonicNanos => (long)((Stopwatch.GetTimestamp() - Start) * (1e9 / Stopwatch.Frequency));
+    /// <summary>The start is read first, because reading it may initialize it.</summary>
+    internal static long MonotonicNanos => -StartNanos + NanosOf(BootClock);
 
-    internal static long MonotonicMicros => Stopwatch.GetElapsedTime(Start).Ticks / TimeSpan.TicksPerMicrosecond;
+    internal static long MonotonicMicros => MonotonicNanos / 1_000;
 
     /// <summary>The CPU time of the calling thread. Reading it takes a system call.</summary>
-    internal static long ThreadCpuNanos =>
-        ReadClock(ThreadCpuClock, out TimeSpec time) == 0 ? (time.Seconds * 1_000_000_000) + time.Nanos : 0;
+    internal static long ThreadCpuNanos => NanosOf(ThreadCpuClock);
+
+    private static unsafe long NanosOf(int clock)
+    {
+        TimeSpec time;
+        return ReadClock(clock, &time) == 0 ? (time.Seconds * 1_000_000_000) + time.Nanos : 0;
+    }
 
     [LibraryImport("libc", EntryPoint = "clock_gettime")]
-    private static partial int ReadClock(int clock, out TimeSpec time);
+    [SuppressGCTransition]
+    private static unsafe partial int ReadClock(int clock, TimeSpec* time);
 
     [StructLayout(LayoutKind.Sequential)]
     private readonly record struct TimeSpec(long Seconds, long Nanos);
