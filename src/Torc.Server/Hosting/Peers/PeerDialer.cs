@@ -17,7 +17,6 @@ internal sealed class PeerDialer(
 {
     private const int FirstPauseMs = 50;
     private const int PauseMsMax = 1_000;
-    private static readonly TimeSpan ConnectPatience = TimeSpan.FromSeconds(2);
 
     internal async Task Run(CancellationToken cancelled)
     {
@@ -51,10 +50,6 @@ internal sealed class PeerDialer(
         }
     }
 
-    private async Task<ConnectionContext> Connect(CancellationToken cancelled)
-    {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        patience.CancelAfter(ConnectPatience);
-        return transport.Adopt(await Connector.Connect(address.Host, address.Port, patience.Token));
-    }
+    private async Task<ConnectionContext> Connect(CancellationToken cancelled) =>
+        transport.Adopt(await HostDialer.Shared.ConnectForLoop(address.Host, address.Port, cancelled));
 }

@@ -14,28 +14,7 @@ internal static class Connector
     private const int StreamType = 1;
     private const int InProgress = 115;
 
-    /// <summary>
-    /// A connected socket, to the first address of the host that takes it. SocketException: none did, or the name has none;
-    /// OperationCanceledException: not in time.
-    /// </summary>
-    internal static async Task<Socket> Connect(string host, int port, CancellationToken cancelled)
-    {
-        SocketException last = new((int)SocketError.HostNotFound);
-        foreach (IPAddress address in await Dns.GetHostAddressesAsync(host, cancelled))
-        {
-            try
-            {
-                return await Connect(new IPEndPoint(address, port), cancelled);
-            }
-            catch (SocketException error)
-            {
-                last = error;
-            }
-        }
-        throw last;
-    }
-
-    private static async Task<Socket> Connect(IPEndPoint endpoint, CancellationToken cancelled)
+    internal static async Task<Socket> Connect(IPEndPoint endpoint, CancellationToken cancelled)
     {
         Socket socket = Begin(endpoint);
         try

@@ -1,7 +1,7 @@
 using System.Net.Security;
-using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using Torc.Server.Platform.Sockets;
 
 namespace Torc.Server.Platform.Tls;
 
@@ -85,22 +85,18 @@ internal sealed record TlsClient(X509Certificate2Collection? Authorities, string
 
     private static async Task<Stream> Connect(string host, int port, TlsClient? tls, CancellationToken cancelled)
     {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        SslStream? ssl = null;
+        Stream plain = await HostDialer.Shared.ConnectStream(host, port, cancelled);
+        if (tls is null)
+            return plain;
+        var ssl = new SslStream(plain);
         try
         {
-            await socket.ConnectAsync(host, port, cancelled);
-            var plain = new NetworkStream(socket, ownsSocket: true);
-            if (tls is null)
-                return plain;
-            ssl = new SslStream(plain);
             await tls.GreetAsync(ssl, host, cancelled);
             return ssl;
         }
         catch
         {
-            ssl?.Dispose();
-            socket.Dispose();
+            await ssl.DisposeAsync();
             throw;
         }
     }

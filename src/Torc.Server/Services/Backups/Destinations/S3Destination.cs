@@ -8,6 +8,7 @@ using Amazon.Runtime;
 using Amazon.S3;
 using Amazon.S3.Model;
 using Torc.Server.Platform.Settings;
+using Torc.Server.Platform.Sockets;
 using Torc.Server.Platform.Tls;
 
 namespace Torc.Server.Services.Backups.Destinations;
@@ -69,6 +70,8 @@ internal sealed class S3Destination : IBackupDestination
         {
             AllowAutoRedirect = false,
             ConnectTimeout = ConnectTimeout,
+            ConnectCallback = static async (context, cancelled) =>
+                await HostDialer.Shared.ConnectStream(context.DnsEndPoint.Host, context.DnsEndPoint.Port, cancelled),
             PooledConnectionLifetime = ConnectionLifetime,
             SslOptions = { CertificateChainPolicy = trust },
         };
