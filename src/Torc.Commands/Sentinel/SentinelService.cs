@@ -24,6 +24,9 @@ public sealed class SentinelService(TorcNode node, IReadOnlyList<string> masterN
     private ClusterView? _view;
     private SentinelInstance? _lastMaster;
 
+    /// <summary>False while the node is not a member, or reaches too few nodes to name a master.</summary>
+    public bool HasMaster => _topology.Master is not null;
+
     internal IReadOnlyList<string> MasterNames => masterNames;
 
     internal bool RequiresLogin => requiresLogin;

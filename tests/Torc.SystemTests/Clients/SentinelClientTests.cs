@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using StackExchange.Redis;
+using Torc.Protocols.Resp;
 using Torc.SystemTests.Clients.Matrix;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Processes;
@@ -60,6 +62,30 @@ public sealed class SentinelClientTests
         }
     }
 
+    /// <summary>Lettuce tries the next Sentinel only if its handshake fails, not after a null reply.</summary>
+    [SystemFact]
+    public void A_node_that_names_no_master_closes_new_connections()
+    {
+        int[] ports = [.. Enumerable.Range(FreePorts.Take(3), 3)];
+        using var cluster = TorcCluster.Start(3, id => [$"--sentinel-port={ports[id]}"], $"--requirepass={Password}");
+        AgreedMaster(cluster, ports);
+        using RespClient earlier = Connect(ports[0]);
+
+        cluster[1].Kill();
+        cluster[2].Kill();
+
+        Wait.UntilHolds(() => earlier.Text("SENTINEL", "CKQUORUM", "mymaster").ShouldStartWith("NOQUORUM"));
+        using var refused = new RespClient(ports[0]);
+        refused.Append("HELLO", "3", "AUTH", "default", Password);
+        refused.Flush();
+        refused.IsClosedByNode().ShouldBeTrue();
+        Wait.UntilHolds(() => cluster[0].Process.Errors.ShouldContain("the Sentinel port closes new connections"));
+
+        cluster[1].Restart();
+
+        AgreedMaster(cluster, ports).ShouldBe(cluster[0]);
+    }
+
     private static TorcNode AgreedMaster(TorcCluster cluster, int[] sentinelPorts)
     {
         TorcNode[] running = [.. cluster.Nodes.Where(static node => node.IsRunning)];
@@ -75,8 +101,16 @@ public sealed class SentinelClientTests
 
     private static string MasterPort(int sentinelPort)
     {
-        using RespClient client = Connect(sentinelPort);
-        return client.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster").Items is [_, var port] ? port.Text : "";
+        try
+        {
+            using RespClient client = Connect(sentinelPort);
+            RespValue address = client.Call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster");
+            return address.Items is [_, var port] ? port.Text : "";
+        }
+        catch (Exception error) when (error is EndOfStreamException or SocketException)
+        {
+            return "";
+        }
     }
 
     private static RespClient Connect(int port)

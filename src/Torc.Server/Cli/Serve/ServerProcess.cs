@@ -202,7 +202,7 @@ internal static class ServerProcess
                     .Use(next => connection => http.Serve(connection, next))
                     .Use(next => connection => host.Tls.ServeHttp(connection, next)));
             }
-            ListenForClients(kestrel, ports, listener, host, sql);
+            ListenForClients(kestrel, ports, listener, host, sql, provider);
             foreach (LoopEndPoint endpoint in ports.ForLoops(SettingTable.PeerPort, peers))
                 kestrel.Listen(endpoint, options => options.Run(host.Tls.Peers.Before(host.OnPeerConnected)));
         });
@@ -221,7 +221,8 @@ internal static class ServerProcess
     }
 
     private static void ListenForClients(
-        KestrelServerOptions kestrel, ListeningPorts ports, RespListener listener, NodeHost host, SqlRunner sql)
+        KestrelServerOptions kestrel, ListeningPorts ports, RespListener listener, NodeHost host, SqlRunner sql,
+        LineLoggerProvider loggers)
     {
         TlsListener tls = host.Tls.Clients;
         Listen(SettingTable.Port, tls.Before(connection => listener.OnConnected(connection, isOfCluster: false)));
@@ -229,7 +230,8 @@ internal static class ServerProcess
         Listen(UnixSocketSettings.File, connection => listener.OnConnected(connection, isOfCluster: false));
         if (ports.Has(SentinelSettings.Port))
         {
-            var sentinel = new SentinelPort(host.Parts.Node, host.Settings.Now, host.Clients, listener);
+            var sentinel = new SentinelPort(
+                host.Parts.Node, host.Settings.Now, host.Clients, listener, loggers.CreateLogger("Sentinel"));
             host.Ticked += sentinel.Tick;
             Listen(SentinelSettings.Port, tls.Before(sentinel.Serve));
         }
