@@ -42,6 +42,8 @@ public sealed class ReservedSpace
             return PutOutcome.MemoryFull;
         if (bytes == 0)
             return PutOutcome.Done;
+        if (grows && _limit.Heap.IsFull)
+            return _limit.HeapRefusal;
         AppendUse use = grows ? AppendUse.Put : AppendUse.Delete;
         if (_budget is not null)
             return _budget.Admits((int)Math.Min(bytes, int.MaxValue), use) ? PutOutcome.Done : _budget.Refusal;

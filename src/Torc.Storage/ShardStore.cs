@@ -324,7 +324,7 @@ public sealed unsafe class ShardStore : IDisposable
     public PutOutcome Edit(in RecordPlace found, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, bool isElsewhere)
     {
         _changes++;
-        return Refused(_edited.Large.Edit(_log, found, flags, version, difference, isElsewhere && _budget != null ? AppendUse.Delete : AppendUse.Put));
+        return Refused(_edited.Large.Edit(_log, found, flags, version, difference, isElsewhere));
     }
 
     /// <summary>The large row at a place has other bytes for the same content, or takes other memory.</summary>

@@ -8,6 +8,7 @@ using Torc.Node;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 using Torc.Scripts;
+using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Settings;
 using Torc.Storage;
 
@@ -49,7 +50,7 @@ internal static class NodeConfiguration
         KeyEvents = settings.Get(SettingTable.KeyEvents),
         Families = new CommandOptions
         {
-            Search = SearchSettings.Options(settings),
+            Search = SearchSettings.Options(settings, ProcessLimits.MemoryBytes),
             Scripts = new ScriptLimits
             {
                 StepsMax = (long)settings.Get(SettingTable.ScriptTimeMaxMs) * ScriptLimits.StepsPerMs,
@@ -164,5 +165,5 @@ internal static class NodeConfiguration
 
     private static long ResidentBytes(SettingValues settings) => settings.Get(SettingTable.ResidentBytesMax) is > 0 and long given
         ? given
-        : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2;
+        : ProcessLimits.MemoryBytes / 2;
 }

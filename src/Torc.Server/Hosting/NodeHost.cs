@@ -51,6 +51,7 @@ internal sealed class NodeHost : IDisposable
     private PeerDialers? _dialers;
     private HostTimer? _timer;
     private MemoryGovernor? _governor;
+    private HeapGovernor? _heapGovernor;
     private StorageTotals _totals = new() { Shards = [] };
     private long _totalsExpireMicros;
     private long _startedMicros;
@@ -159,6 +160,8 @@ internal sealed class NodeHost : IDisposable
         _shards = hosts;
         _governor = new MemoryGovernor(_parts.Node.Shards, _live, _log);
         _governor.Look();
+        _heapGovernor = new HeapGovernor(_parts.Node.Shards, _log);
+        _heapGovernor.Tick();
         foreach (ShardHost host in hosts)
             host.FlushOpening();
     }
@@ -365,6 +368,7 @@ internal sealed class NodeHost : IDisposable
     private void Tick()
     {
         _governor!.Look();
+        _heapGovernor!.Tick();
         foreach (ShardHost shard in _shards)
             shard.Tick();
         _control.Tick();

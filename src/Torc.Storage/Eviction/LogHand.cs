@@ -30,13 +30,13 @@ internal sealed class LogHand(bool hasFiles, SegmentTable segments, SegmentSuppl
     public long CopiedTotal { get; private set; }
 
     /// <summary>Passes some records; what that cost, in bytes. 0: it cannot go on now.</summary>
-    public int Step(IKeyOwner owner)
+    public int Step(IKeyOwner owner, bool onlyLargeRows)
     {
         Segment? segment = Oldest();
         bool hasLarge = large.All.Count > 0 && judge.Rule.Order != EvictionOrder.Never;
-        if (hasLarge && (segment == null || _largeLead <= 0))
+        if (hasLarge && (onlyLargeRows || segment == null || _largeLead <= 0))
             return PassLarge(owner);
-        if (segment == null)
+        if (onlyLargeRows || segment == null)
             return 0;
         long heldBytes = Math.Max(1, segments.HeldBytes - segments.LargeBytes);
         int passed = PassGroup(owner, segment);

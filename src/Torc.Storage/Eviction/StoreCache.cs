@@ -94,6 +94,9 @@ public sealed class StoreCache : IDisposable
         IsBehind &= _limit.CanFree;
     }
 
+    /// <summary>Sets the room for large rows on the runtime's heap (see <see cref="HeapLimit"/>).</summary>
+    public void LimitHeap(long bytesMax) => _limit.Heap.BytesMax = bytesMax;
+
     /// <summary>A client has read or written a key.</summary>
     public void CountUse(ulong hash) => _history?.CountUse(hash);
 
@@ -147,7 +150,7 @@ public sealed class StoreCache : IDisposable
         _judge.IsPressed = _limit.WantedBytes > 0 || _limit.ExcessBytes > _limit.LeewayBytes * 3 / 8 || _judge.BytesInVain > UsedBytes;
         int cost = 1;
         while (cost > 0 && bytesMax > 0 && _limit.ExcessBytes > 0)
-            bytesMax -= cost = _hand.Step(owner);
+            bytesMax -= cost = _hand.Step(owner, onlyLargeRows: _limit.TotalExcessBytes <= 0);
         _hand.GiveBack(_maintainer.BeingRead);
         if (_history != null && _hand.PassedTotal > _formerUntil)
             _history.ForgetFormer();

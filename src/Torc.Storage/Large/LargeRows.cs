@@ -93,7 +93,8 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
 
     /// <summary>A row that is about to outgrow a record can do so only as a large one, however short memory is.</summary>
     private bool Admits(int rowBytes) => rowBytes >= options.LargeRows!.BytesMin && (rowBytes > options.RecordBytesMax / 2
-        || (rowBytes <= BytesMax / 2 && (IsMemoryOnly || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
+        || (rowBytes <= BytesMax / 2 && limit.Heap.HasRoomFor(rowBytes)
+            && (IsMemoryOnly || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
 
     /// <summary>Recovery found edits of a large row: keeps it as if they had just been made.</summary>
     public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
@@ -109,8 +110,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="flags">Of the new row.</param>
     /// <param name="version">Of the new row.</param>
     /// <param name="difference">Between the rows.</param>
-    /// <param name="use">Of the log.</param>
-    public PutOutcome Edit(LogTail log, in RecordPlace place, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference, AppendUse use)
+    /// <param name="isElsewhere">The change may use the memory that is reserved for deletes.</param>
+    public PutOutcome Edit(
+        LogTail log, in RecordPlace place, RecordFlags flags, Unsigned128 version, ReadOnlySpan<byte> difference,
+        bool isElsewhere)
     {
         LargeRecord record = place.Segment!.Large!;
         ReadOnlySpan<byte> old = record.Bytes(out RecordHeader header);
@@ -119,6 +122,10 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         long size = RecordCodec.SizeOf(key.Length, length);
         if (size > options.RecordBytesMax)
             return PutOutcome.TooLarge;
+        bool lacksHeap = isElsewhere ? limit.Heap.IsOverrun : limit.Heap.IsFull;
+        if (lacksHeap && length > record.Row.Length && !log.Space.IsSpending)
+            return limit.HeapRefusal;
+        AppendUse use = isElsewhere && IsMemoryOnly ? AppendUse.Delete : AppendUse.Put;
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
         bool isEdit = !IsMemoryOnly && (record.Row.IsStub || difference.Length < length / EditOneIn);
         PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, use);

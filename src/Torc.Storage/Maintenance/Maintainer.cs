@@ -160,7 +160,7 @@ internal sealed class Maintainer : IDisposable
             SegmentsSpare = _supply.SpareCount,
             ResidentBytes = IsMemoryOnly || _limit.IsGiven ? _segments.HeldBytes : (long)_segments.MemorySlotsInUse * _options.SegmentBytes,
             MemoryBytesMax = IsMemoryOnly || _limit.IsGiven ? _limit.BytesMax : 0,
-            IsMemoryFull = _budget is { IsFull: true },
+            IsMemoryFull = _budget is { IsFull: true } || (IsMemoryOnly && _limit.Heap.IsFull && !_limit.CanFree),
             IsDiskFull = _supply.IsDiskFull,
             EditsTotal = _edited.Total + _edited.Large.EditsTotal,
             CompactedSegmentsTotal = _compactor.SegmentsTotal,

@@ -23,6 +23,12 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     private long _givenBytes;
     private long _ceilingBytes;
 
+    public HeapLimit Heap { get; } = new(segments);
+
+    /// <summary>The answer to a write that <see cref="Heap"/> has no room for. It waits if eviction can help.</summary>
+    public PutOutcome HeapRefusal =>
+        options.Mode == StorageMode.Memory && CanFree ? PutOutcome.Stalled : PutOutcome.MemoryFull;
+
     /// <summary>The host has given a limit. A store with files then keeps to it byte by byte, not segment by segment.</summary>
     public bool IsGiven => _givenBytes > 0;
 
@@ -49,7 +55,7 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     public long UsedBytes => segments.HeldBytes + DirectoryBytes + OtherBytes + ReservedBytes;
 
     /// <summary>Memory for large rows: with files those that nobody uses go back into the log when it is full.</summary>
-    public long LargeBytesMax => BytesMax / 2;
+    public long LargeBytesMax => Math.Min(BytesMax / 2, Heap.AimBytes);
 
     /// <summary>With files, keys take memory wherever their records are.</summary>
     public bool HasRoomForKey => !IsGiven || options.Mode == StorageMode.Memory || DirectoryBytes < BytesMax;
@@ -63,7 +69,12 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     public long AimBytes => IsGiven ? BytesMax : BytesMax - LeewayBytes;
 
     /// <summary>What the hand has to free.</summary>
-    public long ExcessBytes => Math.Max(UsedBytes - AimBytes, WantedBytes == 0 ? long.MinValue : UsedBytes + WantedBytes - _ceilingBytes);
+    public long ExcessBytes =>
+        options.Mode == StorageMode.Memory ? Math.Max(TotalExcessBytes, Heap.ExcessBytes) : TotalExcessBytes;
+
+    /// <summary>The same without regard to the heap. Unless it is positive, only large rows are evicted.</summary>
+    public long TotalExcessBytes =>
+        Math.Max(UsedBytes - AimBytes, WantedBytes == 0 ? long.MinValue : UsedBytes + WantedBytes - _ceilingBytes);
 
     /// <summary>The first chunk of the directories is there however few keys there are.</summary>
     private long DirectoryBytes => Math.Max(0, directories.MappedBytes - Memory.NativeArena.HugePageBytes);

@@ -72,8 +72,7 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
             return null;
         _hasBegun = true;
         if (_index.GivenUp is not null)
-            return $"OOM the index does not fit in the {Shard.Options.Search.IndexBytesMax} bytes that a node's "
-                + "indexes may use (index-memory-max); raise that setting, or drop an index";
+            return Indexes.UnloadedError;
         if (_index.Unbuilt > 0)
             refused.AddRange(Partitions.Where(partition => _index.StateOf(partition) != BuildState.Built));
         if (Indexes.Stale.IsAnyDue(Shard.Now.WallMs))

@@ -49,7 +49,15 @@ public sealed class ShardIndexes : IRowObserver
     /// <summary>Steps that paths into JSON have taken, in all indexes that there ever were.</summary>
     internal long PathSteps { get; private set; }
 
-    internal long BytesMax => _shard.Options.Search.IndexBytesMax / _shard.ShardCount;
+    internal long BytesMax =>
+        Math.Min(_shard.Options.Search.IndexBytesMax / _shard.ShardCount, _shard.Eviction.SpareHeapBytes);
+
+    /// <summary>The error for a query on an index that was unloaded for lack of memory.</summary>
+    internal string UnloadedError => BytesMax < _shard.Options.Search.IndexBytesMax / _shard.ShardCount
+        ? $"OOM the index does not fit in the {BytesMax * _shard.ShardCount} bytes that the .NET heap limit leaves "
+            + "for a node's indexes; give the node more memory, or drop an index"
+        : $"OOM the index does not fit in the {_shard.Options.Search.IndexBytesMax} bytes that a node's "
+            + "indexes may use (index-memory-max); raise that setting, or drop an index";
 
     /// <summary>Some index is about the rows of a keyspace.</summary>
     public bool Observes(byte keyspace) => _all.Length > 0 && keyspace == Keyspace;

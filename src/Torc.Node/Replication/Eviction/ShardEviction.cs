@@ -22,6 +22,8 @@ public sealed class ShardEviction : IKeyOwner
     private readonly Shard _shard;
     private readonly ByteWriter _delete = new();
     private long _bytesMax, _usedBytes, _largeBytes;
+    private long _largeBytesMax = long.MaxValue;
+    private long _spareHeapBytes = long.MaxValue;
     private bool _needsDeadline, _isConfigured;
 
     internal ShardEviction(Shard shard) => _shard = shard;
@@ -35,7 +37,21 @@ public sealed class ShardEviction : IKeyOwner
         set => Volatile.Write(ref _bytesMax, value);
     }
 
-    /// <summary>What the store used of it when the last turn ended. Read from anywhere.</summary>
+    /// <summary>Room on the runtime's heap for large rows, from the next tick on. Any thread may set it.</summary>
+    public long LargeBytesMax
+    {
+        get => Volatile.Read(ref _largeBytesMax);
+        set => Volatile.Write(ref _largeBytesMax, value);
+    }
+
+    /// <summary>Room on the runtime's heap for data that is derived from rows. Any thread may set it.</summary>
+    public long SpareHeapBytes
+    {
+        get => Volatile.Read(ref _spareHeapBytes);
+        set => Volatile.Write(ref _spareHeapBytes, value);
+    }
+
+    /// <summary>What the store used of <see cref="BytesMax"/> when the last turn ended. Read from anywhere.</summary>
     public long UsedBytes => Volatile.Read(ref _usedBytes);
 
     /// <summary>What large rows took of that, which are in the runtime's heap. Read from anywhere.</summary>
@@ -81,6 +97,7 @@ public sealed class ShardEviction : IKeyOwner
     {
         EvictionPolicy policy = _shard.Options.Eviction;
         (_needsDeadline, _isConfigured) = (policy.NeedsDeadline, true);
+        _shard.Store.Cache.LimitHeap(LargeBytesMax);
         _shard.Store.Cache.Configure(BytesMax, policy.Rule with { Spared = _shard.View.Map?.LinearizablePlaces ?? 0 }, _shard.Now);
         ulong underWayFrom = (ulong)Math.Max(0, _shard.Now.WallMs - _shard.Options.OperationTimeoutMs) << Version.CounterBits;
         _shard.Promises.ProtectsValuesFrom = _shard.Store.Cache.Evicts ? underWayFrom : null;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Dev;
@@ -105,7 +106,7 @@ internal static class DevPlanner
         if (settings.IsDefault(SettingTable.SegmentBytes))
             options[SettingTable.SegmentBytes.Name] = segmentBytes;
         if (settings.IsDefault(SettingTable.ResidentBytesMax))
-            options[SettingTable.ResidentBytesMax.Name] = Text($"{GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2 / nodes}");
+            options[SettingTable.ResidentBytesMax.Name] = Text($"{ProcessLimits.MemoryBytes / 2 / nodes}");
     }
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);

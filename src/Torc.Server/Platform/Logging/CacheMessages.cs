@@ -13,4 +13,11 @@ internal static partial class CacheMessages
         "maxmemory is {Megabytes} MB, and the process uses {OtherMegabytes} MB of that without any keys. To give the "
         + "whole limit to keys and values, set maxmemory-scope to data")]
     internal static partial void LargeOverhead(this ILogger log, long megabytes, long otherMegabytes);
+
+    [LoggerMessage(311, LogLevel.Warning,
+        "large collections use {Megabytes} of the {AllowedMegabytes} MB that the .NET heap limit of {LimitMegabytes} "
+        + "MB leaves for them. Beyond that, writes to collections are slower, evict keys or fail with OOM. Give the "
+        + "node more memory, or raise DOTNET_GCHeapHardLimit if you have set it")]
+    internal static partial void HeapNearlyFull(
+        this ILogger log, long megabytes, long allowedMegabytes, long limitMegabytes);
 }

@@ -89,11 +89,11 @@ public static class SearchSettings
         CursorIdleMax, FlushDropsIndexes, StrictFields,
     ];
 
-    internal static IndexOptions Options(SettingValues settings) => new()
+    internal static IndexOptions Options(SettingValues settings, long memoryBytes) => new()
     {
         IndexBytesMax = settings.Get(IndexMemoryMax) is > 0 and long given ? given
             : settings.Get(CacheSettings.MaxMemory) is > 0 and long limit ? limit / 2
-            : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4,
+            : memoryBytes / 4,
         BuildRowsPerSecondMax = settings.Get(IndexRowsPerSecondMax),
         TimeoutMs = settings.Get(Timeout),
         Limits = SearchLimits.Default with { DocumentsReadMax = settings.Get(DocumentsMax), MemoryBytesMax = settings.Get(MemoryMax), ResultsMax = settings.Get(ResultsMax), GroupsMax = settings.Get(GroupsMax) },

@@ -77,7 +77,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             History = _load.Last(seconds),
             Processors = Environment.ProcessorCount,
             MemoryBytes = Environment.WorkingSet,
-            MemoryBytesMax = node.Options.ProcessBytesMax is > 0 and long most ? most : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+            MemoryBytesMax = node.Options.ProcessBytesMax is > 0 and long most ? most : ProcessLimits.MemoryBytes,
             DiskFreeBytes = free,
             DiskSizeBytes = size,
             IsDiskFull = totals.IsDiskFull,

@@ -52,7 +52,7 @@ internal sealed partial class ScalingHost
     {
         long memoryMax = CacheSettings.LimitOf(settings, MemoryScope.Process) is > 0 and long given
             ? given
-            : GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+            : ProcessLimits.MemoryBytes;
         long live = totals.Sum(static shard => shard.LiveBytes), directories = totals.Sum(static shard => shard.DirectoryBytes);
         bool hasDisk = settings.Get(SettingTable.Storage) == StorageChoice.Log;
         long disk = hasDisk ? totals.Sum(static shard => shard.DiskBytes) : 0, diskMax = disk + diskFreeBytes ?? 0;

@@ -1,0 +1,33 @@
+namespace Torc.Storage.Segments;
+
+/// <summary>
+/// Keeps a store's large rows within their share of the runtime's heap, which may be less than the store's memory. As
+/// they grow, the store first moves rows to disk or evicts them, then leaves further rows packed in their records, and
+/// finally refuses writes to large rows.
+/// </summary>
+internal sealed class HeapLimit(SegmentTable segments)
+{
+    /// <summary>The thresholds are this part of the limit apart.</summary>
+    private const int StepOneIn = 32;
+
+    /// <summary>Pages and their index take up to about this multiple of a packed row.</summary>
+    private const int Expansion = 3;
+
+    public long BytesMax { get; set; } = long.MaxValue;
+
+    /// <summary>Above this, rows are moved to disk or evicted.</summary>
+    public long AimBytes => BytesMax - (2 * StepBytes);
+
+    public long ExcessBytes => segments.LargeBytes - AimBytes;
+
+    /// <summary>Writes that add data to large rows are refused.</summary>
+    public bool IsFull => segments.LargeBytes > BytesMax;
+
+    /// <summary>Even writes that other replicas have accepted are refused, if they add data to large rows.</summary>
+    public bool IsOverrun => segments.LargeBytes - StepBytes > BytesMax;
+
+    private long StepBytes => BytesMax / StepOneIn;
+
+    /// <summary>Whether a packed row of this length may become a large row.</summary>
+    public bool HasRoomFor(int rowBytes) => segments.LargeBytes + ((long)Expansion * rowBytes) <= BytesMax - StepBytes;
+}
