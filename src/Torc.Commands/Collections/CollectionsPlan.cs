@@ -18,6 +18,8 @@ internal abstract class CollectionsPlan : PartsPlan
     private int _target;
     private long _answer;
 
+    protected sealed override bool IsReading => _result is null;
+
     public sealed override void Start(PlanContext context)
     {
         AddSources(context.Arguments, _sources);

@@ -77,6 +77,8 @@ internal static class SortCommand
         private MovedRow? _result;
         private int _count;
 
+        protected override bool IsReading => _step != Step.Store;
+
         public override void Start(PlanContext context)
         {
             SortOptions.TryParse(context.Arguments, mayStore, out _options);

@@ -26,6 +26,9 @@ internal abstract class PartsPlan : CommandPlan
     /// <summary>The parts of this phase that were answered without an error.</summary>
     protected int Done => _done;
 
+    /// <summary>Whether this phase of a write command only reads, so that its failure has changed nothing.</summary>
+    protected virtual bool IsReading => false;
+
     public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
         _answered++;
@@ -83,7 +86,7 @@ internal abstract class PartsPlan : CommandPlan
 
     private void Fail(PlanContext context, byte[] error)
     {
-        bool partly = context.Call.Spec.IsWrite && _done > 0;
+        bool partly = context.Call.Spec.IsWrite && !IsReading && _done > 0;
         if (partly)
             context.Reply.Error(
                 $"TIMEOUT {context.Call.Spec.Name}: only {_done} of {_count} keys or partitions are known to be done; "

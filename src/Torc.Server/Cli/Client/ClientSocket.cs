@@ -65,6 +65,10 @@ internal static class ClientSocket
     internal static bool IsTimeout(Exception error) =>
         error.GetBaseException() is SocketException { SocketErrorCode: SocketError.TimedOut };
 
+    /// <summary>Whether the host was reached, and nothing listens on the port.</summary>
+    internal static bool IsRefusal(Exception error) =>
+        error.GetBaseException() is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
+
     private static IPAddress[] Resolve(string host)
     {
         try

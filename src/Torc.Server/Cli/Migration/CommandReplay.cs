@@ -127,7 +127,9 @@ internal sealed class CommandReplay : IDisposable
     private void AddWrite(string name, byte[][] arguments, long endOffset)
     {
         // Before Redis 7.0, claiming a deleted entry keeps it pending. Later versions send XCLAIM to remove it.
-        if (name == "xclaim" && _source?.MajorVersion < 7)
+        bool needsKeepRef = name == "xclaim" && _source?.MajorVersion < 7;
+        bool isInexact = needsKeepRef && _runner.LacksClaimKeepRef;
+        if (needsKeepRef && !isInexact)
             arguments = [.. arguments, [.. "KEEPREF"u8]];
         PreparedWrite? write = ReplayRules.Prepare(name, new(_database, arguments), _options);
         if (write is null or { Kind: WriteKind.Skipped }
@@ -139,7 +141,7 @@ internal sealed class CommandReplay : IDisposable
         if (write is null)
             return;
         _share.CheckOwnership(write.Spec, write.Arguments);
-        _pending.Add(write with { End = (endOffset, _database) });
+        _pending.Add(write with { End = (endOffset, _database), IsInexact = isInexact });
         _pendingArguments += write.Arguments.Length;
         _pendingBytes += write.Bytes;
     }

@@ -4,8 +4,9 @@ using Torc.Server.Services.Migration;
 namespace Torc.Server.Cli.Migration;
 
 /// <summary>
-/// The keys whose values may differ from the source's because a command's result depends on Redis's memory layout.
-/// Such commands can be frequent, so they are replayed as usual and the keys are copied only once, at the cut-over.
+/// The keys whose values may differ from the source's because a command's result depends on Redis's memory layout,
+/// or on an option that the cluster lacks. Such commands can be frequent, so they are replayed as usual and the keys
+/// are copied only once, at the cut-over.
 /// </summary>
 /// <remarks>
 /// The names are also kept in a set next to the checkpoint, so that they survive a restart of the import. A name is
@@ -35,7 +36,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
                 if (Names.Count > 0)
                     _deleted.AddRange(write.Keys.Where(Names.Remove));
             }
-            else if (DependsOnLayout(write) || (Names.Count > 0 && write.Keys.Any(Names.Contains)))
+            else if (write.IsInexact || DependsOnLayout(write) || (Names.Count > 0 && write.Keys.Any(Names.Contains)))
             {
                 added.AddRange(write.WrittenKeys.Where(Names.Add));
             }
@@ -86,7 +87,7 @@ internal sealed class InexactKeys(ICommandChannel cluster, int firstSlot, KeyCop
         }
         catch (RefusedException error)
         {
-            report.WarnOnce($"{Names.First()}, and any other result of SORT BY ALPHA or of a trim with ACKED, may "
+            report.WarnOnce($"{Names.First()}, and any other key that the cut-over has to copy again, may "
                 + $"differ from the source, which refuses to send it ({error.Message}). To find out, use --verify");
         }
     }

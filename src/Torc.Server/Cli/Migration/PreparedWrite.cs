@@ -37,6 +37,9 @@ internal sealed record PreparedWrite(string Name, ReplayedCommand Command, Comma
     /// </summary>
     internal bool MayLackKey { get; init; }
 
+    /// <summary>Set if the cluster lacks an option that the command needs to give the source's result.</summary>
+    internal bool IsInexact { get; init; }
+
     /// <summary>The position in the source after the command.</summary>
     internal (long Offset, int Database) End { get; init; }
 

@@ -70,8 +70,11 @@ internal sealed class TransactionLimits(ICommandChannel cluster, int argumentByt
         for (int first = start, end; first < words.Length; first = end)
         {
             end = EndOfPiece(words, first, step);
+            // Redis replicates MSETNX only if it succeeded, and a piece would fail on a key that an earlier one set.
             // Unlike MSET, SET accepts a value of any size.
-            byte[][] head = name == "mset" && end - first == step ? [[.. "SET"u8]] : words[..start];
+            byte[][] head = name is not ("mset" or "msetnx") ? words[..start]
+                : end - first == step ? [[.. "SET"u8]]
+                : [[.. "MSET"u8]];
             yield return command with { Arguments = [.. head, .. words[first..end]] };
         }
 

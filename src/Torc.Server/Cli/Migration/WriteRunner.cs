@@ -25,9 +25,12 @@ internal sealed class WriteRunner(
     IRetryingChannel cluster, int argumentBytes, SlotShare share, CheckpointWriter checkpoints, StaleKeys? stale,
     InexactKeys? inexact, ImportOptions options, ImportReport report)
 {
-    private const string NoSuchKey = "ERR no such key";
+    private const string NoSuchKey = "ERR no such key", UnknownClaimOption = "ERR Unrecognized XCLAIM option";
 
     private readonly TransactionLimits _limits = new(cluster, argumentBytes);
+
+    /// <summary>Whether a node has refused XCLAIM with KEEPREF, which the cluster level does not guarantee.</summary>
+    internal bool LacksClaimKeepRef { get; private set; }
 
     /// <summary>Applies the first of the writes, or more, and returns how many.</summary>
     /// <param name="writes">The writes that are left.</param>
@@ -186,6 +189,7 @@ internal sealed class WriteRunner(
         string refusal = $"the cluster refuses {write.Command}: {error}";
         if (IsFatal(error))
             throw new MigrationException(refusal);
+        LacksClaimKeepRef |= error.StartsWith(UnknownClaimOption, StringComparison.Ordinal);
         if ((write.MayLackKey && error == NoSuchKey)
             || (write.Name == "function" && options.SkipsUnsupported))
         {

@@ -24,6 +24,9 @@ internal sealed class RedisSource : IImportSource
     /// <summary>The members of a cluster, which can name a new primary if the first address stops answering.</summary>
     private volatile HostAndPort[] _members;
 
+    /// <summary>How often <see cref="Read"/> has read a snapshot of every primary.</summary>
+    private int _snapshotsRead;
+
     /// <param name="url">The server, or any node of a cluster.</param>
     /// <param name="tls">The certificates for TLS.</param>
     /// <param name="timeoutMs">The limit for connecting and for ordinary commands.</param>
@@ -76,8 +79,9 @@ internal sealed class RedisSource : IImportSource
         {
             using ReplicationLink link = Attach(share, cancelled);
             link.RequestSnapshot();
-            link.ReadSnapshot(Take, cancelled);
+            link.ReadSnapshot(Take, snapshotsAtOnce: 1, cancelled);
         }
+        Interlocked.Increment(ref _snapshotsRead);
         RequireStableCluster();
 
         void Take(SourceRecord record)
@@ -114,7 +118,8 @@ internal sealed class RedisSource : IImportSource
 
     internal InfoFields ReplicationOf(SlotShare share) => Info(AddressOf(share), "replication");
 
-    internal WriteCounts CountWrites(SlotShare share) => new(Info(AddressOf(share), "all"));
+    internal WriteCounts CountWrites(SlotShare share) =>
+        new(Info(AddressOf(share), "all"), Volatile.Read(ref _snapshotsRead));
 
     /// <summary>Counts the keys in all databases but one.</summary>
     internal long CountKeysOutside(long database) => Shares.Select(share => Info(AddressOf(share), "keyspace"))
@@ -149,18 +154,20 @@ internal sealed class RedisSource : IImportSource
 
     private Primary[] Primaries()
     {
-        HostAndPort[] members = _members;
-        for (int index = 0; ; index++)
+        List<IOException> failures = [];
+        foreach (HostAndPort member in _members)
         {
             try
             {
-                return PrimariesKnownTo(members[index]);
+                return PrimariesKnownTo(member);
             }
-            catch (IOException) when (index + 1 < members.Length)
+            catch (IOException error)
             {
-                // Another member knows them too.
+                failures.Add(error); // Another member knows them too.
             }
         }
+        // A refusal means that the cluster was shut down, so it is reported only if every member refuses.
+        throw failures.FindLast(static error => !ClientSocket.IsRefusal(error)) ?? failures[^1];
     }
 
     private Primary[] PrimariesKnownTo(HostAndPort member)

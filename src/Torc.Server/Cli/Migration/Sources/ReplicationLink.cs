@@ -84,13 +84,13 @@ internal sealed class ReplicationLink : IDisposable
     }
 
     /// <summary>Returns the database that is selected after the snapshot.</summary>
-    internal int ReadSnapshot(Action<SourceRecord> take, CancellationToken cancelled)
+    internal int ReadSnapshot(Action<SourceRecord> take, int snapshotsAtOnce, CancellationToken cancelled)
     {
         string header = ReadReply();
         if (header[0] != '$')
             throw Refusal(_address, header[1..]);
         var body = new SnapshotBody(Input, header);
-        using SnapshotSpool spool = SnapshotSpool.In(_spoolDirectory, body.Next);
+        using SnapshotSpool spool = SnapshotSpool.In(_spoolDirectory, snapshotsAtOnce, body.Next);
         var snapshot = new SourceInput(spool);
         int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, record =>
         {

@@ -56,14 +56,18 @@ internal sealed class SnapshotSpool : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Uses up to half of the free space, in an unlinked file that no crash leaves behind.</summary>
-    internal static SnapshotSpool In(string directory, Func<ReadOnlySpan<byte>> receive)
+    internal long CapacityBytes => Volatile.Read(ref _capacityBytes);
+
+    /// <summary>
+    /// Uses an unlinked file, which no crash leaves behind. The spools that exist at once share half of the free space.
+    /// </summary>
+    internal static SnapshotSpool In(string directory, int spoolsAtOnce, Func<ReadOnlySpan<byte>> receive)
     {
         try
         {
-            long freeBytes = new DriveInfo(directory).AvailableFreeSpace;
-            if (freeBytes > 2 * MemoryBytesMax)
-                return new SnapshotSpool(CreateUnnamedFile(directory), freeBytes / 2, receive, Warn);
+            long capacityBytes = new DriveInfo(directory).AvailableFreeSpace / 2 / spoolsAtOnce;
+            if (capacityBytes > MemoryBytesMax)
+                return new SnapshotSpool(CreateUnnamedFile(directory), capacityBytes, receive, Warn);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

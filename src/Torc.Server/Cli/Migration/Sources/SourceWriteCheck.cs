@@ -6,42 +6,85 @@ namespace Torc.Server.Cli.Migration.Sources;
 /// <summary>Finds clients that write to the source after the moment from which an import cannot include it.</summary>
 internal sealed class SourceWriteCheck
 {
-    private readonly RedisSource _source;
+    private const int AttemptsMax = 5, RetryPauseMs = 1_000;
+
+    private readonly Func<WriteCounts>[] _primaries;
     private readonly WriteCounts[] _start;
     private readonly bool _allowsWrites;
-    private bool _hasWarned;
+    private readonly int _retryPauseMs;
+    private bool _hasWarned, _hasReportedShutdown;
 
     /// <summary>Writes count from now on.</summary>
     internal SourceWriteCheck(RedisSource source, bool allowsWrites)
+        : this([.. source.Shares.Select(share => new Func<WriteCounts>(() => source.CountWrites(share)))], allowsWrites)
     {
-        _source = source;
-        _allowsWrites = allowsWrites;
-        _start = [.. source.Shares.Select(source.CountWrites)];
     }
 
-    /// <summary>Throws if there were writes, or only warns if they are allowed.</summary>
+    /// <summary>Takes a function for each primary, which reads its current counts.</summary>
+    internal SourceWriteCheck(Func<WriteCounts>[] primaries, bool allowsWrites, int retryPauseMs = RetryPauseMs)
+    {
+        _primaries = primaries;
+        _allowsWrites = allowsWrites;
+        _retryPauseMs = retryPauseMs;
+        _start = [.. primaries.Select(static count => count())];
+    }
+
+    /// <summary>Throws if there were writes or the source is unreachable. Only warns if writes are allowed.</summary>
     /// <param name="period">Such as "during the import".</param>
-    /// <param name="advice">How to avoid that.</param>
+    /// <param name="advice">How to avoid writes.</param>
     internal void Run(string period, string advice)
     {
-        if (_hasWarned || _source.Shares.Zip(_start, WritesSince).OfType<string>().FirstOrDefault() is not { } writes)
+        if (_hasWarned)
             return;
-        string problem = $"the source {writes} {period}, so Torc may lack its latest changes";
+        string? writes;
+        try
+        {
+            writes = _primaries.Zip(_start, WritesSince).OfType<string>().FirstOrDefault();
+        }
+        catch (IOException error)
+        {
+            Report($"the source cannot be reached ({error.Message}), so it may have accepted writes {period}",
+                "Restore the connection and repeat the import. If no client can have written, add --allow-writes");
+            return;
+        }
+        if (writes is not null)
+        {
+            Report($"the source {writes} {period}, so Torc may lack its latest changes",
+                $"{advice}. For a rehearsal, add --allow-writes");
+        }
+    }
+
+    private void Report(string problem, string advice)
+    {
         if (!_allowsWrites)
-            throw new MigrationException($"{problem}. {advice}. For a rehearsal, add --allow-writes");
+            throw new MigrationException($"{problem}. {advice}");
         Console.Error.WriteLine($"torc: warning: {problem}.");
         _hasWarned = true;
     }
 
-    private string? WritesSince(SlotShare share, WriteCounts start)
+    private string? WritesSince(Func<WriteCounts> count, WriteCounts start)
     {
-        try
+        for (int attempt = 1; ; attempt++)
         {
-            return _source.CountWrites(share).DescribeWritesSince(start);
-        }
-        catch (ConnectFailedException)
-        {
-            return null; // The operator may shut the source down as soon as the import has detached.
+            try
+            {
+                return count().DescribeWritesSince(start);
+            }
+            catch (IOException error) when (ClientSocket.IsRefusal(error))
+            {
+                // The operator may shut the source down as soon as the import has detached.
+                if (!_hasReportedShutdown)
+                {
+                    Console.Error.WriteLine($"torc: warning: the source seems to be shut down ({error.Message}), so "
+                        + "the import cannot check whether clients wrote to it just before that.");
+                }
+                _hasReportedShutdown = true;
+                return null;
+            }
+            catch (IOException) when (attempt < AttemptsMax)
+            {
+                Thread.Sleep(_retryPauseMs);
+            }
         }
     }
 }

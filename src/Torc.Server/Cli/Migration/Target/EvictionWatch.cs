@@ -1,6 +1,7 @@
 using Torc.Commands.Migration;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Restore;
+using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Cli.Migration.Target;
@@ -19,15 +20,13 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
 
     private readonly Lock _polling = new();
     private readonly Dictionary<HostAndPort, NodeConnection?> _nodes = [];
+    private readonly EvictionCounts _counts = new();
 
-    /// <summary>The last value of evicted_keys, by the run ID of the process.</summary>
-    private readonly Dictionary<string, long> _counters = [];
-
-    private long _evicted;
+    private long? _startMicros;
     private volatile bool _mayEvict, _isDisposed;
-    private bool _hasBaseline, _hasMissedSome;
+    private bool _hasMissedSome;
 
-    internal long Evicted => Interlocked.Read(ref _evicted);
+    internal long Evicted => _counts.Evicted;
 
     /// <summary>After <see cref="Refresh"/>: whether there may be evictions that are not counted.</summary>
     internal bool IsUncertain => _mayEvict && _hasMissedSome;
@@ -37,10 +36,10 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
     {
         lock (_polling)
         {
-            if (Poll(target.Addresses) == 0 || (resumes && _counters.Values.Sum() > 0))
+            if (Poll(target.Addresses) == 0 || (resumes && _counts.HasEverEvicted))
                 _mayEvict = true;
             _hasMissedSome = resumes;
-            _hasBaseline = true;
+            _startMicros = HostClock.MonotonicMicros;
         }
         new Thread(PollUntilDisposed) { IsBackground = true, Name = "eviction watch" }.Start();
     }
@@ -60,7 +59,10 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
             return;
         HostAndPort[] members = target.ReadMembers();
         lock (_polling)
-            _hasMissedSome |= Poll(members) < Math.Max(members.Length, _counters.Count);
+        {
+            if (Poll(members) < Math.Max(members.Length, _counts.Processes))
+                _hasMissedSome = true;
+        }
     }
 
     /// <param name="alternative">Continues the advice to raise maxmemory.</param>
@@ -93,6 +95,7 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
     {
         lock (_polling)
         {
+            long? importSeconds = (HostClock.MonotonicMicros - _startMicros) / 1_000_000;
             Array.ForEach(moreAddresses, address => _nodes.TryAdd(address, null));
             Task<Answer>[] questions = [.. _nodes.Select(node => Task.Factory.StartNew(
                 () => Ask(node.Key, node.Value), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
@@ -100,20 +103,15 @@ internal sealed class EvictionWatch(TargetCluster target) : IDisposable
             Array.ForEach(answers, answer => _nodes[answer.Address] = answer.Connection);
             InfoFields[] processes = [.. answers.Select(static answer => answer.Info).OfType<InfoFields>()
                 .DistinctBy(static info => info["run_id"])];
-            Array.ForEach(processes, Count);
+            foreach (InfoFields info in processes)
+            {
+                if (!_counts.TryAdd(info, importSeconds))
+                    _hasMissedSome = true;
+                if (info["maxmemory_policy"] != "noeviction")
+                    _mayEvict = true;
+            }
             return processes.Length;
         }
-    }
-
-    private void Count(InfoFields info)
-    {
-        string process = info["run_id"] ?? "";
-        long now = info.Number("evicted_keys"), before = _counters.GetValueOrDefault(process);
-        if (_hasBaseline)
-            Interlocked.Add(ref _evicted, now >= before ? now - before : now); // CONFIG RESETSTAT lowers the counter.
-        _counters[process] = now;
-        if (info["maxmemory_policy"] != "noeviction")
-            _mayEvict = true;
     }
 
     private Answer Ask(HostAndPort address, NodeConnection? node)

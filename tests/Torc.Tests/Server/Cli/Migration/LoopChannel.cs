@@ -9,11 +9,11 @@ using Torc.Tests.Commands.Indexes;
 namespace Torc.Tests.Server.Cli.Migration;
 
 /// <summary>A connection to a cluster in this process.</summary>
-internal sealed class LoopChannel(int nodes = 3) : IRetryingChannel
+internal sealed class LoopChannel(int nodes = 3, int segmentBytes = 1 << 20) : IRetryingChannel
 {
     private readonly IndexedCluster _cluster = new(nodes, storage: new StorageOptions
     {
-        SegmentBytes = 1 << 20,
+        SegmentBytes = segmentBytes,
         Mode = StorageMode.Memory,
         LargeRows = new LargeCollections(),
     });

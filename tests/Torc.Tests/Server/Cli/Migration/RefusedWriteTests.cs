@@ -99,6 +99,33 @@ public sealed class RefusedWriteTests
         bench.ShouldMatch();
     }
 
+    [Theory]
+    [InlineData(40_000)]
+    [InlineData(100_000)]
+    public void A_split_MSETNX_with_a_repeated_key_sets_every_key(int valueBytes)
+    {
+        using var bench = new ReplayBench(isFile: true);
+        string[] pairs = [.. Enumerable.Range(0, 9).Select(i => $"k{i % 7} {i}{new string('x', valueBytes)}")];
+        Array.ForEach(pairs, pair => bench.Source.Ask($"SET {pair}"));
+
+        bench.Send($"MSETNX {string.Join(' ', pairs)}");
+        bench.Receive();
+
+        bench.ShouldMatch();
+    }
+
+    [Fact]
+    public void A_source_value_that_is_too_large_to_combine_is_no_timeout()
+    {
+        using var cluster = new LoopChannel(nodes: 1, segmentBytes: 4 << 20);
+        cluster.Ask("SET small x");
+        cluster.Ask("SETBIT large 540000000 1").IsError.ShouldBeFalse();
+
+        cluster.Ask("BITOP AND result small large").Text.ShouldStartWith("ERR this command needs the entire value");
+
+        cluster.Ask("EXISTS result").Integer.ShouldBe(0);
+    }
+
     [Fact]
     public void A_refused_command_and_the_commands_that_depend_on_it_are_replaced_by_copies()
     {

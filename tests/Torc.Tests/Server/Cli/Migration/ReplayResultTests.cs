@@ -23,6 +23,29 @@ public sealed class ReplayResultTests
     }
 
     [Fact]
+    public void A_cluster_without_KEEPREF_gets_a_stream_once_after_the_refusal_and_once_at_the_cut_over()
+    {
+        using var bench = new ReplayBench { Version = "6.2.6" };
+        bench.Target.Rewrite = static batch => batch.Replace("KEEPREF", "UNKNOWN");
+        bench.Write(Enumerable.Range(1, 5).Select(static i => $"XADD x {i} f v").Append("XGROUP CREATE x g 0"));
+        for (int id = 1; id <= 5; id++)
+        {
+            bench.Write(Claim("a", id));
+            bench.Receive();
+        }
+        bench.Write("XDEL x 1");
+        bench.Source.Ask($"{Claim("b", 1)} KEEPREF");
+        bench.Send(Claim("b", 1));
+        bench.Receive();
+        bench.Dumps.ShouldBe(1);
+
+        bench.Replay.Finish();
+
+        bench.ShouldMatch();
+        bench.Target.Ask("XPENDING x g - + 9 b").Items.ShouldHaveSingleItem();
+    }
+
+    [Fact]
     public void The_claims_of_one_read_become_one_command()
     {
         using var bench = new ReplayBench();

@@ -45,9 +45,20 @@ public sealed class SnapshotSpoolTests
     public void A_directory_that_cannot_be_used_does_not_stop_the_transfer()
     {
         var body = new SnapshotBody(new SourceInput(new MemoryStream([7])), "$1");
-        using SnapshotSpool spool = SnapshotSpool.In("/no/such/directory", body.Next);
+        using SnapshotSpool spool = SnapshotSpool.In("/no/such/directory", spoolsAtOnce: 1, body.Next);
 
         (spool.ReadByte(), spool.ReadByte()).ShouldBe((7, -1));
+    }
+
+    [Fact]
+    public void Spools_that_exist_at_once_leave_free_space()
+    {
+        const int spools = 8;
+        string directory = Path.GetTempPath();
+
+        using SnapshotSpool spool = SnapshotSpool.In(directory, spools, static () => []);
+
+        (spools * spool.CapacityBytes).ShouldBeLessThan(new DriveInfo(directory).AvailableFreeSpace);
     }
 
     private static void Ignore()

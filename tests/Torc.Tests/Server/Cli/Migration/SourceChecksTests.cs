@@ -1,3 +1,5 @@
+using System.Net.Sockets;
+using Torc.Commands.Migration;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Migration;
 using Torc.Server.Cli.Migration.Sources;
@@ -26,9 +28,57 @@ public sealed class SourceChecksTests
         Counts($"{later} {earlier}").DescribeWritesSince(Counts(earlier)).ShouldBe(expected);
     }
 
-    [Fact]
-    public void Without_statistics_of_commands_the_number_of_changes_decides() =>
-        Counts(Changed).DescribeWritesSince(Counts("")).ShouldBe("accepted writes");
+    [Theory]
+    [InlineData("rdb_changes_since_last_save:51", "accepted writes")]
+    [InlineData($"{Changed} {Saved}", "accepted writes")]
+    [InlineData(Changed, "accepted writes")]
+    [InlineData("rdb_saves:1", "accepted writes")]
+    [InlineData("rdb_saves:1 rdb_bgsave_in_progress:1", null)]
+    [InlineData($"rdb_changes_since_last_save:0 {Saved}", null)]
+    public void Without_statistics_of_commands_the_number_of_changes_decides(string later, string? expected)
+    {
+        const string earlier = "rdb_changes_since_last_save:50 rdb_last_save_time:1";
+
+        Counts($"{later} {earlier}").DescribeWritesSince(Counts(earlier)).ShouldBe(expected);
+    }
+
+    [Theory]
+    [InlineData("total_forks:1", 1, null)]
+    [InlineData($"total_forks:1 {Changed}", 1, "accepted writes (BRPOP, SORT)")]
+    [InlineData("total_forks:1 cmdstat_save:calls=1", 1, "accepted writes (BRPOP, SORT)")]
+    [InlineData("total_forks:1 cmdstat_flushall:calls=1", 1, "accepted writes (BRPOP, FLUSHALL, SORT)")]
+    [InlineData("total_forks:2", 1, "accepted writes (BRPOP, SORT)")]
+    [InlineData("total_forks:1", 0, "accepted writes (BRPOP, SORT)")]
+    public void Only_the_save_for_the_imports_own_snapshot_hides_no_write(string later, int snapshots, string? expected)
+    {
+        WriteCounts counts = Counts($"{later} {Saved} cmdstat_brpop:calls=3 cmdstat_sort:calls=1", snapshots);
+
+        counts.DescribeWritesSince(Counts("rdb_changes_since_last_save:50")).ShouldBe(expected);
+    }
+
+    [Theory]
+    [InlineData(SocketError.TimedOut, int.MaxValue, false, "cannot be reached")]
+    [InlineData(SocketError.HostNotFound, int.MaxValue, false, "cannot be reached")]
+    [InlineData(SocketError.TimedOut, 2, false, "the source accepted writes")]
+    [InlineData(SocketError.TimedOut, int.MaxValue, true, null)]
+    [InlineData(SocketError.ConnectionRefused, int.MaxValue, false, null)]
+    public void Only_a_refused_connection_means_that_the_source_was_shut_down(
+        SocketError cause, int failures, bool allowsWrites, string? expected)
+    {
+        int calls = 0;
+        var check = new SourceWriteCheck([Count], allowsWrites, retryPauseMs: 0);
+
+        if (expected is null)
+            Should.NotThrow(Run);
+        else
+            Should.Throw<MigrationException>(Run).Message.ShouldContain(expected);
+
+        void Run() => check.Run("during the import", "Stop the clients");
+
+        WriteCounts Count() => calls++ == 0 ? Counts("")
+            : calls - 1 <= failures ? throw new ConnectFailedException("no connection", new SocketException((int)cause))
+            : Counts(Changed);
+    }
 
     [Theory]
     [InlineData(50_000, 55_000, true)]
@@ -55,5 +105,6 @@ public sealed class SourceChecksTests
     public void Another_path_is_refused_without_showing_the_password(string url) =>
         Should.Throw<SettingException>(() => SourceUrl.Parse(url)).Message.ShouldNotContain("secret");
 
-    private static WriteCounts Counts(string fields) => new(new InfoFields(fields.Replace(" ", "\r\n")));
+    private static WriteCounts Counts(string fields, int snapshotsRead = 0) =>
+        new(new InfoFields(fields.Replace(" ", "\r\n")), snapshotsRead);
 }
