@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Clients;
+using Torc.Simulator.Ledgers;
 using Torc.Simulator.Runs;
 
 namespace Torc.Simulator;
@@ -22,6 +23,7 @@ public sealed record CommandLine
           --changes           change the cluster's members in every run, not only with some seeds
           --units             send units of commands, and wait for elements of lists, in every run
           --only-units        like --units, without the other clients, which makes a run cheaper
+          --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
           --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
           --shards N          give each node N shards
           --level N           keep the cluster at level N
@@ -88,6 +90,9 @@ public sealed record CommandLine
     /// <summary>Only the clients of <see cref="Units"/> run.</summary>
     public bool OnlyUnits { get; init; }
 
+    /// <summary>Every run is one of <see cref="HealthyRuns"/>.</summary>
+    public bool Healthy { get; init; }
+
     public int? Nodes { get; init; }
 
     public int? Shards { get; init; }
@@ -98,9 +103,12 @@ public sealed record CommandLine
     public RunPlan PlanOf(ulong seed)
     {
         long micros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
-        RunSettings drawn =
-            RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
-        RunSettings settings = drawn with { Shards = Shards ?? drawn.Shards, LevelMax = Level ?? drawn.LevelMax };
+        RunSettings drawn = Healthy
+            ? HealthyRuns.Draw(seed)
+            : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
+        RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax };
+        if (Shards is { } shards)
+            settings = settings with { Shards = shards, HasMixedShards = false };
         if (Ordered == OrderedCommands.All)
             settings = settings with { Sloppy = false }; // a SET that hints have acknowledged is not visible at once
         if (OnlyUnits)
@@ -158,6 +166,7 @@ public sealed record CommandLine
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
         "--policies" => this with { Policies = true },
+        "--healthy" => this with { Healthy = true },
         "--units" => this with { Units = true },
         "--only-units" => this with { Units = true, OnlyUnits = true },
         "--order-writes" => this with { Ordered = OrderedCommands.All },

@@ -228,7 +228,7 @@ internal sealed class SimulatedMachine
         _starts++;
         ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.StampUsedAgain ? (ushort)1 : _starts);
         NodeInfo self = Describe(Id, _context.Settings.DataCentres, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
-        var identity = new NodeIdentity(self, incarnation, PersistedMap, _context.Settings.Shards, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
+        var identity = new NodeIdentity(self, incarnation, PersistedMap, Disks.Count, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
         LevelMax = _context.Settings.IsUpgraded && !_hasStarted && Id < _context.Formation.FirstNodes.Count ? ClusterLevel.Oldest : _context.Settings.LevelMax;
         _hasStarted = true;
         Host = NodeHost.TryStart(this, _context, identity, _context.FormationOf(this));
@@ -286,6 +286,6 @@ internal sealed class SimulatedMachine
         _starts = 0;
         PersistedMap = null;
         SavedVote = null;
-        Disks = Enumerable.Range(0, _context.Settings.Shards).Select(_ => new CrashableDisk { SyncsAreLies = _context.Defect == Defect.LyingDisk }).ToArray();
+        Disks = Enumerable.Range(0, _context.Settings.ShardsOf(Id)).Select(_ => new CrashableDisk { SyncsAreLies = _context.Defect == Defect.LyingDisk }).ToArray();
     }
 }

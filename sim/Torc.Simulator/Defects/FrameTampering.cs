@@ -52,6 +52,7 @@ internal abstract class FrameTampering
         >= Defect.ProposalStoredFirst and <= Defect.ProposalOvertaken => new BrokenProposals(defect),
         Defect.FallbackKeepsVersion => new ReusedVersions(),
         Defect.RetryProposed => new ProposedRetries(),
+        Defect.HoldsNotConfirmed or Defect.HoldsNotReleased => new BrokenHolds(defect),
         Defect.HeldReadNotRewritten => new AgreedHolds(),
         Defect.RestartedVoterCounts => new ResentPrepares(),
         Defect.EarlyCommitDuringMove or Defect.EarlyCommitAfterWipe => new BrokenEarlyCommits(defect),

@@ -62,7 +62,7 @@ public sealed record Fault(int Number, FaultKind Kind, long AtMicros, long Durat
         for (long at = 0; ;)
         {
             at += 1 + (long)random.Exponential(options.IntervalMeanMicros);
-            if (at >= durationMicros)
+            if (at >= durationMicros || options.Kinds.Count == 0)
                 return faults;
             int node = random.Below(nodes);
             FaultKind kind = options.Kinds[random.Below(options.Kinds.Count)];

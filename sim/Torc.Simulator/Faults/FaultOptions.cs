@@ -5,6 +5,8 @@ namespace Torc.Simulator.Faults;
 /// <summary>How often which faults come.</summary>
 public sealed record FaultOptions
 {
+    public static FaultOptions None { get; } = new() { Kinds = [] };
+
     /// <summary>Mean time between two faults, in microseconds.</summary>
     public long IntervalMeanMicros { get; init; } = 3_000_000;
 

@@ -2,6 +2,7 @@ using Torc.Node;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Transactions;
 
@@ -31,6 +32,17 @@ internal static class CommitProvocation
         Defect.RecoveryNeedsSyncedReplicas => On(Accounts, FaultKind.Wipe, FaultKind.PowerLossEverywhere),
         Defect.FinishedBatchKept or Defect.RecordReusedAfterRestart => On(Accounts, FaultKind.Kill),
         _ => On(Accounts, FaultKind.CutBothWays, FaultKind.Pause),
+    };
+
+    /// <summary>While a link is cut, two nodes coordinate one key, so an audit's holds exclude no transfer.</summary>
+    public static RunSettings OfAudits() => new()
+    {
+        Shards = 1,
+        HasPolicies = true,
+        Faults = new FaultOptions { Kinds = [FaultKind.CutBothWays], DurationMicrosMax = 6_000_000 },
+        Workload = new WorkloadOptions { Clients = 0 },
+        Ordered = OrderedCommands.None,
+        Ledger = new LedgerWorkload { Clients = 8, PauseMeanMicros = 20_000 },
     };
 
     private static RunSettings Moving() => On(Accounts, FaultKind.CutBothWays) with

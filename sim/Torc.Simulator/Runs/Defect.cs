@@ -322,4 +322,10 @@ public enum Defect
 
     /// <summary>A recovery waits for replicas to catch up, although they wait for its locks.</summary>
     RecoveryNeedsSyncedReplicas,
+
+    /// <summary>A transaction believes that its held keys are unchanged, without asking their replicas.</summary>
+    HoldsNotConfirmed,
+
+    /// <summary>Holds are never released, so they last until they expire.</summary>
+    HoldsNotReleased,
 }

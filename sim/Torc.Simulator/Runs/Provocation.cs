@@ -5,6 +5,7 @@ using Torc.Simulator.Clients;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Policies;
 using Torc.Simulator.Transactions;
@@ -64,6 +65,8 @@ internal static class Provocation
         Defect.ProposalToFiveReplicas => Proposals(drawn) with { Nodes = 5, Copies = 5 },
         >= Defect.ProposalStoredFirst and <= Defect.NoEffectNotConfirmed => Proposals(drawn),
         >= Defect.BaseUnchecked and <= Defect.RecoveryNeedsSyncedReplicas => CommitProvocation.Of(defect),
+        Defect.HoldsNotConfirmed => CommitProvocation.OfAudits(),
+        Defect.HoldsNotReleased => HealthyRuns.Draw(seed: 1),
         >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };

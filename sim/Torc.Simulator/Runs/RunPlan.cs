@@ -3,6 +3,7 @@ using Torc.Base;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Ledgers;
 
 namespace Torc.Simulator.Runs;
 
@@ -12,6 +13,8 @@ namespace Torc.Simulator.Runs;
 /// </summary>
 public sealed record RunPlan
 {
+    private const double MixedShardsShare = 0.3;
+
     public required ulong Seed { get; init; }
 
     /// <summary>Length of the safety phase.</summary>
@@ -50,6 +53,8 @@ public sealed record RunPlan
         ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false, bool policies = false)
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
+        if (defect == Defect.None)
+            settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed));
         if (ordered is { } commands)
             settings = settings with { Ordered = commands };
         if (cache)
@@ -60,6 +65,12 @@ public sealed record RunPlan
             settings = Policies.PolicyRuns.Into(settings, seed);
         return Of(seed, settings, durationMicros) with { Defect = defect };
     }
+
+    private static RunSettings WithMixedShardsAndLedger(RunSettings settings, SeededRandom random) => settings with
+    {
+        HasMixedShards = random.Fork("mixed shards").Chance(MixedShardsShare),
+        Ledger = settings.Units.Clients > 0 ? new LedgerWorkload() : LedgerWorkload.None,
+    };
 
     /// <summary>A run with settings that were not drawn.</summary>
     public static RunPlan Of(ulong seed, RunSettings settings, long durationMicros)

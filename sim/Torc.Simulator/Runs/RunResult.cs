@@ -38,6 +38,9 @@ public sealed record RunResult(
     /// <summary>Increments that were acknowledged to clients that count.</summary>
     public long Counted { get; init; }
 
+    /// <summary>The calls of the ledger's clients that succeeded.</summary>
+    public int LedgerCalls { get; init; }
+
     /// <summary>Reads that found siblings.</summary>
     public long Conflicts { get; init; }
 

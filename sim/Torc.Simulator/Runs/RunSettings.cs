@@ -12,6 +12,7 @@ using Torc.Simulator.Cluster;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Policies;
 using Torc.Simulator.Transactions;
@@ -40,6 +41,13 @@ public sealed record RunSettings
     public int Partitions { get; init; } = 8;
 
     public int Shards { get; init; } = 2;
+
+    /// <summary>Only the first machine has <see cref="Shards"/> shards, and the next ones have other numbers.</summary>
+    public bool HasMixedShards { get; init; }
+
+    internal const int MixedShardsMax = 4;
+
+    public int ShardsOf(int machine) => HasMixedShards ? 1 + ((Shards - 1 + machine) % MixedShardsMax) : Shards;
 
     public ConsistencyLevel ReadLevel { get; init; } = ConsistencyLevel.Quorum;
 
@@ -77,6 +85,11 @@ public sealed record RunSettings
     public TransactionWorkload Units { get; init; } = TransactionWorkload.None;
 
     public int UnitClients => HasOneOrder ? Units.Clients : 0;
+
+    public LedgerWorkload Ledger { get; init; } = LedgerWorkload.None;
+
+    /// <summary>A ledger needs transactions that are atomic across partitions.</summary>
+    public bool HasLedger => HasOneOrder && LevelMax >= ClusterLevel.AtomicCommits;
 
     /// <summary>What clients do that wait for elements of lists, and who push them.</summary>
     public WaitWorkload Waits { get; init; } = WaitWorkload.None;

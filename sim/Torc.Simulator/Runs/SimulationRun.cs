@@ -15,6 +15,7 @@ using Torc.Simulator.Cluster;
 using Torc.Simulator.Counts;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
+using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
 using Torc.Simulator.Policies;
 using Torc.Simulator.Time;
@@ -53,6 +54,7 @@ public sealed class SimulationRun
     private readonly List<SimulatedClient> _clients = [];
     private readonly TransactionClients _units;
     private readonly TransactionChecker _unitChecker;
+    private readonly LedgerClients _ledger;
     private readonly ListClients _lists;
     private readonly CountClients _counts;
     private readonly CacheClients _caches;
@@ -90,6 +92,8 @@ public sealed class SimulationRun
         ClientContext ordered = clients with { History = _ordered, Options = OrderedWorkloadOf(settings) };
         var callers = new CallerContext(_queue, _network, () => _machines.InService, ReportNonsense, plan.Defect);
         _units = new TransactionClients(plan, callers, random.Fork("units"), ClusterContext.EpochWallMs);
+        LedgerWorkload ledger = settings.HasLedger ? settings.Ledger : LedgerWorkload.None;
+        _ledger = new LedgerClients(ledger, callers, random.Fork("ledger"));
         _lists = new ListClients(plan, callers, random.Fork("lists"));
         _counts = new CountClients(plan, callers, random.Fork("counts"));
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
@@ -140,6 +144,7 @@ public sealed class SimulationRun
         foreach (SimulatedClient client in _clients)
             client.Start();
         _units.Start();
+        _ledger.Start();
         _lists.Start();
         _counts.Start();
         _caches.Start();
@@ -152,6 +157,7 @@ public sealed class SimulationRun
         foreach (SimulatedClient client in _clients)
             client.Stop();
         _units.Stop();
+        _ledger.Stop();
         _lists.Stop();
         _counts.Stop();
         _caches.Stop();
@@ -283,6 +289,7 @@ public sealed class SimulationRun
             OrderChecker.Check(
                 _ordered.Operations, new OrderOptions { WithPlainWrites = _plan.Settings.Ordered == OrderedCommands.All, HoldsUntilMicros = HoldsUntil }),
             _units.Check(_unitChecker),
+            _ledger.Check(mayHaveLost: LedgerCalls.Accounts.Any(key => HoldsUntil(key, 0) < long.MaxValue - 1)),
             _lists.Check(list => HoldsUntil(list, 0) != long.MaxValue - 1),
             _counts.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
             _siblings.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
@@ -378,6 +385,7 @@ public sealed class SimulationRun
         ChangesEnded = _observer.Placements.ChangesEnded,
         Waits = $"{_lists.Calls.Count(static call => call.Taken is not null)} elements taken by {_lists.Calls.Count(static call => call.Pushed is null)} calls",
         Units = $"{_unitChecker.Groups} groups of keys with units, of which {_unitChecker.TooHard} had too many to judge",
+        LedgerCalls = _ledger.Succeeded,
         Conflicts = _siblings.Conflicts,
         Counted = _counts.Acknowledged,
         FoundEvicted = _caches.Missed,
