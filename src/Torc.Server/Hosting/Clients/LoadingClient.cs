@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using System.Text;
 using Microsoft.AspNetCore.Connections;
 using Torc.Base;
 using Torc.Protocols.Memcached;
@@ -16,12 +15,11 @@ namespace Torc.Server.Hosting.Clients;
 /// <param name="isOfMemcached">A memcached client.</param>
 internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, bool isOfCluster = false, bool isOfMemcached = false)
 {
-    private static readonly byte[] Loading = "-LOADING Torc is loading its data; try again soon\r\n"u8.ToArray();
-    private static readonly byte[] Down = "-CLUSTERDOWN Torc is loading its data; try again soon\r\n"u8.ToArray();
+    private readonly LoadingReplies _replies = new(isOfCluster);
     private readonly RespCommandReader _reader = new();
     private bool _isBroken;
 
-    /// <summary>Ends between two commands when the node is ready: true; false when the client is gone. Who waits for input is woken by cancelling the read.</summary>
+    /// <summary>Ends between two commands when the node is ready: true; false when the client is gone, or has to reconnect. Who waits for input is woken by cancelling the read.</summary>
     internal async Task<bool> Run()
     {
         using var command = new CommandBuffer();
@@ -31,8 +29,12 @@ internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, 
         {
             while (!_isBroken)
             {
-                if (isReady() && (memcached?.AtStart ?? _reader.AtStart))
+                if (isReady() && (memcached?.AtStart ?? _reader.AtStart) && !_replies.IsInTransaction)
+                {
+                    if (_replies.LacksState)
+                        break;
                     return true;
+                }
                 ReadResult read = await connection.Input.ReadAsync();
                 Answer(read.Buffer, command, memcached, replies);
                 connection.Input.AdvanceTo(read.Buffer.End);
@@ -57,13 +59,13 @@ internal sealed class LoadingClient(IDuplexPipe connection, Func<bool> isReady, 
         {
             ReadOnlySpan<byte> rest = piece.Span;
             if (memcached is not null)
-                _isBroken |= !MemcachedPort.TryRefuseAll(memcached, rest, Loading, replies);
+                _isBroken |= !MemcachedPort.TryRefuseAll(memcached, rest, LoadingReplies.Loading, replies);
             while (memcached is null && !rest.IsEmpty && !_isBroken)
             {
                 switch (_reader.Read(ref rest, command, RespLimits.BeforeAuthentication, out RespError? error))
                 {
                     case ParseOutcome.Command or ParseOutcome.Refused:
-                        replies.Write(isOfCluster && !(command.Count > 0 && Ascii.EqualsIgnoreCase(command[0], "CLUSTER"u8)) ? Down : Loading);
+                        replies.Write(_replies.Answer(command));
                         break;
                     case ParseOutcome.Error:
                         replies.Error(error!.Message);

@@ -65,6 +65,43 @@ public sealed class LoadingClientTests
         (await early.WaitAsync(Patience)).ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData("EXEC", "-EXECABORT Transaction discarded because of previous errors.\r\n")]
+    [InlineData("DISCARD", "+OK\r\n")]
+    public async Task A_transaction_that_begins_during_loading_is_refused_to_its_end(string end, string reply)
+    {
+        Task<bool> early = Task.Run(new LoadingClient(_pipes.Right, () => _isReady).Run);
+        await Say("WATCH from\r\nMULTI\r\nDECRBY from 10\r\n");
+        (await Hear((2 * Loading.Length) + 5)).ShouldBe($"{Loading}+OK\r\n{Loading}");
+        _isReady = true;
+        _pipes.Right.Input.CancelPendingRead();
+        await Say("INCRBY to 10\r\n");
+        (await Hear(Loading.Length)).ShouldBe(Loading);
+        await Say($"{end}\r\n");
+        (await Hear(reply.Length)).ShouldBe(reply);
+        (await early.WaitAsync(Patience)).ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData("SELECT 3", false)]
+    [InlineData("SELECT 0", true)]
+    [InlineData("WATCH k", false)]
+    [InlineData("WATCH k|UNWATCH", true)]
+    [InlineData("TORC.CONSISTENCY WRITE ALL", false)]
+    [InlineData("SELECT 3|RESET", true)]
+    public async Task A_connection_is_closed_if_it_lacks_state_that_later_commands_rely_on(string sent, bool isServed)
+    {
+        Task<bool> early = Task.Run(new LoadingClient(_pipes.Right, () => _isReady).Run);
+        foreach (string command in sent.Split('|'))
+        {
+            await Say($"{command}\r\n");
+            (await Hear(Loading.Length)).ShouldBe(Loading);
+        }
+        _isReady = true;
+        _pipes.Right.Input.CancelPendingRead();
+        (await early.WaitAsync(Patience)).ShouldBe(isServed);
+    }
+
     private async Task Say(string text) => await _pipes.Left.Output.WriteAsync(Encoding.ASCII.GetBytes(text));
 
     private async Task<string> Hear(int count)
