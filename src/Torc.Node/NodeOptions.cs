@@ -207,6 +207,9 @@ public sealed record NodeOptions
     /// <summary>From the start of a change on, after so long no run of it goes on anywhere, by any trusted clock.</summary>
     internal long UpdateLifetimeMs => 2L * (OperationTimeoutMs + ForwardTimeoutMs) + PeerSilenceMs + ClockSkewMsMax;
 
+    /// <summary>How long after a partition has moved a request waits for missing replicas instead of failing.</summary>
+    internal int MoveSettlingMs => OperationTimeoutMs / 4;
+
     /// <summary>Those that say who is up.</summary>
     internal PeerHealthTunables Health => new()
     {

@@ -203,9 +203,6 @@ public sealed class TorcNode
     /// <summary>Returns the node that would coordinate the request now.</summary>
     internal int CoordinatorOf(Request request) => Router.Coordinator(View, request.RoutedKind, request.Partition, IsCompleteHere(request.Partition), request.IsLocal);
 
-    /// <summary>Returns the node that coordinates read-modify-writes and locks in a partition now.</summary>
-    internal int CoordinatorOfUpdates(int partition) => Router.Coordinator(View, CommandKind.Lock, partition, IsCompleteHere(partition), isLocal: false);
-
     /// <summary>
     /// Whether a coordinator may have to wait for other replicas. The coordinator may have a newer map with more
     /// replicas than this node knows of, so the answer is false only in a cluster of one node.

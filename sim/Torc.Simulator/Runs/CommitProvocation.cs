@@ -37,8 +37,8 @@ internal static class CommitProvocation
     /// <summary>While a link is cut, two nodes coordinate one key, so an audit's holds exclude no transfer.</summary>
     public static RunSettings OfAudits() => new()
     {
-        Shards = 1,
-        HasPolicies = true,
+        Nodes = 5,
+        Partitions = 32,
         Faults = new FaultOptions { Kinds = [FaultKind.CutBothWays], DurationMicrosMax = 6_000_000 },
         Workload = new WorkloadOptions { Clients = 0 },
         Ordered = OrderedCommands.None,

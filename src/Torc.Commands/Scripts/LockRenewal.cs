@@ -1,7 +1,5 @@
 using Torc.Node.Clients.Plans;
 using Torc.Node.Clients.Transactions;
-using Torc.Node.Replication.Contracts;
-using Torc.Node.Replication.Transactions;
 
 namespace Torc.Commands.Scripts;
 
@@ -14,12 +12,12 @@ internal sealed class LockRenewal(PlanContext context)
     private const int RenewalsPerTimeout = 3;
 
     private long _dueMicros; // no lock needs renewal earlier
-    private int _firstPart, _outstanding;
+    private HoldCheck? _check;
 
-    public bool IsUnderWay => _outstanding > 0;
+    public bool IsUnderWay => _check is { IsDone: false };
 
     /// <summary>The last renewal found a lock that had expired: others may have changed its key.</summary>
-    public bool IsLost { get; private set; }
+    public bool IsLost => _check is { IsLost: true };
 
     private long NowMicros => context.Session.Now.MonotonicMicros;
 
@@ -34,23 +32,13 @@ internal sealed class LockRenewal(PlanContext context)
         _dueMicros = rows.Locked.Select(static row => row.AskedMicros).DefaultIfEmpty(NowMicros).Min() + IntervalMicros;
         if (NowMicros < _dueMicros)
             return false;
-        IsLost = false;
-        _firstPart = context.Issued;
-        foreach (TransactionRow row in rows.Locked)
-        {
-            row.AskedMicros = NowMicros;
-            context.Issue(LockCommands.NewRequest(context, LockCommands.Extend, row.Keyspace, row.Key, row.LockId));
-            _outstanding++;
-        }
+        _check = new HoldCheck(context, rows.Locked);
         return IsUnderWay;
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)
     {
-        if (part < _firstPart)
-            return; // to the release of an earlier lock
-        IsLost |= ReplyReader.IsNull(reply) || ReplyReader.IsError(reply);
-        _outstanding--;
+        _check!.OnReply(part, reply);
 
         // Counted from the last reply, so that a slow renewal leaves the script time to run.
         _dueMicros = IsLost ? 0 : NowMicros + IntervalMicros;

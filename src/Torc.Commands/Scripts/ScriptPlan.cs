@@ -116,6 +116,8 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         return outcome;
     }
 
+    void ITransactionBody.OnValidated(Transaction unit) => unit.Continue(Handle(ScriptWait.Command));
+
     void ITransactionBody.OnDone(Transaction unit)
     {
         foreach ((Request message, _) in unit.Messages)
@@ -171,7 +173,7 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             case ScriptWait.Turn or ScriptWait.Limit when _unit!.IsInTurn:
                 return TransactionOutcome.Waits;
             case ScriptWait.Limit:
-                _unit!.Discard();
+                _unit!.DiscardIfValid();
                 return TransactionOutcome.Waits;
             case ScriptWait.Turn:
                 if (_running is null)
@@ -188,11 +190,19 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
         _renewal ??= new LockRenewal(_context);
         MarkIfBusy(_running!);
         if (_running!.KilledBy is { } command)
-            Abort($"Script killed by user with {command}.");
+        {
+            _run!.Stop($"Script killed by user with {command}.", _context.Reply);
+            _unit!.Discard();
+        }
         else if (_cpuNanos > _run!.Limits.CpuMsMax * 1_000_000)
-            Abort(_run.Limits.StepsError);
+        {
+            _run.Stop(_run.Limits.StepsError, _context.Reply);
+            _unit!.DiscardIfValid();
+        }
         else if (!_renewal.TryBegin(_unit!.Rows))
+        {
             _unit.Continue(Handle(RunSlice()));
+        }
     }
 
     private void MarkIfBusy(RunningScript running)
@@ -220,13 +230,6 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
             _unit!.RunAgain();
         else
             OnTurn();
-    }
-
-    /// <summary>Ends the script with an error, and discards its changes.</summary>
-    private void Abort(string error)
-    {
-        _run!.Stop(error, _context.Reply);
-        _unit!.Discard();
     }
 
     private void EndRun()

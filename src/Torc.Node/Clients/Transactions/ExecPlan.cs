@@ -130,6 +130,8 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         return RunFrom(_next);
     }
 
+    void ITransactionBody.OnValidated(Transaction unit) => OnExternalDone();
+
     void ITransactionBody.OnDone(Transaction unit)
     {
         if (_isAborted)
@@ -332,10 +334,10 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
         do
         {
             Request request = _script?.Command ?? _queued.Commands[_position];
-            if (request.Spec.IsWrite)
-                Unwatch(); // a flush cannot be undone, so a later run must not abort because of it
             if (!External.TryRun(request, _current, out ExternalReply answer))
                 return false;
+            if (request.Spec.IsWrite)
+                Unwatch(); // a flush cannot be undone, so a later run must not abort because of it
             if (_script is null)
                 _context.Reply.Write(_executor.Reconcile(request, answer.Bytes));
             else if (_script.Resume(answer, _context.Reply))

@@ -11,6 +11,7 @@ internal readonly record struct ExternalReply(byte[] Bytes, int Requests);
 /// Runs the commands that a transaction's rows cannot answer, such as KEYS, FLUSHDB and PUBSUB, one at a time.
 /// A transaction may run several times, so the replies are recorded, and replayed for as long as a run sends the same
 /// commands. Otherwise a flush would be repeated, and a script that uses the keys it has listed might never settle.
+/// A change such as a flush cannot be undone, so it waits until the transaction has validated its reads.
 /// </summary>
 internal sealed class ExternalCommands(PlanContext context)
 {
@@ -18,6 +19,7 @@ internal sealed class ExternalCommands(PlanContext context)
     private byte[]? _awaited;
     private DatabaseWideCommand? _plan; // null while the broker is asked
     private int _position, _firstPart;
+    private bool _isReplay = true; // false until the reply to a new command has been returned once
 
     public bool IsWaiting => _awaited is not null;
 
@@ -33,18 +35,33 @@ internal sealed class ExternalCommands(PlanContext context)
         _position = 0;
     }
 
-    /// <summary>If this returns false, repeat the call once <see cref="IsWaiting"/> is false again.</summary>
+    /// <summary>
+    /// If this returns false, repeat the call once <see cref="IsWaiting"/> is false again, or in
+    /// <see cref="ITransactionBody.OnValidated"/>.
+    /// </summary>
     public bool TryRun(Request request, Transaction? transaction, out ExternalReply reply)
     {
         byte[] command = Encode(request);
+        bool isChange = MultiQueue.IsDatabaseWideChange(request);
         if (_position == _recorded.Count || !_recorded[_position].Command.AsSpan().SequenceEqual(command))
         {
+            if (isChange && transaction?.TryValidateReads() == false)
+            {
+                reply = default;
+                return false;
+            }
+            _isReplay = false;
             _recorded.RemoveRange(_position, _recorded.Count - _position);
             _awaited = command;
             Start(request, transaction);
         }
         reply = IsWaiting ? default : _recorded[_position++].Reply;
-        return !IsWaiting;
+        if (IsWaiting)
+            return false;
+        if (isChange && !ReplyReader.IsError(reply.Bytes))
+            transaction?.OnExternalChange(_isReplay);
+        _isReplay = true;
+        return true;
     }
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)

@@ -19,6 +19,9 @@ internal interface ITransactionBody
     /// <summary>Runs all from the start.</summary>
     TransactionOutcome Run(Transaction unit);
 
+    /// <summary>Continues the run that <see cref="Transaction.TryValidateReads"/> has suspended.</summary>
+    void OnValidated(Transaction unit) => throw new InvariantException("this transaction makes no external changes");
+
     /// <summary>What was run counts, or nothing was changed.</summary>
     void OnDone(Transaction unit);
 

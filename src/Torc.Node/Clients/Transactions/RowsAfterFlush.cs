@@ -4,36 +4,54 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// Writes the keys that a script set after flushing the database. The flush is newer than the promises behind their
-/// locks, so the keys are locked again, and any writes that other clients made in between are overwritten.
+/// Commits a script that has written keys of a database after flushing it. The flush is newer than the promises behind
+/// their holds, so a second transaction takes the keys again, and overwrites what other clients wrote since the flush.
+/// The script's keys in other databases must be unchanged, or the script runs again.
 /// </summary>
-internal sealed class RowsAfterFlush(IEnumerable<TransactionRow> rows, long wallMs, Action onDone, ITransactionBody outer) : ITransactionBody
+/// <param name="rows">The keys of the script's transaction.</param>
+/// <param name="wallMs">The time at which it ran.</param>
+/// <param name="onDone">Is told whether the keys were written.</param>
+/// <param name="outer">The body of the script's transaction.</param>
+internal sealed class RowsAfterFlush(
+    IEnumerable<TransactionRow> rows, long wallMs, Action<bool> onDone, ITransactionBody outer) : ITransactionBody
 {
-    private readonly record struct Made(byte Keyspace, byte[] Key, RowKind Kind, byte[] Value, long DeadlineMs);
-
-    private readonly Made[] _made = [.. rows.Select(row => MadeOf(row, wallMs))];
+    private readonly Entry[] _entries = [.. rows.Select(row => EntryOf(row, wallMs))];
+    private bool _isValid;
 
     public void Begin(Transaction unit)
     {
-        foreach (Made made in _made)
-            unit.Add(made.Keyspace, made.Key);
+        foreach (Entry entry in _entries)
+            unit.Add(entry.Keyspace, entry.Key);
         unit.Begin();
     }
 
     public TransactionOutcome Run(Transaction unit)
     {
-        foreach (Made made in _made)
-            unit.Find(made.Keyspace, made.Key).Replace(new LockedValue(made.Kind, made.Value, made.DeadlineMs));
+        _isValid = Array.TrueForAll(
+            _entries, entry => entry.Read is null || entry.Read == unit.Find(entry.Keyspace, entry.Key).LastChange);
+        foreach (Entry entry in _isValid ? _entries : [])
+        {
+            if (entry.Value is { } value)
+                unit.Find(entry.Keyspace, entry.Key).Replace(new LockedValue(entry.Kind, value, entry.DeadlineMs));
+        }
         return TransactionOutcome.Done;
     }
 
-    public void OnDone(Transaction unit) => onDone();
+    public void OnDone(Transaction unit) => onDone(_isValid);
 
     public void OnFailed(Transaction unit, ReadOnlySpan<byte> error) => outer.OnFailed(unit, error);
 
-    private static Made MadeOf(TransactionRow row, long wallMs)
+    private static Entry EntryOf(TransactionRow row, long wallMs)
     {
+        var entry = new Entry(row.Keyspace, row.Key.ToArray(), row.IsFlushed ? null : row.LastChange);
+        if (!row.IsChanged)
+            return entry;
         LockedValue value = row.FullValueAt(wallMs);
-        return new Made(row.Keyspace, row.Key.ToArray(), value.Kind, value.Value.ToArray(), value.DeadlineMs);
+        return entry with { Kind = value.Kind, Value = value.Value.ToArray(), DeadlineMs = value.DeadlineMs };
     }
+
+    /// <param name="Read">The version that the script read, or null if it has flushed the key.</param>
+    /// <param name="Value">Null if the script did not write the key.</param>
+    private readonly record struct Entry(
+        byte Keyspace, byte[] Key, Version? Read, RowKind Kind = default, byte[]? Value = null, long DeadlineMs = 0);
 }

@@ -3,13 +3,14 @@
 // A transaction first runs optimistically on a shard of this node (OptimisticRun). If that is not possible or keeps
 // failing, it holds its keys before it runs:
 //
-//   1. Each key's coordinator holds the key and returns its row. All transactions take holds in the same order. A key
-//      that is needed out of order is taken only if it is free; otherwise all holds are released and taken again in
-//      order. Transactions therefore cannot deadlock.
+//   1. Each key's coordinator holds the key and returns its row. HoldOrder keeps transactions from deadlocking.
 //   2. The commands run on this node, on those rows (TransactionExecutor). If a command needs another key, that key is
 //      held too and all commands run again, which is safe because nothing has been sent yet. Commands on a large row
 //      are sent to its coordinator in the same way (RemoteCommands).
 //   3. All keys are committed as one write batch (HeldCommit), and the holds are released.
+//
+// Held rows may be from different moments until the commit has validated them. So whatever shows earlier, such as a
+// script's flush or an error that ends the transaction, first validates the reads so far (ValidateReads).
 
 using System.Text;
 using Torc.Core.Cells;
@@ -51,6 +52,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private ByteWriter? _events;
     private Asking _asking;
     private bool _hasFlushed;
+    private int _externalChanges, _externalChangesOfRun; // carried out so far; requested by the current run
+    private HoldCheck? _check;
+    private Action<bool>? _onValidated; // set while the reads are being validated
     private TransactionCommit? _commit; // while they are written
     private TransactionChunks? _chunks;
     private byte[]? _error;
@@ -67,7 +71,6 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         ToHold,
         ToTry,
-        ToExtend,
     }
 
     public PlanContext Context => context;
@@ -101,6 +104,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     /// <summary>The rows of the requests under way, in the order of those requests.</summary>
     private List<TransactionRow> Asked => field ??= [];
+
+    private HoldOrder Order => field ??= new HoldOrder(Rows);
+
+    /// <summary>The keys whose values the current run may depend on.</summary>
+    private IEnumerable<TransactionRow> ReadRows => Rows.Locked.Where(static row => !row.IsFlushed);
 
     private KeyPositions.Places KeysOfCall =>
         _keysOfCall ??= (UsesKeysOfCall ? context.Call.Spec.Keys : KeyPositions.None).Of(context.Arguments);
@@ -308,6 +316,13 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             _afterFlush.OnReply(part, reply);
             return;
         }
+        if (_check is not null)
+        {
+            _check.OnReply(part, reply);
+            if (_check.IsDone)
+                EndValidation(!_check.IsLost);
+            return;
+        }
         if (_optimistic is not null || _heldCommit is not null || _backoffPart >= 0 || _holderPart >= 0)
         {
             if (part == _optimistic?.Part)
@@ -352,7 +367,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         if (_answered < Asked.Count)
             return;
         if (_asking != Asking.ToHold && !_error.AsSpan().StartsWith("ERR"u8))
-            EndLockedRound();
+            EndRemoteRound();
         else if (_error is not null)
             EndLocking();
         else
@@ -364,7 +379,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _stillLocked++;
         if (_asking == Asking.ToHold)
             row.Take(reply);
-        else if (_asking == Asking.ToTry)
+        else
             row.TakeRemoteReply(reply);
     }
 
@@ -373,11 +388,11 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         if (Rows.Count > KeysMax)
         {
-            Fail("ERR a transaction or script can use at most 100000 keys; split it into batches"u8);
+            FailIfValid([.. "ERR a transaction or script can use at most 100000 keys; split it into batches"u8]);
             return;
         }
         Expect();
-        Rows.TakeNext(Asked, out bool mayWait);
+        Order.TakeNext(Asked);
         if (Asked.Count == 0)
         {
             if (!EvaluateRemotely())
@@ -389,9 +404,10 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         foreach (TransactionRow row in Asked.ToArray())
         {
             row.LockId = context.Session.NextLockId() | flags;
+            flags |= HoldClaim.AsksForOthers;
             row.AskedMicros = context.Session.Now.MonotonicMicros;
             Request request = NewRequest(row, LockCommands.Lock);
-            if (!mayWait)
+            if (!Order.MayWait)
                 request.Arguments.Add(LockCommands.NoWait);
             context.Issue(request);
         }
@@ -402,6 +418,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         Rows.Undo();
         Forget();
         IsIncomplete = false;
+        _externalChangesOfRun = 0;
         HasRemoteRows = Rows.Locked.Any(static row => row.IsRemote);
         if (!HasRemoteRows || !Rows.Locked.Any(static row => row.Remote is { WereTried: true }))
             Now = context.Session.View.Clock.Correct(context.Session.Now);
@@ -435,6 +452,67 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             Commit();
     }
 
+    /// <summary>
+    /// Returns true if the reads so far are known to be from one moment. Otherwise it validates them, and then either
+    /// calls <see cref="ITransactionBody.OnValidated"/> or starts another run.
+    /// </summary>
+    public bool TryValidateReads()
+    {
+        if (!NeedsValidation)
+            return true;
+        ValidateReads(isValid => ContinueOrRunAgain(isValid, () => body.OnValidated(this)));
+        return false;
+    }
+
+    /// <summary>The current run has flushed a database, or made another change that no abort can undo.</summary>
+    /// <param name="isReplay">An earlier run has made the change, and this one has received the recorded reply.</param>
+    public void OnExternalChange(bool isReplay)
+    {
+        _externalChanges += isReplay ? 0 : 1;
+        _externalChangesOfRun++;
+    }
+
+    private bool NeedsValidation => !_isConfirmed && ReadRows.Any();
+
+    /// <summary>
+    /// A quorum confirms that each key is unchanged. If a row may be an incomplete write, which could still be lost, a
+    /// batch validates the keys instead, and rewrites that row.
+    /// </summary>
+    private void ValidateReads(Action<bool> onValidated)
+    {
+        if (!NeedsValidation)
+        {
+            onValidated(true);
+            return;
+        }
+        _onValidated = onValidated;
+        if (ReadRows.Any(static row => row.MayBeIncomplete) && ReadRows.All(static row => row.Base is not null))
+            _heldCommit = HeldCommit.OfReads(this, ReadRows, _attempts, _slowAttempts);
+        else
+            _check = new HoldCheck(context, ReadRows);
+    }
+
+    private void EndValidation(bool isValid)
+    {
+        Action<bool> onValidated = _onValidated!;
+        _onValidated = null;
+        _check = null;
+        _isConfirmed = isValid;
+        Expect();
+        onValidated(isValid);
+    }
+
+    private void ContinueOrRunAgain(bool isValid, Action next)
+    {
+        if (isValid)
+            next();
+        else
+            RunAgain();
+    }
+
+    /// <summary>Like <see cref="Discard"/>, for an error that invalid reads may have caused.</summary>
+    public void DiscardIfValid() => ValidateReads(isValid => ContinueOrRunAgain(isValid, Discard));
+
     /// <summary>Ends without any change.</summary>
     public void Discard()
     {
@@ -465,18 +543,25 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     private void Commit()
     {
+        if (_externalChangesOfRun != _externalChanges)
+        {
+            Fail("another client changed the keys that the script had read"u8);
+            return;
+        }
         foreach (TransactionRow row in Rows.Locked)
             row.EndRun();
+        if (_hasFlushed)
+            Release(Rows.Locked.Where(static row => row is { IsFlushed: true, IsChanged: false }));
         if (Rows.Locked.Any(row => row.IsTooLongFor(context.Session.Node.Shards[0])))
         {
-            Fail(Encoding.ASCII.GetBytes(
+            FailIfValid(Encoding.ASCII.GetBytes(
                 $"{ErrorKinds.ValueTooLarge}: a transaction or script can add at most a quarter of a segment "
                 + "(segment-bytes) to a large value, and cannot exceed the size limit of its type"));
             return;
         }
         if (Rows.ToBeWritten.Any(static row => row.IsFlushed))
         {
-            var rows = new RowsAfterFlush(Rows.ToBeWritten, Now.WallMs, End, body);
+            var rows = new RowsAfterFlush(Rows.Locked, Now.WallMs, EndAfterFlush, body);
             ReleaseLocks();
             _afterFlush = new Transaction(context, rows) { OptimisticOutcome = BatchOutcome.Rejected };
             rows.Begin(_afterFlush);
@@ -486,15 +571,21 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         if (Rows.ToBeWritten.Any() && Rows.Locked.All(static row => row.Base is not null))
         {
-            _heldCommit = new HeldCommit(this, _attempts, _slowAttempts);
+            _heldCommit = HeldCommit.OfChanges(this, _attempts, _slowAttempts);
             return;
         }
         if (TryExtend())
             return;
-        ReleaseLocks(exceptChanged: true);
+        Release(Rows.Locked.Where(static row => !row.IsToBeWritten));
         _commit = new TransactionCommit(context, Now);
         _commit.Begin(Rows.ToBeWritten);
         EndCommit(_commit);
+    }
+
+    private void EndAfterFlush(bool isWritten)
+    {
+        _afterFlush = null;
+        ContinueOrRunAgain(isWritten, End);
     }
 
     /// <summary>False: the copies have all parts that the changes need.</summary>
@@ -527,10 +618,18 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         ReportFailure(error);
     }
 
+    /// <summary>Fails with an error that invalid reads may have caused, for example by naming the wrong keys.</summary>
+    private void FailIfValid(byte[] error) => ValidateReads(isValid =>
+    {
+        if (!isValid)
+            Rows.RemoveUnheld();
+        ContinueOrRunAgain(isValid, () => Fail(error));
+    });
+
     /// <summary>Every error but TIMEOUT promises that nothing has changed, which is false after a flush.</summary>
     private void ReportFailure(ReadOnlySpan<byte> error)
     {
-        if (_hasFlushed || FollowsFlush)
+        if (_externalChanges > 0 || FollowsFlush)
         {
             string cause = ErrorKinds.IsStoreFailure(error)
                 ? ErrorKinds.CodeOf(error)
@@ -557,29 +656,12 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             [.. Rows.Locked.Where(row => isLate || !(isAlone || _isConfirmed || row.IsToBeWritten))];
         if (asked.Length == 0)
             return false;
-        Expect(Asking.ToExtend);
-        Asked.AddRange(asked);
-        foreach (TransactionRow row in asked)
-        {
-            row.AskedMicros = context.Session.Now.MonotonicMicros;
-            Send(row, LockCommands.Extend);
-        }
+        _onValidated = isValid => ContinueOrRunAgain(isValid, Commit);
+        _check = new HoldCheck(context, asked);
         return true;
     }
 
-    private void EndLockedRound()
-    {
-        if (_stillLocked == Asked.Count)
-        {
-            _isConfirmed = _asking == Asking.ToExtend;
-            if (_isConfirmed)
-                Commit();
-            else
-                Run();
-            return;
-        }
-        RunAgain();
-    }
+    private void EndRemoteRound() => ContinueOrRunAgain(_stillLocked == Asked.Count, Run);
 
     /// <summary>A lock was lost: releases the others, and starts over.</summary>
     public void RunAgain()
@@ -605,6 +687,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _rows.Return();
     }
 
+    /// <summary>Begins a new round of requests. Replies to earlier ones are ignored from now on.</summary>
     private void Expect(Asking asking = Asking.ToHold)
     {
         _commit = null;
@@ -619,19 +702,37 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private void EndLocking()
     {
         byte[] error = _error!;
-        ReleaseLocks();
         bool isLate = context.Session.Now.MonotonicMicros - _startedMicros > WaitMsMax * Instant.MicrosPerMs;
-        if (ErrorKinds.Of(error) != ErrorKind.KeyLocked)
-            ReportFailure(error);
-        else if (isLate)
-            ReportFailure(Encoding.ASCII.GetBytes(ErrorKinds.KeyLockedForClients));
-        else
+        if (ErrorKinds.Of(error) == ErrorKind.KeyLocked && !isLate)
+        {
+            Release(Order.MayWait ? Rows.Locked : Order.OnRefused(Asked.Count));
             LockNext();
+        }
+        else if (ErrorKinds.Of(error) == ErrorKind.KeyLocked)
+        {
+            Fail(Encoding.ASCII.GetBytes(ErrorKinds.KeyLockedForClients));
+        }
+        else if (ErrorKinds.IsStoreFailure(error))
+        {
+            Fail(error);
+        }
+        else
+        {
+            FailIfValid(error);
+        }
     }
 
     private void EndCommit(HeldCommit commit, ReadOnlySpan<byte> reply)
     {
         _heldCommit = null;
+        if (_onValidated is not null && commit.Result?.Outcome == BatchOutcome.Committed)
+        {
+            foreach (TransactionRow row in ReadRows)
+                row.OnRewritten();
+            EndValidation(isValid: true);
+            return;
+        }
+        _onValidated = null;
         ReleaseLocks();
         switch (commit.Result)
         {
@@ -645,7 +746,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             case { Error: { } error }:
                 ReportFailure(Encoding.ASCII.GetBytes(error));
                 break;
-            case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax:
+            case { Outcome: BatchOutcome.Unavailable } when _attempts >= ImmediateRetriesMax && !commit.FollowsMove:
                 ReportFailure(
                     "UNAVAILABLE too few replicas accepted the transaction, so it changed nothing; wait for nodes to "u8
                     + "come back (torc status lists them)"u8);
@@ -685,13 +786,13 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             ReportFailure(changes.Error);
     }
 
-    /// <summary>Lets held keys go. Nobody waits for the answers.</summary>
-    private void ReleaseLocks(bool exceptChanged = false)
+    private void ReleaseLocks() => Release(Rows.Locked);
+
+    /// <summary>Releases holds. Nothing waits for the replies.</summary>
+    private void Release(IEnumerable<TransactionRow> rows)
     {
-        foreach (TransactionRow row in Rows.Locked)
+        foreach (TransactionRow row in rows)
         {
-            if (exceptChanged && row.IsToBeWritten)
-                continue;
             Send(row, LockCommands.Release);
             row.Drop();
         }

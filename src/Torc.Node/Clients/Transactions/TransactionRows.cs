@@ -6,14 +6,10 @@ using Torc.Node.Replication.Transactions;
 
 namespace Torc.Node.Clients.Transactions;
 
-/// <summary>
-/// The rows of a <see cref="Transaction"/> in lock order, which is by first replica and then by shard. Keys on the same
-/// shard are requested together, and locked in one turn. The first replica usually coordinates its keys. Ordering by
-/// the actual coordinator would deadlock transactions that disagree about a node's health.
-/// </summary>
+/// <summary>The rows of a <see cref="Transaction"/>, by key and in <see cref="HoldOrder"/>.</summary>
 internal sealed class TransactionRows(PlanContext context)
 {
-    private readonly record struct Place(int Coordinator, int Shard, ulong Gate);
+    private readonly record struct Place(int Rank, ulong Gate);
 
     /// <summary>With more rows they are found by a dictionary.</summary>
     private const int LookedThroughMax = 16;
@@ -52,19 +48,19 @@ internal sealed class TransactionRows(PlanContext context)
         int partition = context.Session.View.Map!.PartitionOf(Slots.Of(key));
         TransactionRow row = TransactionRow.Rent(keyspace, context.Databases.PlaceOf(keyspace), key, partition);
         row.IsRegister = context.Session.View.Map!.PolicyAt(row.Place) == KeyspacePolicy.Linearizable;
-        ushort first = context.Session.View.Map!.ReplicasOf(partition)[0];
-        _all.Add((new Place(first, context.Session.Node.ShardOf(partition), gate), row));
+        _all.Add((new Place(HoldOrder.RankOf(context.Session, partition), gate), row));
         _isSorted = false;
         if (_byGate is not null)
-        {
             Link(gate, row);
-        }
         else if (_all.Count > LookedThroughMax)
-        {
-            _byGate = [];
-            _all.ForEach(each => Link(each.Place.Gate, each.Row));
-        }
+            BuildIndex();
         return row;
+    }
+
+    private void BuildIndex()
+    {
+        _byGate = [];
+        _all.ForEach(each => Link(each.Place.Gate, each.Row));
     }
 
     private TransactionRow? Find(ulong gate, byte keyspace, ReadOnlySpan<byte> key)
@@ -95,41 +91,23 @@ internal sealed class TransactionRows(PlanContext context)
         rows.Add(row);
     }
 
-    /// <summary>Gives the first keys that are not held and that one shard coordinates; none when all are held.</summary>
-    /// <param name="into">An empty list that receives them.</param>
-    /// <param name="mayWait">No key is held that this shard or a later one coordinates: whoever has these keys does not wait for this unit.</param>
-    public void TakeNext(List<TransactionRow> into, out bool mayWait)
+    /// <summary>Puts the rows in the order of their ranks.</summary>
+    public void Sort()
     {
         if (!_isSorted)
             _all.Sort(static (left, right) => Compare(left.Place, right.Place));
         _isSorted = true;
-        mayWait = true;
-        int first = _all.FindIndex(static row => !row.Row.IsLocked);
-        if (first < 0)
-            return;
-        Place place = _all[first].Place;
-        // While the first replica is away, several nodes share its keys. They are asked in the order of their IDs.
-        int next = int.MaxValue, lastLocked = int.MinValue;
-        foreach ((Place other, TransactionRow row) in _all)
-        {
-            int order = Compare(other with { Gate = place.Gate }, place);
-            mayWait &= !row.IsLocked || order <= 0;
-            if (order != 0)
-                continue;
-            int coordinator = context.Session.Node.CoordinatorOfUpdates(row.Partition);
-            if (row.IsLocked)
-            {
-                lastLocked = Math.Max(lastLocked, coordinator);
-            }
-            else if (coordinator <= next)
-            {
-                if (coordinator < next)
-                    into.Clear();
-                next = coordinator;
-                into.Add(row);
-            }
-        }
-        mayWait &= lastLocked < next;
+    }
+
+    /// <summary>See <see cref="HoldOrder.RankOf"/>.</summary>
+    public int RankAt(int index) => _all[index].Place.Rank;
+
+    /// <summary>Forgets the keys that are not held. A run that needs one of them adds it again.</summary>
+    public void RemoveUnheld()
+    {
+        _all.RemoveAll(static row => !row.Row.IsLocked);
+        if (_byGate is not null)
+            BuildIndex();
     }
 
     /// <summary>After the commit: puts "expired" before the other events for each replaced expired key.</summary>
@@ -159,12 +137,8 @@ internal sealed class TransactionRows(PlanContext context)
     /// <summary>None is held.</summary>
     public void Drop() => _all.ForEach(static row => row.Row.Drop());
 
-    private static int Compare(in Place left, in Place right)
-    {
-        int order = left.Coordinator.CompareTo(right.Coordinator);
-        order = order != 0 ? order : left.Shard.CompareTo(right.Shard);
-        return order != 0 ? order : left.Gate.CompareTo(right.Gate);
-    }
+    private static int Compare(in Place left, in Place right) =>
+        left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.Gate.CompareTo(right.Gate);
 
     private static ulong GateOf(byte keyspace, ReadOnlySpan<byte> key) => Request.GateKeyOf(keyspace, StableHash.Hash64(key));
 }

@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
+using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions;
@@ -7,8 +8,8 @@ using Torc.Node.Replication.Transactions;
 namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
-/// A key as WATCH found it. An existing key is compared by its version. A missing key may be created and deleted
-/// again, which shows in its tombstone (<see cref="Absence"/>) or in <see cref="WatchedWrites"/>. If the tombstone may
+/// A key as WATCH found it. An existing key is compared by the version of its last change. A missing key may be
+/// created and deleted again, which shows in its tombstone (<see cref="Absence"/>) or in <see cref="WatchedWrites"/>. If the tombstone may
 /// have been erased and this node may have missed the write, the key counts as changed.
 /// </summary>
 internal sealed class WatchedKey
@@ -23,6 +24,7 @@ internal sealed class WatchedKey
     private readonly long _sinceMs;
     private readonly bool _receivedAllWrites;
     private Absence? _absence; // null if the key existed, or the cluster level is too low to tell
+    private Version _lastChange; // see RewriteMarks
     private bool _isRegistered = true;
 
     /// <summary>Must precede the read of the key, and <see cref="Release"/> must follow.</summary>
@@ -56,7 +58,11 @@ internal sealed class WatchedKey
             _absence = Absence.Decode(ReplyReader.BulkOf(reply));
             return;
         }
-        Version = MovedRow.From(reply)?.Version ?? Version.None;
+        MovedRow? head = MovedRow.From(reply);
+        Version = head?.Version ?? Version.None;
+        _lastChange = head is { Value.IsEmpty: false } && new ByteReader(head.Value) is var reader
+            ? reader.ReadVersion()
+            : Version;
         Release();
     }
 
@@ -69,7 +75,8 @@ internal sealed class WatchedKey
 
     /// <summary>Whether the key was written after WATCH, also by an earlier transaction that shares the row.</summary>
     public bool HasChangedIn(TransactionRow row) =>
-        row.IsChanged || row.Version != Version || (Version.IsNone && MayHaveExisted(row.Place, row.Absence));
+        row.IsChanged || (row.Version != Version && row.LastChange != _lastChange)
+        || (Version.IsNone && MayHaveExisted(row.Place, row.Absence));
 
     /// <summary>For a key that was missing and is missing now. A shard's thread may call this.</summary>
     private bool MayHaveExisted(byte place, Absence now)

@@ -5,7 +5,7 @@ namespace Torc.Node.Cluster.Messages;
 /// <summary>Encodes a version for the wire: the timestamp and then the actor, 8 bytes each.</summary>
 internal static class VersionCodec
 {
-    private const int Bytes = 2 * sizeof(ulong);
+    public const int Bytes = 2 * sizeof(ulong);
 
     public static void WriteVersion(this ByteWriter to, Version version)
     {

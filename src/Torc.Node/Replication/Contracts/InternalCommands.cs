@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Globalization;
 using Torc.Core.Cells;
+using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
@@ -170,10 +171,21 @@ public static class InternalCommands
             return;
         context.Reply.ArrayHeader(5);
         context.Reply.BulkInteger((int)context.Row.Kind + (isStub ? ManifestKind : 0));
-        context.Reply.Bulk(context.Request.Spec.Name == Head ? default : isStub ? context.Row.Encoded : context.Row.Value);
+        if (context.Request.Spec.Name == Head)
+            WriteLastChange(context);
+        else
+            context.Reply.Bulk(isStub ? context.Row.Encoded : context.Row.Value);
         context.Reply.BulkInteger(context.Row.DeadlineMs);
         context.Reply.Bulk(Number(context.Row.MaxVersion.Stamp));
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));
+    }
+
+    /// <summary>WATCH gets this version in place of the value. Earlier releases send no bytes, and ignore any.</summary>
+    private static void WriteLastChange(in ReadContext context)
+    {
+        Span<byte> version = stackalloc byte[VersionCodec.Bytes];
+        VersionCodec.Write(version, RewriteMarks.LastChangeOf(context.Row));
+        context.Reply.Bulk(context.Arguments.Count > 2 ? version : default);
     }
 
     private static void OnHead(in ReadContext context)

@@ -43,6 +43,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     private bool _wasLate;
     private bool _isRerouted;
     private bool _isHedged;
+    private bool _waitsForMove;
 
     public ForwardLine Line { get; } = ForwardLine.Of(request);
 
@@ -122,10 +123,30 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public override void OnTick()
     {
         if (!IsWaiting)
+        {
             Shard.Stalls.Watch(_node);
-        else if (WasOfferedToAll)
+        }
+        else if (_waitsForMove || TryWaitForMove())
+        {
+            _waitsForMove = false;
+            _excluded.Clear();
+            _forwards = 0;
             Shard.RefusedForwards.Resume(Line);
+        }
+        else if (WasOfferedToAll)
+        {
+            Shard.RefusedForwards.Resume(Line);
+        }
     }
+
+    /// <summary>
+    /// No replica is left to coordinate the request. Returns true if it is to be offered to all of them again on the
+    /// next tick, because nodes do not get the maps of a move at the same time.
+    /// </summary>
+    public bool TryWaitForMove() => _waitsForMove =
+        _refusal.AsSpan().StartsWith("-UNAVAILABLE "u8) && AgeMs < Shard.Options.ForwardTimeoutMs / 2
+        && (Shard.HasJustMoved(request.Partition)
+            || (Shard.View.Map!.IsPending(request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
 
     /// <summary>Moves a request that changes nothing. A transaction asks for a lock again, under a new ID.</summary>
     public void LeaveStalledCoordinator()

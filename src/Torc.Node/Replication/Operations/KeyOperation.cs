@@ -288,6 +288,15 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             ClaimKey();
     }
 
+    /// <summary>Parks the operation if its level cannot be met only, perhaps, because a move has just begun.</summary>
+    protected bool TryWaitForMove(in QuorumRule rule)
+    {
+        if (!Shard.HasJustMoved(Request.Partition) || rule.IsMetBy(InSyncReplicas))
+            return false;
+        Park(null);
+        return true;
+    }
+
     /// <summary>Asks for the next turn on a key that a write batch has locked.</summary>
     protected virtual void ClaimKey() => Shard.Commits.Writes.ProtectRunning(GateKey);
 

@@ -29,6 +29,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private Version _version, _stamp;
     private AwaitedRow _awaited;
     private long _renewsAllMicros;
+    private long _sinceMicros; // when it was requested, and later when it was granted
     private ushort _origin;
     private State _state;
     private bool _isOfPeer, _isAwaiting;
@@ -213,6 +214,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         base.Reset();
         _row.ClearAndKeep(RetainedBytesMax);
         _state = State.Acquiring;
+        _sinceMicros = Shard.Now.MonotonicMicros;
         _stamp = Version.None;
         _isAwaiting = false;
     }
@@ -262,6 +264,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         Request asked = Request;
         _stamp = stamp;
+        _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
         _isLarge = row is { Large: not null, IsLoaded: true };
         _version = RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
@@ -335,8 +338,28 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
             Shard.Stalls.Watch(_origin);
         if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
             GiveUp();
+        else if (MayBeDeadlocked())
+            Refuse(ErrorKinds.KeyLocked);
         else if (_state is State.Acquiring or State.Committing || _confirming is not null)
             base.OnTick();
+    }
+
+    /// <summary>
+    /// Whether this request waits for another transaction although the order of holds may not protect it. A blocked
+    /// client can get ahead of a request that must not wait. Two transactions can also get the keys of one partition in
+    /// opposite orders when their requests are rerouted, and nodes of earlier releases use another order altogether.
+    /// The patience varies with the lock ID, so that one side of a deadlock gives up before the other.
+    /// </summary>
+    private bool MayBeDeadlocked()
+    {
+        if (!IsQueued || Shard.Gate.HolderOf(GateKey) is not LockOperation { _state: State.Locked } holder)
+            return false;
+        ulong lockId = LockCommands.LockIdOf(Request);
+        long timeoutMicros = Shard.Options.OperationTimeoutMs * Instant.MicrosPerMs;
+        long patienceMicros = (timeoutMicros / 4) + (long)(lockId % (ulong)(timeoutMicros / 8));
+        long waitedMicros = Shard.Now.MonotonicMicros - Math.Max(_sinceMicros, holder._sinceMicros);
+        return LockCommands.IsNoWait(Request)
+            || ((lockId & (HoldClaim.HoldsOthers | HoldClaim.AsksForOthers)) != 0 && waitedMicros > patienceMicros);
     }
 
     /// <summary>A lock that nothing waits for stays, because its node may only be busy with a long script.</summary>

@@ -216,7 +216,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         AnswerTimeout(RequestNoun, acknowledged, required);
 
     /// <summary>
-    /// Refuses the request, and returns false, if its level cannot be met or this node's clock is wrong.
+    /// Refuses or delays the request, and returns false, if its level cannot be met or this node's clock is wrong.
     /// </summary>
     protected bool MayStamp()
     {
@@ -225,7 +225,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         QuorumRule rule = RuleOf(Request.WriteLevel);
         if (!rule.IsMetBy(InSyncReplicas) && !CanBeHinted(rule))
         {
-            Refuse(UnavailableError());
+            if (!TryWaitForMove(rule))
+                Refuse(UnavailableError());
             return false;
         }
         if (!Shard.View.ClockIsTrusted)

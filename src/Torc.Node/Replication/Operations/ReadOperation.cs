@@ -298,6 +298,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
                 OnRow(row);
             return;
         }
+        if (TryWaitForMove(rule))
+            return;
         BuildEarlyReply(row);
         if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;

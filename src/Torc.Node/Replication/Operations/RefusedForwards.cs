@@ -71,6 +71,9 @@ internal sealed class RefusedForwards(Shard shard)
     /// <summary>A change whose coordinator vanished, or one that was not sent because it could overtake.</summary>
     public void Defer(ForwardOperation unanswered) => Add(unanswered, default);
 
+    /// <summary>A request that no replica can coordinate now, and its error if that does not change.</summary>
+    public void Defer(ForwardOperation unsent, byte[] refusal) => Add(unsent, refusal);
+
     /// <summary>A change was run, or may have been: what was refused before it would come too late.</summary>
     public void RefuseBefore(ForwardOperation change)
     {
@@ -98,6 +101,8 @@ internal sealed class RefusedForwards(Shard shard)
                 continue;
             }
             int next = waiting.NextCoordinator();
+            if (next == Router.None && waiting.TryWaitForMove())
+                return;
             if (target is not null && next != target && shard.Operations.IsForwarding(line))
                 return; // one that would go to another node waits until those in front of it are answered
             target = next;

@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Core.Maps;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Cluster.Messages;
@@ -123,6 +124,8 @@ internal sealed class RequestRouting(Shard shard)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
         else if (forwarded && !(maySendOn && coordinator != Router.None))
             shard.Replies.Error(request, NotCoordinatorError, refused: true);
+        else if (coordinator == Router.None && !forwarded && shard.HasJustMoved(request.Partition))
+            WaitForCoordinator(request);
         else if (coordinator == Router.None)
             shard.Replies.Error(request, NoCoordinatorError(request), refused: true);
         else if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
@@ -131,6 +134,13 @@ internal sealed class RequestRouting(Shard shard)
             shard.RefusedForwards.Defer(NewForward(request));
         else
             Forward(request, (ushort)coordinator, chosen == Router.None && coordinator != request.Coordinator);
+    }
+
+    private void WaitForCoordinator(Request request)
+    {
+        ForwardOperation operation = NewForward(request);
+        shard.RefusedForwards.Defer(operation, Encoding.ASCII.GetBytes($"-{NoCoordinatorError(request)}\r\n"));
+        shard.RefusedForwards.Resume(operation.Line);
     }
 
     /// <summary>Requests that finish a transaction are never refused, because its keys would stay locked.</summary>

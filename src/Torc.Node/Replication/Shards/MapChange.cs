@@ -14,11 +14,19 @@ internal sealed class MapChange(Shard shard)
     private const int MapPropagationMs = 100;
 
     private ulong _epoch;
+    private long[] _settledMicros = []; // by partition; see HasJustMoved
 
     /// <summary>
     /// The epoch of the map that the shard acts by; its copies are judged by it. Read by other threads.
     /// </summary>
     public ulong Epoch => Volatile.Read(ref _epoch);
+
+    /// <summary>
+    /// Whether the partition's replicas have changed so recently that other nodes may lack the map, or a link to a node
+    /// that has just joined. A request that finds too few replicas then waits instead of failing.
+    /// </summary>
+    public bool HasJustMoved(int partition) =>
+        partition < _settledMicros.Length && shard.Now.MonotonicMicros < _settledMicros[partition];
 
     /// <summary>
     /// The view has the new map already. <paramref name="previous"/>: the one before in this run, null at first.
@@ -31,6 +39,7 @@ internal sealed class MapChange(Shard shard)
                 UpdateSyncState(previous, map, partition);
         }
         Volatile.Write(ref _epoch, map.Epoch);
+        NoteMoves(previous, map);
         if (previous is null)
             return;
         shard.ReadsThisTurn.Clear();
@@ -39,6 +48,19 @@ internal sealed class MapChange(Shard shard)
         shard.Operations.MapChanged(previous, map, shard.Pool);
         if (!previous.Places.AreSame(map.Places))
             OnSwapped();
+    }
+
+    /// <summary>To a node that is joining, all replicas are new.</summary>
+    private void NoteMoves(ClusterMap? previous, ClusterMap map)
+    {
+        ushort self = shard.View.Self;
+        bool hasJoined = previous?.NodeOf(self) is null && map.NodeOf(self)?.State == NodeState.Joining;
+        Array.Resize(ref _settledMicros, map.PartitionCount);
+        for (int partition = 0; partition < map.PartitionCount; partition++)
+        {
+            if (hasJoined || (previous is not null && previous.EpochOf(partition) != map.EpochOf(partition)))
+                _settledMicros[partition] = shard.Deadline(shard.Options.MoveSettlingMs);
+        }
     }
 
     /// <summary>

@@ -193,6 +193,9 @@ public sealed class Shard
     /// </summary>
     public ulong MapEpoch => _mapChange.Epoch;
 
+    /// <inheritdoc cref="MapChange.HasJustMoved"/>
+    internal bool HasJustMoved(int partition) => _mapChange.HasJustMoved(partition);
+
     /// <summary>Operations waiting for peers or storage: bounded by <see cref="NodeOptions.OperationsMax"/>.</summary>
     public int OperationsInProgress => Operations.Count;
 

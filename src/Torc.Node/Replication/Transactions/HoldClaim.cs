@@ -12,9 +12,10 @@ namespace Torc.Node.Replication.Transactions;
 internal sealed class HoldClaim(Shard shard)
 {
     /// <summary>
-    /// Flags in the low bits of a lock ID: the transaction was aborted before, or it holds other keys.
+    /// Flags in the low bits of a lock ID: the transaction was aborted before, it holds other keys, or it has asked for
+    /// another key just before this one.
     /// </summary>
-    public const ulong IsRetry = 1, HoldsOthers = 2, Flags = IsRetry | HoldsOthers;
+    public const ulong IsRetry = 1, HoldsOthers = 2, AsksForOthers = 4, Flags = IsRetry | HoldsOthers | AsksForOthers;
 
     /// <summary>Bounds the wait for older claims, because their owners may be waiting for this transaction.</summary>
     private const int YieldMsMax = 60;

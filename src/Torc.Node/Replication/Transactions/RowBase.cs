@@ -18,7 +18,8 @@ namespace Torc.Node.Replication.Transactions;
 /// <param name="ReadVersion">The entry's version if the key is only read.</param>
 /// <param name="Digest">The digest of the row.</param>
 /// <param name="RequestIds">
-/// The commands in the row that may still be retried. A new row keeps them, or a retry would run twice.
+/// The commands in the row that may still be retried. A new row keeps them, or a retry would run twice. The row's
+/// mark is among them if it has one (<see cref="RewriteMarks"/>).
 /// </param>
 internal readonly record struct RowBase(
     Version WriteBelow, Version ReadBelow, Version ReadVersion, ulong Digest, byte[] RequestIds)
@@ -79,7 +80,10 @@ internal readonly record struct RowBase(
             long lifetimeMs = isByClient ? InDoubtRequests.ClientsLifeMs : shard.Options.UpdateLifetimeMs;
             bool isSettled =
                 shard.IsHere(key.Partition) && shard.InDoubt.IsSettledHere(Promises.GateOf(key), change.Name);
-            if (!isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs)
+            bool isKept = RewriteMarks.IsMark(change)
+                ? RewriteMarks.IsMarkFor(row.MaxVersion, change)
+                : !isSettled && shard.Now.WallMs - change.WrittenMs < lifetimeMs;
+            if (isKept)
                 RowChanges.Write(kept, change);
         }
         AppliedRequests.WritePlainWrite(shard, row, kept);

@@ -43,6 +43,7 @@ internal sealed class TransactionRow : ITurnRow
     private LargeDraft? _draft;
     private LargeRow? _fetched; // a large row that came after all, for this unit alone
     private bool _isPatch; // the value in the bytes
+    private byte[]? _holdReply; // kept only while the row may be incomplete
 
     /// <summary>As clients name it.</summary>
     public byte Keyspace { get; private set; }
@@ -103,6 +104,12 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>When it was read; none when there was no such key.</summary>
     public Version Version { get; private set; }
 
+    /// <summary>Like <see cref="Version"/>, but ignores rewrites (<see cref="RewriteMarks"/>).</summary>
+    public Version LastChange => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
+
+    /// <summary>The quorum of the hold did not agree on the row, so it may be a write that will be lost.</summary>
+    public bool MayBeIncomplete => _holdReply is not null;
+
     /// <summary>A row for a key; <see cref="Return"/> makes it one for another.</summary>
     public static TransactionRow Rent(byte keyspace, byte place, ReadOnlySpan<byte> key, int partition)
     {
@@ -123,6 +130,7 @@ internal sealed class TransactionRow : ITurnRow
         (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
+        _holdReply = null;
         IsRegister = IsLocked = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
         FreeList<TransactionRow>.Return(this);
     }
@@ -137,6 +145,7 @@ internal sealed class TransactionRow : ITurnRow
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _change = new Version(reader.BulkNumber(), reader.BulkNumber());
         _isAgreed = reader.BulkNumber() != 0;
+        _holdReply = _isAgreed ? null : reply.ToArray();
         Base = hasBase ? RowBase.Decode(reader.Bulk(), _change) : null;
         IsLocked = true;
         Undo();
@@ -264,18 +273,51 @@ internal sealed class TransactionRow : ITurnRow
     {
         RowBase read = Base!.Value;
         if (!IsToBeWritten)
-        {
-            var unchanged = new BatchEntry(Place, Key.ToArray(), read.ReadVersion, []);
-            return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged) { IsPromised = read.IsPromised };
-        }
+            return ToReadOnlyKey(read);
         LockedValue value = ValueAt(wallMs);
         _delta.Clear();
         bool isRow = RowView.TryDecode(value.WriteRow(_delta, _change), _delta.Written, out RowView row);
         Check.That(isRow);
         scratch.Clear();
-        RowWriter.WithChanges(scratch, row, read.RequestIds);
+        RowWriter.WithChanges(scratch, row, _isChanged ? read.RequestIds : RequestIdsOfRewrite(read, wallMs));
         var entry = new BatchEntry(Place, Key.ToArray(), _change, scratch.Written.ToArray(), value.Base);
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry) { IsPromised = read.IsPromised };
+    }
+
+    /// <summary>Like <see cref="ToBatchKey"/>, as if the transaction had not changed the key.</summary>
+    public BatchKey ToBatchKeyAsRead(long wallMs, ByteWriter scratch)
+    {
+        if (_holdReply is null)
+            return ToReadOnlyKey(Base!.Value);
+        TransactionRow asRead = Rent(Keyspace, Place, Key, Partition);
+        asRead.Take(_holdReply);
+        BatchKey key = asRead.ToBatchKey(wallMs, scratch);
+        asRead.Return();
+        return key;
+    }
+
+    /// <summary>The batch with <see cref="ToBatchKeyAsRead"/> was committed, so a quorum has the row.</summary>
+    public void OnRewritten()
+    {
+        _isAgreed |= MayBeIncomplete;
+        _holdReply = null;
+    }
+
+    private BatchKey ToReadOnlyKey(in RowBase read)
+    {
+        var unchanged = new BatchEntry(Place, Key.ToArray(), read.ReadVersion, []);
+        return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged) { IsPromised = read.IsPromised };
+    }
+
+    /// <summary>A rewrite that drops expired data changes the key, so it gets no mark.</summary>
+    private byte[] RequestIdsOfRewrite(in RowBase read, long wallMs)
+    {
+        if (Version.IsNone || Expirations.HaveCome(Head, wallMs))
+            return read.RequestIds;
+        using var marked = new ByteWriter();
+        marked.Write(read.RequestIds);
+        RewriteMarks.Write(marked, _change, LastChange);
+        return marked.Written.ToArray();
     }
 
     public LockedValue ValueAt(long wallMs) => _isPatch ? LockedValue.OfPatch(Head, Version, wallMs) : LockedValue.Of(Head, wallMs);

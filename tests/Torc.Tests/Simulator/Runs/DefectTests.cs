@@ -89,6 +89,8 @@ public class DefectTests
         [Defect.BaseUnchecked] = ([12], 1),
         [Defect.ReadsNotValidated] = ([12], 2),
         [Defect.CommittedKeyDropped] = ([12], 1),
+        [Defect.HoldsNotConfirmed] = ([21], 1),
+        [Defect.HoldsNotReleased] = ([22], 1),
     };
 
     public static TheoryData<Defect> Defects =>
@@ -114,6 +116,9 @@ public class DefectTests
         RunResult result = SimulationRun.Run(RunPlan.Draw(1, HarmlessMicros, defect) with { Defect = Defect.None });
 
         result.Violations.ShouldBeEmpty(RunReport.Violations(result));
-        result.Plan.Faults.Length.ShouldBeGreaterThan(0);
+        if (result.Plan.Settings.Ledger.ReplyMicrosMax is null)
+            result.Plan.Faults.Length.ShouldBeGreaterThan(0);
+        else
+            result.LedgerCalls.ShouldBeGreaterThan(0);
     }
 }

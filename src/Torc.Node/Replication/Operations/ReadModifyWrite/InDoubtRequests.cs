@@ -15,6 +15,7 @@ using Torc.Core.Cells;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.Stalls;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Operations.ReadModifyWrite;
@@ -268,7 +269,7 @@ internal sealed class InDoubtRequests(Shard shard)
         long ageMs = shard.Now.WallMs - change.WrittenMs;
         if (change.Name.Node == RequestId.ByClient)
             return ageMs < ClientsLifeMs;
-        if (ageMs >= shard.Options.UpdateLifetimeMs)
+        if (ageMs >= shard.Options.UpdateLifetimeMs || RewriteMarks.IsMark(change))
             return false;
         if (change.Name.Node == RequestId.ByVersion || IsFromStoppedNode(change.Name))
             return true;

@@ -30,6 +30,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Operations.ReadModifyWrite;
@@ -105,7 +106,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     protected override bool HasStartedHere => Phase == UpdatePhase.Batched;
 
     /// <summary>Whether this command can share a write with others in the key's queue.</summary>
-    internal virtual bool CanBatch => Request.Kind == CommandKind.ReadModifyWrite && !MayBeApplied && Request.RequestId.Node != RequestId.ByClient;
+    internal virtual bool CanBatch => Request.Kind == CommandKind.ReadModifyWrite && !MayBeApplied
+        && Request.RequestId.Node != RequestId.ByClient && !IsRewriteCommand;
+
+    private bool IsRewriteCommand => ReferenceEquals(Request.Spec.Name, LockCommands.Rewrite);
 
     protected override void Reset()
     {
@@ -201,11 +205,18 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     {
         LargeEdit edit = RowWriter.Again(Delta, _promise, row)!;
         AppliedRequests.Write(Shard, Request, row, null, _changes);
+        MarkAsRewrite(row, _promise);
         edit.NameChanges(_promise, _changes.Written, out RowView made);
         PreviousWrite follows = LastWriter.Of(Shard, row, made, Version.None, edit, _difference);
         if (Shard.ApplyReplicated(RecordKey, made, CompletedRead).Outcome == ApplyOutcome.Applied)
             Writing.SendAhead(_promise, follows);
         Wait();
+    }
+
+    private void MarkAsRewrite(in RowView row, Version stamp)
+    {
+        if (Map.Level >= ClusterLevel.AtomicCommits && row.HasValue && _expired == default)
+            RewriteMarks.Write(_changes, stamp, RewriteMarks.LastChangeOf(row));
     }
 
     protected virtual bool IsReplacedBy(in RowView row) => false;
@@ -484,15 +495,17 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         if (!changes)
             _edit = Registers.Rewrite(this, Delta, stamp, row, out _expired);
         _row.Clear();
+        AppliedRequests.Write(Shard, Request, row, isNamed ? Reply : null, _changes, TagOf(stamp));
+        if (!changes || IsRewriteCommand)
+            MarkAsRewrite(row, stamp);
         RowView made;
         if (_edit is not null)
         {
-            AppliedRequests.Write(Shard, Request, row, isNamed ? Reply : null, _changes, TagOf(stamp));
             _edit.NameChanges(stamp, _changes.Written, out made);
         }
         else
         {
-            WriteWithRequestIds(row, stamp, isNamed, _row);
+            WriteWithRequestIds(stamp, _row);
             DecodeDelta(Request, stamp, _row, out made);
             if (changes && CanBatch && Replicas.Length > 1)
                 _batch.Take(ref made, stamp, isFollowing: !last.IsNone, _row);

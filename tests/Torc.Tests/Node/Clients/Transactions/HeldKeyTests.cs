@@ -86,10 +86,11 @@ public sealed class HeldKeyTests
         node.TakeOutput().ShouldEndWith("lpush");
     }
 
-    /// <summary>Acts as another client's transaction on the key "a", and returns the key's gate.</summary>
-    private ulong RunLockCommand(string command)
+    private ulong RunLockCommand(string command) => RunLockCommand(_cluster[0], command, "a");
+
+    /// <summary>Acts as another client's transaction on a key, and returns the key's gate.</summary>
+    internal static ulong RunLockCommand(LoopNode node, string command, string key)
     {
-        LoopNode node = _cluster[0];
         var request = new Request
         {
             Spec = node.Node.Commands.Find(command)!,
@@ -99,7 +100,7 @@ public sealed class HeldKeyTests
             WriteLevel = ConsistencyLevel.Quorum,
         };
         request.Arguments.Add(request.Spec.NameBytes);
-        request.Arguments.Add("a"u8);
+        request.Arguments.Add(System.Text.Encoding.ASCII.GetBytes(key));
         NumberArgument.Add(request.Arguments, 1 << 8);
         request.RouteByKey(1, node.Node.View.Map!);
         ulong gateKey = request.GateKey;

@@ -1,0 +1,39 @@
+using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Transactions;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>
+/// Extends holds, and has a quorum confirm that each key is unchanged. A hold alone does not prove that, because it
+/// keeps out only the requests that pass through its coordinator.
+/// </summary>
+internal sealed class HoldCheck
+{
+    private readonly int _firstPart;
+    private int _outstanding;
+
+    public HoldCheck(PlanContext context, IEnumerable<TransactionRow> rows)
+    {
+        _firstPart = context.Issued;
+        foreach (TransactionRow row in rows)
+        {
+            row.AskedMicros = context.Session.Now.MonotonicMicros;
+            context.Issue(LockCommands.NewRequest(context, LockCommands.Extend, row.Keyspace, row.Key, row.LockId));
+            _outstanding++;
+        }
+    }
+
+    public bool IsDone => _outstanding == 0;
+
+    /// <summary>A hold has ended, or its key may have changed.</summary>
+    public bool IsLost { get; private set; }
+
+    public void OnReply(int part, ReadOnlySpan<byte> reply)
+    {
+        if (part < _firstPart)
+            return; // the reply to the release of an earlier hold
+        IsLost |= ReplyReader.IsNull(reply) || ReplyReader.IsError(reply);
+        _outstanding--;
+    }
+}

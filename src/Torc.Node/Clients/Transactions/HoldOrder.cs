@@ -1,0 +1,87 @@
+using Torc.Core.Maps;
+using Torc.Node.Clients.Sessions;
+using Torc.Node.Replication.Transactions;
+
+namespace Torc.Node.Clients.Transactions;
+
+/// <summary>Decides which keys a <see cref="Transaction"/> asks to hold next, and whether it may wait for them.</summary>
+/// <remarks>
+/// A transaction waits for the keys of one partition at a time, and only while it holds no key of that partition or a
+/// later one, so transactions cannot deadlock. Partition numbers are the only order on which all nodes always agree: an
+/// order by coordinator or by shard would save round trips, but differs between maps and between nodes.
+/// <para>
+/// A transaction on many partitions asks for the remaining keys at once, without waiting. If one is in use, it releases
+/// the keys from that partition on, and waits for that partition. Each wait therefore brings it a step further.
+/// </para>
+/// </remarks>
+internal sealed class HoldOrder(TransactionRows rows)
+{
+    /// <summary>With at most this many partitions left, asking for them all at once saves too little.</summary>
+    private const int SequentialPartitionsMax = 2;
+
+    private const int TriedKeysMin = 16;
+
+    private int _triedKeysMax = Transaction.KeysMax; // shrinks under contention, which wastes the keys after a refusal
+    private bool _wasRefused;
+
+    /// <summary>Whether the keys from the latest call of <see cref="TakeNext"/> may be waited for.</summary>
+    public bool MayWait { get; private set; }
+
+    /// <summary>
+    /// A partition's position in the order. Below cluster level 7 every transaction takes holds, and nodes of earlier
+    /// releases order them by first replica and shard, so a rolling upgrade needs the same order here.
+    /// </summary>
+    public static int RankOf(Session session, int partition) => session.View.Map!.Level >= ClusterLevel.AtomicCommits
+        ? partition
+        : (session.View.Map.ReplicasOf(partition)[0] * ClusterMap.PartitionsMax) + session.Node.ShardOf(partition);
+
+    /// <summary>Adds the keys to ask for next to an empty list. It stays empty if all keys are held.</summary>
+    public void TakeNext(List<TransactionRow> into)
+    {
+        rows.Sort();
+        int first = FirstMissingRank(), missingRanks = 0, lastMissing = -1, lastHeld = -1;
+        for (int index = 0; index < rows.Count; index++)
+        {
+            int rank = rows.RankAt(index);
+            missingRanks += !rows[index].IsLocked && rank != lastMissing ? 1 : 0;
+            if (rows[index].IsLocked)
+                lastHeld = rank;
+            else
+                lastMissing = rank;
+        }
+        MayWait = lastHeld < first && (lastHeld < 0 || _wasRefused || missingRanks <= SequentialPartitionsMax);
+        _wasRefused = false;
+        for (int index = 0; index < rows.Count; index++)
+        {
+            if (!rows[index].IsLocked && (MayWait ? rows.RankAt(index) == first : into.Count < _triedKeysMax))
+                into.Add(rows[index]);
+        }
+        if (!MayWait)
+            _triedKeysMax = Math.Min(Transaction.KeysMax, 2 * _triedKeysMax);
+    }
+
+    /// <summary>Returns the keys to release, because a key that could not be waited for was in use.</summary>
+    public List<TransactionRow> OnRefused(int triedKeys)
+    {
+        _wasRefused = true;
+        _triedKeysMax = Math.Max(TriedKeysMin, triedKeys / 2);
+        int first = FirstMissingRank();
+        List<TransactionRow> later = [];
+        for (int index = 0; index < rows.Count; index++)
+        {
+            if (rows[index].IsLocked && rows.RankAt(index) >= first)
+                later.Add(rows[index]);
+        }
+        return later;
+    }
+
+    private int FirstMissingRank()
+    {
+        for (int index = 0; index < rows.Count; index++)
+        {
+            if (!rows[index].IsLocked)
+                return rows.RankAt(index);
+        }
+        return int.MaxValue;
+    }
+}

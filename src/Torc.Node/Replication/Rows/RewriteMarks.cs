@@ -1,0 +1,49 @@
+using Torc.Core.Cells;
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Node.Replication.Rows;
+
+/// <summary>
+/// A read that finds an incomplete write, or a command that changes nothing, may write the row again under a new
+/// version. Such a row is marked with the version of the last write that did change it, so that WATCH can ignore the
+/// rewrite. Comparing values instead would miss a key that was changed and changed back.
+/// </summary>
+/// <remarks>
+/// The mark has the form of a request ID (<see cref="RowChanges"/>) of a node that cannot exist, so earlier releases
+/// can read the row. They may copy the mark into later rows, which is why it also names the version that it is for.
+/// <code>
+/// node 0xFFFD | timestamp of the rewrite u64 | length 32 | version of the rewrite 16 | version of the last change 16
+/// </code>
+/// </remarks>
+internal static class RewriteMarks
+{
+    private const ushort Node = RequestId.ByVersion - 1;
+
+    public static bool IsMark(in RowChange change) => change.Name.Node == Node;
+
+    public static bool IsMarkFor(Version version, in RowChange change) =>
+        IsMark(change) && new ByteReader(change.Answer) is var reader && reader.ReadVersion() == version;
+
+    /// <summary>Appends a mark to the request IDs of a rewritten row.</summary>
+    public static void Write(ByteWriter requestIds, Version rewrite, Version lastChange)
+    {
+        using var versions = new ByteWriter();
+        versions.WriteVersion(rewrite);
+        versions.WriteVersion(lastChange);
+        RowChanges.Write(requestIds, new RowChange(new RequestId(Node, rewrite.Stamp), 0, versions.Written));
+    }
+
+    /// <summary>The version of the last write that changed a row.</summary>
+    public static Version LastChangeOf(in RowView row) => LastChangeOf(row.MaxVersion, row.Changes);
+
+    public static Version LastChangeOf(Version version, ReadOnlySpan<byte> requestIds)
+    {
+        while (RowChanges.TryRead(ref requestIds, out RowChange change))
+        {
+            var reader = new ByteReader(change.Answer);
+            if (IsMark(change) && reader.ReadVersion() == version)
+                return reader.ReadVersion();
+        }
+        return version;
+    }
+}

@@ -1,0 +1,55 @@
+using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Node.Replication.Rows;
+using Torc.Tests.Node.Replication.Commits;
+using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Tests.Node.Clients.Transactions;
+
+/// <summary>WATCH while commands that change nothing find a lagging replica, and write the row again.</summary>
+public sealed class RewrittenWatchTests
+{
+    private const string Read = "TORC.CONSISTENCY WRITE ALL|MULTI|GET a|GET b|EXEC";
+    private const string FailedSet = "TORC.CONSISTENCY WRITE ALL|SET a 5 NX";
+
+    [Theory]
+    [InlineData(Read, "*1 :2")]
+    [InlineData(FailedSet, "*1 :2")]
+    [InlineData($"{FailedSet}|SET a 1", "*-1")]
+    [InlineData($"{Read}|INCR a|DECR a", "*-1")]
+    [InlineData($"INCRBY a 0|{Read}", "*-1")]
+    public void Exec_aborts_only_if_another_client_has_written_the_key(string other, string reply)
+    {
+        foreach (int[] cast in Stage.Casts(3))
+        {
+            var stage = new Stage(cast);
+            stage.Delay(static (_, to, kind) => to == 2 && kind is Kind.Write or Kind.Read);
+            stage[0].CallTogether("SET a 1");
+            stage.LoseDelayed();
+            stage.Delay(static (_, to, kind) => to == 2 && kind == Kind.Read);
+            stage[0].CallPatiently("WATCH", "a").ShouldEndWith("+OK");
+            stage.LoseDelayed();
+            stage.Heal();
+
+            (stage[2].CallTogether(other.Split('|')) + stage.Await(2, 200)).ShouldNotContain("-E");
+            stage.Cluster.Elapse(int.CreateChecked(stage.Cluster.Options.UpdateLifetimeMs));
+
+            stage[0].CallTogether("MULTI", "INCR a", "EXEC").ShouldBe($"+OK +QUEUED {reply}");
+        }
+    }
+
+    [Fact]
+    public void A_mark_that_an_earlier_release_copied_into_a_later_row_is_ignored()
+    {
+        Version changed = new(1_000, 1), rewritten = new(2_000, 1);
+        using var requestIds = new ByteWriter();
+        RewriteMarks.Write(requestIds, rewritten, changed);
+
+        RewriteMarks.LastChangeOf(rewritten, requestIds.Written).ShouldBe(changed);
+        RewriteMarks.LastChangeOf(rewritten.Following, requestIds.Written).ShouldBe(rewritten.Following);
+        ReadOnlySpan<byte> bytes = requestIds.Written;
+        RowChanges.TryRead(ref bytes, out RowChange mark).ShouldBeTrue();
+        (mark.Name.Node, mark.Answer.Length, bytes.Length).ShouldBe(((ushort)0xFFFD, 32, 0));
+    }
+}

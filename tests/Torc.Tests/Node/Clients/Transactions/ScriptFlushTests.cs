@@ -1,0 +1,93 @@
+using Torc.Tests.Node.Replication.Commits;
+using Kind = Torc.Node.Cluster.Messages.PeerMessageKind;
+
+namespace Torc.Tests.Node.Clients.Transactions;
+
+/// <summary>A script's flush cannot be undone, so it has to agree with the script's reads and with its reply.</summary>
+public sealed class ScriptFlushTests
+{
+    private const string FlushOther = "redis.call('select',3) redis.call('flushdb') redis.call('select',0)";
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_script_returns_what_it_read_before_its_flush(int nodes)
+    {
+        LoopNode client = new LoopCluster(nodes)[0];
+        client.Call("MSET", "a", "1", "b", "2").ShouldBe("+OK");
+
+        client.CallPatiently("EVAL", "local v = redis.call('mget','a','b') redis.call('flushdb') return v", "0")
+            .ShouldBe("*2 $1 1 $1 2");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_script_keeps_its_branch_after_flushing_the_key_that_chose_it(int nodes)
+    {
+        const string script = """
+            if not redis.call('get', KEYS[1]) then return 0 end
+            redis.call('flushdb')
+            redis.call('select', 1)
+            return redis.call('incr', 'flushes')
+            """;
+        LoopNode client = new LoopCluster(nodes)[0];
+        client.Call("SET", "flag", "1").ShouldBe("+OK");
+
+        client.CallPatiently("EVAL", script, "1", "flag").ShouldBe(":1");
+    }
+
+    /// <summary>Another client writes at every point in the run, through a coordinator of its own.</summary>
+    [Theory]
+    [InlineData("redis.call('set','a',0)")]
+    [InlineData("redis.call('set','a',0) redis.call('select',3) redis.call('set','rebuilt',1)")]
+    public void A_flush_is_reported_and_loses_no_update_in_other_databases(string afterFlush)
+    {
+        string script = $"local a = redis.call('get','a') if a ~= '1' then return 0 end {FlushOther} {afterFlush} return 1";
+        HashSet<string> outcomes = [];
+        for (int frames = 0; frames < 24; frames++)
+        {
+            var cluster = new LoopCluster(3, shards: 1);
+            cluster[0].CallTogether("SET a 1", "SELECT 3", "SET canary 1", "SELECT 0").ShouldBe("+OK +OK +OK +OK");
+            string reply = cluster[0].Send("EVAL", script, "1", "a");
+            for (int frame = 0; frame < frames; frame++)
+                cluster.RunOnce();
+            string other = cluster[1].Send("INCRBY", "a", "10");
+            cluster.Elapse(1_000);
+            reply = (reply + cluster[0].TakeOutput()).Split(' ')[0];
+            other += cluster[1].TakeOutput();
+            outcomes.Add($"{reply} {other} {cluster[2].CallTogether("GET a", "SELECT 3", "EXISTS canary")}");
+        }
+
+        string[] serial = [":1 :10 $2 10 +OK :0", ":0 :11 $2 11 +OK :1"];
+        outcomes.ShouldBeSubsetOf([.. serial, "-TIMEOUT :11 $2 11 +OK :0"]);
+        serial.ShouldBeSubsetOf(outcomes);
+    }
+
+    [Fact]
+    public void A_flush_waits_until_the_write_that_it_depends_on_is_on_a_quorum()
+    {
+        int flushes = 0;
+        foreach (int[] cast in Stage.Casts(3))
+        {
+            var stage = new Stage(cast);
+            stage[1].CallTogether("SELECT 3", "SET canary 1", "SELECT 0").ShouldBe("+OK +OK +OK");
+            stage.Delay(static (from, _, kind) => from == 0 && kind == Kind.Write);
+            stage.Call(0, "SET b 1").ShouldBeEmpty();
+            stage.LoseDelayed();
+            stage.Heal();
+
+            // The script ends at a limit, so that no commit follows its flush.
+            string script = $"if redis.call('get','b') == '1' then {FlushOther} string.rep('x', 2^30) end";
+            stage[1].Call("TORC.CONSISTENCY", "WRITE", "EACH_QUORUM").ShouldBe("+OK"); // takes a hold
+            stage[1].CallPatiently("EVAL", script, "1", "b");
+            stage.Kill(0);
+
+            if (stage[2].CallTogether("SELECT 3", "EXISTS canary", "SELECT 0") != "+OK :0 +OK")
+                continue;
+            flushes++;
+            stage.Call(2, "GET b").ShouldBe("$1 1");
+        }
+        flushes.ShouldBeGreaterThan(0);
+    }
+}
