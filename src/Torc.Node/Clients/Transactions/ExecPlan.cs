@@ -118,6 +118,7 @@ internal sealed class ExecPlan : CommandPlan, ITransactionBody
 
     TransactionOutcome ITransactionBody.Run(Transaction unit)
     {
+        EndScript(); // the previous run may have been suspended in one
         _isAborted = false;
         foreach (WatchedKey watched in _watched)
             _isAborted |= watched.HasChangedIn(unit.Find(watched.Keyspace, watched.Key));

@@ -14,15 +14,20 @@ internal sealed class HeldCommit : IShardWork
 {
     private readonly BatchProposal _proposal;
     private readonly Transaction _transaction;
-    private readonly bool _publishes;
     private Departures _departures;
     private Shard _shard = null!;
     private Request _request = null!;
 
-    private HeldCommit(Transaction transaction, BatchKey[] keys, int attempts, int slowAttempts, bool publishes)
+    public HeldCommit(Transaction transaction, int attempts, int slowAttempts)
     {
         _transaction = transaction;
-        _publishes = publishes;
+        using var scratch = new ByteWriter();
+        BatchKey[] keys =
+        [
+            .. transaction.Rows.Locked
+                .OrderBy(static row => row.LastCommand)
+                .Select(row => row.ToBatchKey(transaction.Now.WallMs, scratch)),
+        ];
         _proposal = new BatchProposal(keys, transaction.WriteLevel, OnEnded)
         {
             Attempt = attempts,
@@ -38,37 +43,13 @@ internal sealed class HeldCommit : IShardWork
     /// <summary>Null if the shard refused the request, whose reply then has the error.</summary>
     public BatchResult? Result { get; private set; }
 
-    /// <summary>A key's partition has just moved, so too few replicas may be a matter of milliseconds.</summary>
+    /// <summary>Too few replicas answered, but a key's partition has just moved, so that may be about to change.</summary>
     public bool FollowsMove { get; private set; }
-
-    private ReadOnlySpan<byte> Events => _publishes ? _transaction.PendingEvents : default;
-
-    /// <summary>Commits the transaction.</summary>
-    public static HeldCommit OfChanges(Transaction transaction, int attempts, int slowAttempts)
-    {
-        using var scratch = new ByteWriter();
-        BatchKey[] keys =
-        [
-            .. transaction.Rows.Locked
-                .OrderBy(static row => row.LastCommand)
-                .Select(row => row.ToBatchKey(transaction.Now.WallMs, scratch)),
-        ];
-        return new HeldCommit(transaction, keys, attempts, slowAttempts, publishes: true);
-    }
-
-    /// <summary>Validates the rows as they were read, and commits none of the transaction's changes.</summary>
-    public static HeldCommit OfReads(
-        Transaction transaction, IEnumerable<TransactionRow> rows, int attempts, int slowAttempts)
-    {
-        using var scratch = new ByteWriter();
-        BatchKey[] keys = [.. rows.Select(row => row.ToBatchKeyAsRead(transaction.Now.WallMs, scratch))];
-        return new HeldCommit(transaction, keys, attempts, slowAttempts, publishes: false);
-    }
 
     public void Abandon()
     {
         if (_departures.IsLast() && Result!.Outcome == BatchOutcome.Committed)
-            _transaction.Context.Session.Broker.AddEvents(Events);
+            _transaction.Context.Session.Broker.AddEvents(_transaction.PendingEvents);
     }
 
     public void Start(Shard shard, Request request)
@@ -101,7 +82,7 @@ internal sealed class HeldCommit : IShardWork
         FollowsMove = result.Outcome == BatchOutcome.Unavailable
             && Array.Exists(_proposal.Keys, key => _shard.HasJustMoved(key.Partition));
         if (_departures.IsLast() && result.Outcome == BatchOutcome.Committed)
-            _shard.Outbox.KeyEvents.Write(Events);
+            _shard.Outbox.KeyEvents.Write(_transaction.PendingEvents);
         _shard.Replies.Send(_request, "+OK\r\n"u8, refused: false, isReady: _shard.WaitsForSync);
     }
 }

@@ -6,7 +6,7 @@ namespace Torc.Node.Clients.Transactions;
 /// <summary>
 /// Commits a script that has written keys of a database after flushing it. The flush is newer than the promises behind
 /// their holds, so a second transaction takes the keys again, and overwrites what other clients wrote since the flush.
-/// The script's keys in other databases must be unchanged, or the script runs again.
+/// It inherits the holds on the script's other keys. If one of those has changed after all, the script runs again.
 /// </summary>
 /// <param name="rows">The keys of the script's transaction.</param>
 /// <param name="wallMs">The time at which it ran.</param>

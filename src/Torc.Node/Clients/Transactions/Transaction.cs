@@ -53,6 +53,8 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     private Asking _asking;
     private bool _hasFlushed;
     private int _externalChanges, _externalChangesOfRun; // carried out so far; requested by the current run
+    private bool _isReplayingChange;
+    private bool _hasReadAfterFlush; // in place of a value that an earlier run had read before it
     private HoldCheck? _check;
     private Action<bool>? _onValidated; // set while the reads are being validated
     private TransactionCommit? _commit; // while they are written
@@ -383,7 +385,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             row.TakeRemoteReply(reply);
     }
 
-    /// <summary>Asks for the next keys that one shard coordinates; when all are held, runs.</summary>
+    /// <summary>Asks for the next keys in <see cref="HoldOrder"/>, or runs if all are held.</summary>
     private void LockNext()
     {
         if (Rows.Count > KeysMax)
@@ -470,13 +472,14 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         _externalChanges += isReplay ? 0 : 1;
         _externalChangesOfRun++;
+        _isReplayingChange = isReplay;
     }
 
     private bool NeedsValidation => !_isConfirmed && ReadRows.Any();
 
     /// <summary>
-    /// A quorum confirms that each key is unchanged. If a row may be an incomplete write, which could still be lost, a
-    /// batch validates the keys instead, and rewrites that row.
+    /// Has a quorum confirm that each key is unchanged. That is not enough for a row that may be an incomplete write,
+    /// which could still be lost. Such rows are rewritten by a batch without the run's changes, and the run is repeated.
     /// </summary>
     private void ValidateReads(Action<bool> onValidated)
     {
@@ -486,10 +489,16 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         }
         _onValidated = onValidated;
-        if (ReadRows.Any(static row => row.MayBeIncomplete) && ReadRows.All(static row => row.Base is not null))
-            _heldCommit = HeldCommit.OfReads(this, ReadRows, _attempts, _slowAttempts);
-        else
+        if (!ReadRows.Any(static row => row.MayBeIncomplete) || Rows.Locked.Any(static row => row.Base is null))
+        {
             _check = new HoldCheck(context, ReadRows);
+            return;
+        }
+        Rows.Undo();
+        Forget();
+        foreach (TransactionRow row in Rows.Locked)
+            row.EndRun();
+        _heldCommit = new HeldCommit(this, _attempts, _slowAttempts);
     }
 
     private void EndValidation(bool isValid)
@@ -538,12 +547,17 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     {
         _hasFlushed = true;
         foreach (TransactionRow row in Rows.Locked.Where(row => keyspace is null || row.Keyspace == keyspace))
+        {
+            if (!_isReplayingChange && !row.IsFlushed && row.LastCommand > 0)
+                row.UsedBeforeFlush = row.LastChange;
+            _hasReadAfterFlush |= row.UsedBeforeFlush is { } used && used != row.LastChange;
             row.Flush();
+        }
     }
 
     private void Commit()
     {
-        if (_externalChangesOfRun != _externalChanges)
+        if (_externalChangesOfRun != _externalChanges || _hasReadAfterFlush)
         {
             Fail("another client changed the keys that the script had read"u8);
             return;
@@ -562,8 +576,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         if (Rows.ToBeWritten.Any(static row => row.IsFlushed))
         {
             var rows = new RowsAfterFlush(Rows.Locked, Now.WallMs, EndAfterFlush, body);
-            ReleaseLocks();
+            Release(Rows.Locked.Where(static row => row.IsFlushed));
             _afterFlush = new Transaction(context, rows) { OptimisticOutcome = BatchOutcome.Rejected };
+            Rows.MoveHeldTo(_afterFlush.Rows);
             rows.Begin(_afterFlush);
             return;
         }
@@ -571,7 +586,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
             return;
         if (Rows.ToBeWritten.Any() && Rows.Locked.All(static row => row.Base is not null))
         {
-            _heldCommit = HeldCommit.OfChanges(this, _attempts, _slowAttempts);
+            _heldCommit = new HeldCommit(this, _attempts, _slowAttempts);
             return;
         }
         if (TryExtend())
@@ -727,9 +742,9 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
         _heldCommit = null;
         if (_onValidated is not null && commit.Result?.Outcome == BatchOutcome.Committed)
         {
-            foreach (TransactionRow row in ReadRows)
+            foreach (TransactionRow row in Rows.ToBeWritten)
                 row.OnRewritten();
-            EndValidation(isValid: true);
+            EndValidation(isValid: false);
             return;
         }
         _onValidated = null;

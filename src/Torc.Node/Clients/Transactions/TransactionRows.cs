@@ -48,13 +48,18 @@ internal sealed class TransactionRows(PlanContext context)
         int partition = context.Session.View.Map!.PartitionOf(Slots.Of(key));
         TransactionRow row = TransactionRow.Rent(keyspace, context.Databases.PlaceOf(keyspace), key, partition);
         row.IsRegister = context.Session.View.Map!.PolicyAt(row.Place) == KeyspacePolicy.Linearizable;
-        _all.Add((new Place(HoldOrder.RankOf(context.Session, partition), gate), row));
+        Add(new Place(HoldOrder.RankOf(context.Session, partition), gate), row);
+        return row;
+    }
+
+    private void Add(Place place, TransactionRow row)
+    {
+        _all.Add((place, row));
         _isSorted = false;
         if (_byGate is not null)
-            Link(gate, row);
+            Link(place.Gate, row);
         else if (_all.Count > LookedThroughMax)
             BuildIndex();
-        return row;
     }
 
     private void BuildIndex()
@@ -103,9 +108,19 @@ internal sealed class TransactionRows(PlanContext context)
     public int RankAt(int index) => _all[index].Place.Rank;
 
     /// <summary>Forgets the keys that are not held. A run that needs one of them adds it again.</summary>
-    public void RemoveUnheld()
+    public void RemoveUnheld() => Remove(held: false);
+
+    /// <summary>Hands the held rows, with their holds, to another transaction of the same call.</summary>
+    public void MoveHeldTo(TransactionRows other)
     {
-        _all.RemoveAll(static row => !row.Row.IsLocked);
+        foreach ((Place place, TransactionRow row) in _all.Where(static entry => entry.Row.IsLocked))
+            other.Add(place, row);
+        Remove(held: true);
+    }
+
+    private void Remove(bool held)
+    {
+        _all.RemoveAll(entry => entry.Row.IsLocked == held);
         if (_byGate is not null)
             BuildIndex();
     }

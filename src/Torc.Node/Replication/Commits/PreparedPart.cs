@@ -275,6 +275,9 @@ internal sealed class PreparedPart(Shard shard, PrepareMessage prepare) : IBatch
         shard.Rows.Author = _confirmation?.Author ?? 0;
         ApplyResult applied = key.Entry.Apply(shard, key.Partition, _read);
         shard.Rows.Author = 0;
+        // Every later write builds on a committed row, so a transaction that reads it need not write it again.
+        if (shard.View.Map!.PolicyAt(key.Entry.Keyspace) == KeyspacePolicy.Linearizable)
+            shard.Registers.OnChosen(key.GateKey, key.Entry.Stamp);
         return applied;
     }
 

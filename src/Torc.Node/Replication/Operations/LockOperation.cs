@@ -1,3 +1,4 @@
+using System.Text;
 using Torc.Core.Cells;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
@@ -24,12 +25,14 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     /// <summary>How often a long-held lock renews its promise on the replicas outside its quorum.</summary>
     private const int RenewAllMs = 4_000;
 
+    private static readonly byte[] KeyLockedReply = Encoding.ASCII.GetBytes($"-{ErrorKinds.KeyLocked}\r\n");
+
     private readonly ByteWriter _row = new();
     private readonly HoldClaim _claim = new(shard);
     private Version _version, _stamp;
     private AwaitedRow _awaited;
     private long _renewsAllMicros;
-    private long _sinceMicros; // when it was requested, and later when it was granted
+    private long _sinceMicros; // when it was requested, and later when it was granted or extended
     private ushort _origin;
     private State _state;
     private bool _isOfPeer, _isAwaiting;
@@ -339,7 +342,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         if (Shard.View.HasStalledPeer && BlocksOthersForStalledNode())
             GiveUp();
         else if (MayBeDeadlocked())
-            Refuse(ErrorKinds.KeyLocked);
+            Answer(KeyLockedReply); // a refusal would make the client's node ask another replica
         else if (_state is State.Acquiring or State.Committing || _confirming is not null)
             base.OnTick();
     }
@@ -410,6 +413,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     private void Confirm(Request request)
     {
         DeadlineMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        _sinceMicros = Shard.Now.MonotonicMicros;
         _confirming = request;
 
         // The read renews the promise on the other replicas. The local one must not lapse during a long script.

@@ -124,12 +124,12 @@ internal sealed class RequestRouting(Shard shard)
             shard.Replies.Error(request, SiblingRules.OtherWriteError, refused: false);
         else if (forwarded && !(maySendOn && coordinator != Router.None))
             shard.Replies.Error(request, NotCoordinatorError, refused: true);
-        else if (coordinator == Router.None && !forwarded && shard.HasJustMoved(request.Partition))
-            WaitForCoordinator(request);
-        else if (coordinator == Router.None)
+        else if (coordinator == Router.None && (forwarded || !shard.HasJustMoved(request.Partition)))
             shard.Replies.Error(request, NoCoordinatorError(request), refused: true);
         else if (request.Arguments.HeldBytes > PeerFrame.PayloadBytesMax)
             shard.Replies.Error(request, TooLargeError(request), refused: true);
+        else if (coordinator == Router.None)
+            WaitForCoordinator(request);
         else if (mustWait)
             shard.RefusedForwards.Defer(NewForward(request));
         else

@@ -43,7 +43,7 @@ internal sealed class TransactionRow : ITurnRow
     private LargeDraft? _draft;
     private LargeRow? _fetched; // a large row that came after all, for this unit alone
     private bool _isPatch; // the value in the bytes
-    private byte[]? _holdReply; // kept only while the row may be incomplete
+    private Version _rewritten; // by an earlier run of this transaction
 
     /// <summary>As clients name it.</summary>
     public byte Keyspace { get; private set; }
@@ -108,7 +108,10 @@ internal sealed class TransactionRow : ITurnRow
     public Version LastChange => RewriteMarks.LastChangeOf(Version, Base?.RequestIds);
 
     /// <summary>The quorum of the hold did not agree on the row, so it may be a write that will be lost.</summary>
-    public bool MayBeIncomplete => _holdReply is not null;
+    public bool MayBeIncomplete => !_isAgreed;
+
+    /// <summary>The <see cref="LastChange"/> that a script had used when it flushed the key, if it had used the key.</summary>
+    public Version? UsedBeforeFlush { get; set; }
 
     /// <summary>A row for a key; <see cref="Return"/> makes it one for another.</summary>
     public static TransactionRow Rent(byte keyspace, byte place, ReadOnlySpan<byte> key, int partition)
@@ -130,7 +133,8 @@ internal sealed class TransactionRow : ITurnRow
         (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
-        _holdReply = null;
+        _rewritten = Version.None;
+        UsedBeforeFlush = null;
         IsRegister = IsLocked = IsFlushed = _isAgreed = _isChanged = _isPatch = _wasExpired = false;
         FreeList<TransactionRow>.Return(this);
     }
@@ -144,8 +148,7 @@ internal sealed class TransactionRow : ITurnRow
         Take(LockedValue.Read(reader.Bulk(), reader.Bulk()));
         Version = new Version(reader.BulkNumber(), reader.BulkNumber());
         _change = new Version(reader.BulkNumber(), reader.BulkNumber());
-        _isAgreed = reader.BulkNumber() != 0;
-        _holdReply = _isAgreed ? null : reply.ToArray();
+        _isAgreed = reader.BulkNumber() != 0 || (!Version.IsNone && Version == _rewritten);
         Base = hasBase ? RowBase.Decode(reader.Bulk(), _change) : null;
         IsLocked = true;
         Undo();
@@ -273,7 +276,10 @@ internal sealed class TransactionRow : ITurnRow
     {
         RowBase read = Base!.Value;
         if (!IsToBeWritten)
-            return ToReadOnlyKey(read);
+        {
+            var unchanged = new BatchEntry(Place, Key.ToArray(), read.ReadVersion, []);
+            return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged) { IsPromised = read.IsPromised };
+        }
         LockedValue value = ValueAt(wallMs);
         _delta.Clear();
         bool isRow = RowView.TryDecode(value.WriteRow(_delta, _change), _delta.Written, out RowView row);
@@ -284,30 +290,8 @@ internal sealed class TransactionRow : ITurnRow
         return new BatchKey((ushort)Partition, 0, read.WriteBelow, read.Digest, entry) { IsPromised = read.IsPromised };
     }
 
-    /// <summary>Like <see cref="ToBatchKey"/>, as if the transaction had not changed the key.</summary>
-    public BatchKey ToBatchKeyAsRead(long wallMs, ByteWriter scratch)
-    {
-        if (_holdReply is null)
-            return ToReadOnlyKey(Base!.Value);
-        TransactionRow asRead = Rent(Keyspace, Place, Key, Partition);
-        asRead.Take(_holdReply);
-        BatchKey key = asRead.ToBatchKey(wallMs, scratch);
-        asRead.Return();
-        return key;
-    }
-
-    /// <summary>The batch with <see cref="ToBatchKeyAsRead"/> was committed, so a quorum has the row.</summary>
-    public void OnRewritten()
-    {
-        _isAgreed |= MayBeIncomplete;
-        _holdReply = null;
-    }
-
-    private BatchKey ToReadOnlyKey(in RowBase read)
-    {
-        var unchanged = new BatchEntry(Place, Key.ToArray(), read.ReadVersion, []);
-        return new((ushort)Partition, 0, read.ReadBelow, read.Digest, unchanged) { IsPromised = read.IsPromised };
-    }
+    /// <summary>A batch has rewritten the row, so a quorum has it if the next hold finds that version.</summary>
+    public void OnRewritten() => _rewritten = _change;
 
     /// <summary>A rewrite that drops expired data changes the key, so it gets no mark.</summary>
     private byte[] RequestIdsOfRewrite(in RowBase read, long wallMs)

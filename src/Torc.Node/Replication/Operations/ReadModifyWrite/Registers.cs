@@ -3,9 +3,9 @@
 // reply. docs/internals/linearizable.md has the argument.
 //
 // Finding a row on a quorum does not prove that it is chosen, because repair also spreads incomplete writes. There are
-// two proofs: this node wrote the row and a quorum acknowledged it, or all replicas have it. Any other row is rewritten
-// before it is shown. So is a row in which something has expired, because a clock only proposes an expiry, and the
-// register decides it.
+// three proofs: this node wrote the row and a quorum acknowledged it, a committed write batch stored it, or all
+// replicas have it. Any other row is rewritten before it is shown. So is a row in which something has expired, because
+// a clock only proposes an expiry, and the register decides it.
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;

@@ -64,22 +64,44 @@ public sealed class ScriptFlushTests
         serial.ShouldBeSubsetOf(outcomes);
     }
 
+    /// <summary>The first run finds an incomplete write, so it is abandoned while the script waits to flush.</summary>
+    [Fact]
+    public void A_repeated_transaction_does_not_resume_the_script_of_an_abandoned_run()
+    {
+        foreach (Stage stage in Stage.Casts(3).Select(WithIncompleteWrite))
+        {
+            string script = $"redis.call('get','b') {FlushOther} return redis.call('incr','a')".Replace(" ", "\t");
+
+            stage[1].CallTogether("MULTI", "DBSIZE", $"EVAL {script} 2 a b", "EXEC").ShouldEndWith("*2 :3 :1");
+        }
+    }
+
+    [Fact]
+    public void A_script_saves_a_flushed_value_although_another_of_its_keys_had_to_be_rewritten()
+    {
+        const string script = """
+            redis.call('select', 3)
+            local value = redis.call('get', 'canary')
+            redis.call('flushdb')
+            redis.call('select', 0)
+            redis.call('set', 'b', value or 'lost')
+            """;
+        foreach (Stage stage in Stage.Casts(3).Select(WithIncompleteWrite))
+        {
+            stage[1].CallPatiently("EVAL", script, "1", "b").ShouldBe("$-1");
+
+            stage.Call(2, "GET b").ShouldBe("$4 kept");
+        }
+    }
+
     [Fact]
     public void A_flush_waits_until_the_write_that_it_depends_on_is_on_a_quorum()
     {
         int flushes = 0;
-        foreach (int[] cast in Stage.Casts(3))
+        foreach (Stage stage in Stage.Casts(3).Select(WithIncompleteWrite))
         {
-            var stage = new Stage(cast);
-            stage[1].CallTogether("SELECT 3", "SET canary 1", "SELECT 0").ShouldBe("+OK +OK +OK");
-            stage.Delay(static (from, _, kind) => from == 0 && kind == Kind.Write);
-            stage.Call(0, "SET b 1").ShouldBeEmpty();
-            stage.LoseDelayed();
-            stage.Heal();
-
             // The script ends at a limit, so that no commit follows its flush.
             string script = $"if redis.call('get','b') == '1' then {FlushOther} string.rep('x', 2^30) end";
-            stage[1].Call("TORC.CONSISTENCY", "WRITE", "EACH_QUORUM").ShouldBe("+OK"); // takes a hold
             stage[1].CallPatiently("EVAL", script, "1", "b");
             stage.Kill(0);
 
@@ -89,5 +111,18 @@ public sealed class ScriptFlushTests
             stage.Call(2, "GET b").ShouldBe("$1 1");
         }
         flushes.ShouldBeGreaterThan(0);
+    }
+
+    /// <summary>Only node 0 has the write of b, and the transactions of node 1's client take holds.</summary>
+    private static Stage WithIncompleteWrite(int[] cast)
+    {
+        var stage = new Stage(cast);
+        stage[1].CallTogether("SELECT 3", "SET canary kept", "SELECT 0", "TORC.CONSISTENCY WRITE EACH_QUORUM")
+            .ShouldBe("+OK +OK +OK +OK");
+        stage.Delay(static (from, _, kind) => from == 0 && kind == Kind.Write);
+        stage.Call(0, "SET b 1").ShouldBeEmpty();
+        stage.LoseDelayed();
+        stage.Heal();
+        return stage;
     }
 }
