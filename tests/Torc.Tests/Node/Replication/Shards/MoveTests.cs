@@ -88,7 +88,9 @@ public class MoveTests
                 cluster.Heal(coordinator, other);
         }
         cluster.Run();
-        cluster[coordinator].TakeOutput().Split("-UNAVAILABLE").Length.ShouldBe(3, "whoever has it now has copied nothing yet");
+        cluster[coordinator].TakeOutput().ShouldBeEmpty("the new replicas have copied nothing yet");
+        cluster.Elapse(1_000);
+        cluster[coordinator].TakeOutput().ShouldBe(":1 :2");
     }
 
     [Fact]
