@@ -125,7 +125,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
         bool lacksHeap = isElsewhere ? limit.Heap.IsOverrun : limit.Heap.IsFull;
         if (lacksHeap && length > record.Row.Length && !log.Space.IsSpending)
             return limit.HeapRefusal;
-        AppendUse use = isElsewhere && IsMemoryOnly ? AppendUse.Delete : AppendUse.Put;
+        AppendUse use = IsMemoryOnly && (isElsewhere || length <= record.Row.Length) ? AppendUse.Delete : AppendUse.Put;
         header = header with { Flags = flags, Version = version, RowLength = EditCodec.HeaderBytes + difference.Length };
         bool isEdit = !IsMemoryOnly && (record.Row.IsStub || difference.Length < length / EditOneIn);
         PutOutcome outcome = log.Reserve(IsMemoryOnly ? difference.Length : isEdit ? header.Size : (int)size, use);

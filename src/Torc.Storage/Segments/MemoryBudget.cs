@@ -17,6 +17,12 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     private int _refusedBytes;
     private bool _hasFreed;
 
+    /// <summary>
+    /// Where the reserve for deletes begins. When the limit is lowered below the usage, this follows only as memory is
+    /// freed, because a store that refused deletes and flushes could never get below its limit again.
+    /// </summary>
+    private long _reserveFromBytes;
+
     public long BytesMax => limit.BytesMax;
 
     /// <summary>A record did not fit, and there has not been much room since.</summary>
@@ -33,7 +39,9 @@ internal sealed class MemoryBudget(MemoryLimit limit)
     /// <summary>Whether so many bytes may be appended now. Compaction always may: it gives back more than it takes, a step at a time.</summary>
     public bool Admits(int bytes, AppendUse use)
     {
-        if (use == AppendUse.Compaction || limit.UsedBytes + bytes <= FullAt(use))
+        long usedBytes = limit.UsedBytes;
+        _reserveFromBytes = Math.Max(BytesMax - ReserveBytes, Math.Min(_reserveFromBytes, usedBytes));
+        if (use == AppendUse.Compaction || usedBytes + bytes <= FullAt(use))
             return true;
         _refusedBytes = bytes;
         if (limit.HasHand && !IsBeyondHand(bytes))
@@ -62,7 +70,9 @@ internal sealed class MemoryBudget(MemoryLimit limit)
         _hasFreed = false;
     }
 
-    private long FullAt(AppendUse use) => limit.HasHand ? limit.FullAt(use) : BytesMax - (use == AppendUse.Put ? ReserveBytes : ReserveBytes / 2);
+    private long FullAt(AppendUse use) => limit.HasHand ? limit.FullAt(use)
+        : use == AppendUse.Put ? BytesMax - ReserveBytes
+        : _reserveFromBytes + ReserveBytes - (ReserveBytes / 2);
 
     /// <summary>To evict all keys for such a record would hardly be enough.</summary>
     private bool IsBeyondHand(int bytes) => bytes > BytesMax - (BytesMax / ReserveOneIn);

@@ -28,8 +28,7 @@ public sealed class HeapLimitTests
 
         using var process = Process.GetProcessById(cluster[0].Process.Id);
         process.PeakWorkingSet64.ShouldBeInRange(950 * Megabyte, 1_126 * Megabyte);
-        using RespClient client = cluster[0].Connect();
-        client.Text("HGET", "hash:0", "f0").ShouldBe(Value);
+        ShouldReadAndDelete(cluster[0]);
     }
 
     [SystemTheory]
