@@ -13,6 +13,9 @@ namespace Torc.Core.Healing;
 /// </remarks>
 public static class RackCorrection
 {
+    /// <summary>How many replicas the first node of a rack may get, relative to the fullest member.</summary>
+    private const double GrowthMax = 1.5;
+
     public static bool IsNeeded(ClusterMap map, NodeInfo self) =>
         map.NodeOf(self.Id) is { } listed && listed.Birth == self.Birth && listed.Rack != self.Rack;
 
@@ -22,6 +25,21 @@ public static class RackCorrection
         ClusterMap map = cluster.Map;
         bool mayMove = IsNeeded(map, self) && ScalingState.Of(map).Task == ScalingTask.None
             && cluster.Members.All(static member => member is { IsAlive: true, IsWhole: true, IsFull: false });
-        return mayMove ? ChangePlanner.Plan(map, new ChangeRequest.Rack(self.Id, self.Rack)).First : null;
+        ClusterMap? first = mayMove ? ChangePlanner.Plan(map, new ChangeRequest.Rack(self.Id, self.Rack)).First : null;
+        return first is null || OverloadsNewRack(map, first, self) ? null : first;
+    }
+
+    /// <summary>
+    /// Every partition gets a replica in each rack, so the first node of a new rack would store all of them. Members
+    /// move one at a time, which would do that to one of them when a larger cluster gets racks for the first time.
+    /// </summary>
+    private static bool OverloadsNewRack(ClusterMap map, ClusterMap planned, NodeInfo self)
+    {
+        int replicas = Enumerable.Range(0, planned.PartitionCount).Count(partition =>
+            planned.MoveOf(partition) is { } move
+                ? move.Replicas.Contains(self.Id)
+                : planned.IsReplica(partition, self.Id));
+        return map.Nodes.All(node => node.Rack != self.Rack)
+            && replicas > map.Nodes.Max(node => map.CountReplicasOn(node.Id)) * GrowthMax;
     }
 }

@@ -32,6 +32,13 @@ public sealed class RackCorrectionTests
     }
 
     [Fact]
+    public void A_node_does_not_open_a_new_rack_if_it_would_have_to_store_far_more_than_the_others()
+    {
+        Plan(MapOf("AAAAAAAAA")).ShouldBeNull();
+        Plan(MapOf("AAA")).ShouldNotBeNull();
+    }
+
+    [Fact]
     public void A_canceled_move_is_not_proposed_again() =>
         Plan(ChangeSteps.Cancel(Plan(MapOf("AABC"))!)).ShouldBeNull();
 
