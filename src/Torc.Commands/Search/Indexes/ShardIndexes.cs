@@ -52,8 +52,10 @@ public sealed class ShardIndexes : IRowObserver
     internal long BytesMax =>
         Math.Min(_shard.Options.Search.IndexBytesMax / _shard.ShardCount, _shard.Eviction.SpareHeapBytes);
 
+    private bool IsLimitedByHeap => BytesMax < _shard.Options.Search.IndexBytesMax / _shard.ShardCount;
+
     /// <summary>The error for a query on an index that was unloaded for lack of memory.</summary>
-    internal string UnloadedError => BytesMax < _shard.Options.Search.IndexBytesMax / _shard.ShardCount
+    internal string UnloadedError => IsLimitedByHeap
         ? $"OOM the index does not fit in the {BytesMax * _shard.ShardCount} bytes that the .NET heap limit leaves "
             + "for a node's indexes; give the node more memory, or drop an index"
         : $"OOM the index does not fit in the {_shard.Options.Search.IndexBytesMax} bytes that a node's "
@@ -216,7 +218,11 @@ public sealed class ShardIndexes : IRowObserver
         while (_all.Sum(static index => index.Part.Bytes) > BytesMax && _all.Where(static index => index.GivenUp is null).MaxBy(static index => index.Part.Bytes) is { } largest)
         {
             largest.Resets++;
-            _all[Array.IndexOf(_all, largest)] = new ShardIndex(_shard, Keyspace, largest.Entry) { GivenUp = new GivenUp(Math.Min(BytesMax, largest.Part.Bytes), LiveKeys()) };
+            long roomBytes = Math.Min(BytesMax, largest.Part.Bytes);
+            // The spare heap varies all the time, and a few more bytes must not start another build that cannot fit.
+            roomBytes += IsLimitedByHeap ? roomBytes / 4 : 0;
+            _all[Array.IndexOf(_all, largest)] =
+                new ShardIndex(_shard, Keyspace, largest.Entry) { GivenUp = new GivenUp(roomBytes, LiveKeys()) };
         }
     }
 

@@ -2,6 +2,7 @@ using Torc.Base;
 using Torc.Commands;
 using Torc.Node;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
 using Torc.Simulator.Disks;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Eviction;
@@ -175,6 +176,34 @@ public sealed class IndexUpkeepTests
         cluster.Configure(1, options => options with { IndexBytesMax = bytes * 4 });
         cluster.Loop.Elapse(20);
         cluster.Count(0).ShouldBe("501");
+    }
+
+    [Fact]
+    public void An_index_that_outgrew_the_heap_is_built_again_only_when_there_is_clearly_more_room()
+    {
+        var cluster = new IndexedCluster(3);
+        cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
+        cluster.Fill(500);
+        cluster.Loop.Elapse(20);
+        long bytes = cluster[0].Node.Indexes.Figures.Bytes / cluster[0].Node.Shards.Count;
+
+        SetSpareHeap(bytes / 2);
+        long[] needed = [.. NeededBytes()];
+        SetSpareHeap((bytes / 2) + 100);
+
+        NeededBytes().ShouldBe(needed);
+        SetSpareHeap(bytes * 4);
+        cluster[0].Node.Indexes.Figures.GivenUp.ShouldBe(0);
+
+        IEnumerable<long> NeededBytes() => cluster[0].Node.Shards.SelectMany(static shard => shard.Indexes.All)
+            .Select(static index => index.GivenUp.ShouldNotBeNull().RoomBytes);
+
+        void SetSpareHeap(long spareBytes)
+        {
+            foreach (Shard shard in cluster[0].Node.Shards)
+                shard.Eviction.SpareHeapBytes = spareBytes;
+            cluster.Loop.Elapse(200);
+        }
     }
 
     private static void Restart(IndexedCluster cluster)
