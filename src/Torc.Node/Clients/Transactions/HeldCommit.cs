@@ -43,7 +43,7 @@ internal sealed class HeldCommit : IShardWork
     /// <summary>Null if the shard refused the request, whose reply then has the error.</summary>
     public BatchResult? Result { get; private set; }
 
-    /// <summary>Too few replicas answered, but a key's partition has just moved, so that may be about to change.</summary>
+    /// <summary>Too few replicas answered, but perhaps only because a key's partition has just moved.</summary>
     public bool FollowsMove { get; private set; }
 
     public void Abandon()

@@ -479,7 +479,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
 
     /// <summary>
     /// Has a quorum confirm that each key is unchanged. That is not enough for a row that may be an incomplete write,
-    /// which could still be lost. Such rows are rewritten by a batch without the run's changes, and the run is repeated.
+    /// which could still be lost. A batch without the run's changes rewrites such rows, and the run is repeated.
     /// </summary>
     private void ValidateReads(Action<bool> onValidated)
     {

@@ -180,7 +180,7 @@ public static class InternalCommands
         context.Reply.Bulk(Number(context.Row.MaxVersion.ActorValue));
     }
 
-    /// <summary>WATCH gets this version in place of the value. Earlier releases send no bytes, and ignore any.</summary>
+    /// <summary>WATCH gets this version in place of the value. Earlier releases neither send nor read it.</summary>
     private static void WriteLastChange(in ReadContext context)
     {
         Span<byte> version = stackalloc byte[VersionCodec.Bytes];

@@ -110,7 +110,7 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The quorum of the hold did not agree on the row, so it may be a write that will be lost.</summary>
     public bool MayBeIncomplete => !_isAgreed;
 
-    /// <summary>The <see cref="LastChange"/> that a script had used when it flushed the key, if it had used the key.</summary>
+    /// <summary>The <see cref="LastChange"/> that a script had used before it flushed the key, if any.</summary>
     public Version? UsedBeforeFlush { get; set; }
 
     /// <summary>A row for a key; <see cref="Return"/> makes it one for another.</summary>

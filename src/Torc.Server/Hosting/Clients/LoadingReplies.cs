@@ -14,7 +14,7 @@ internal sealed class LoadingReplies(bool isOfCluster)
 
     public static byte[] Loading { get; } = [.. "-LOADING Torc is loading its data; try again soon\r\n"u8];
 
-    /// <summary>As in Redis, MULTI is accepted. Its commands are refused until EXEC, even if the node is ready.</summary>
+    /// <summary>As in Redis, MULTI is accepted. Its commands are refused even once the node is ready.</summary>
     public bool IsInTransaction { get; private set; }
 
     /// <summary>

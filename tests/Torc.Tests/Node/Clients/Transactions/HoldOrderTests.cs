@@ -11,7 +11,7 @@ public sealed class HoldOrderTests
 {
     private const int Nodes = 3, Rounds = 30;
 
-    /// <summary>The clock advances by less than a hold's patience, so only the order of holds prevents deadlocks.</summary>
+    /// <summary>Less than a waiting hold's patience, so only the order of holds prevents deadlocks.</summary>
     private const int ElapsedMsMax = 400;
 
     [Theory]
@@ -26,7 +26,8 @@ public sealed class HoldOrderTests
         {
             for (int node = 0; node < Nodes; node++)
             {
-                int[] chosen = [.. Enumerable.Range(0, keys).OrderBy(_ => random.Below(1_000)).Take(keysPerTransaction)];
+                int[] chosen =
+                    [.. Enumerable.Range(0, keys).OrderBy(_ => random.Below(1_000)).Take(keysPerTransaction)];
                 Array.ForEach(chosen, key => counts[key]++);
                 cluster[node].Receive(Encoding.ASCII.GetBytes(
                     $"MULTI\r\n{string.Concat(chosen.Select(static key => $"INCR k{key}\r\n"))}EXEC\r\n"));
@@ -41,7 +42,7 @@ public sealed class HoldOrderTests
             cluster[0].Call("INCRBY", $"k{key}", "0").ShouldBe($":{counts[key]}");
     }
 
-    /// <summary>The other transaction might be waiting for the earlier key, if its node is of an earlier release.</summary>
+    /// <summary>On a node of an earlier release, the holder might be waiting for the first key.</summary>
     [Fact]
     public void A_transaction_releases_its_keys_while_the_holder_of_its_next_key_stands_still()
     {

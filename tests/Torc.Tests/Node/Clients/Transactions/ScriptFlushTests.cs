@@ -43,7 +43,7 @@ public sealed class ScriptFlushTests
     [InlineData("redis.call('set','a',0) redis.call('select',3) redis.call('set','rebuilt',1)")]
     public void A_flush_is_reported_and_loses_no_update_in_other_databases(string afterFlush)
     {
-        string script = $"local a = redis.call('get','a') if a ~= '1' then return 0 end {FlushOther} {afterFlush} return 1";
+        string script = $"if redis.call('get','a') ~= '1' then return 0 end {FlushOther} {afterFlush} return 1";
         HashSet<string> outcomes = [];
         for (int frames = 0; frames < 24; frames++)
         {

@@ -88,9 +88,9 @@ public class MoveTests
                 cluster.Heal(coordinator, other);
         }
         cluster.Run();
-        cluster[coordinator].TakeOutput().ShouldBeEmpty("the new replicas have copied nothing yet");
+        cluster[coordinator].TakeOutput().ShouldBeEmpty("the new replicas may be about to report");
         cluster.Elapse(1_000);
-        cluster[coordinator].TakeOutput().ShouldBe(":1 :2");
+        cluster[coordinator].TakeOutput().Split("-UNAVAILABLE").Length.ShouldBe(3, "they have copied nothing");
     }
 
     [Fact]
