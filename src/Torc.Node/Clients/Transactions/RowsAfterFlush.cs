@@ -10,7 +10,7 @@ namespace Torc.Node.Clients.Transactions;
 /// </summary>
 /// <param name="rows">The keys of the script's transaction.</param>
 /// <param name="wallMs">The time at which it ran.</param>
-/// <param name="onDone">Is told whether the keys were written.</param>
+/// <param name="onDone">Called at the end, with true if the keys were written.</param>
 /// <param name="outer">The body of the script's transaction.</param>
 internal sealed class RowsAfterFlush(
     IEnumerable<TransactionRow> rows, long wallMs, Action<bool> onDone, ITransactionBody outer) : ITransactionBody

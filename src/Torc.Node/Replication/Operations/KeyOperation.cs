@@ -288,7 +288,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             ClaimKey();
     }
 
-    /// <summary>Parks the operation if its level cannot be met only, perhaps, because a move has just begun.</summary>
+    /// <summary>Parks the operation if too few replicas are in sync and the partition has just moved.</summary>
     protected bool TryWaitForMove(in QuorumRule rule)
     {
         if (!Shard.HasJustMoved(Request.Partition) || rule.IsMetBy(InSyncReplicas))
