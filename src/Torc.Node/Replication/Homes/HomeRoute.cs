@@ -15,7 +15,8 @@ internal sealed record HomeRoute(Version Since, ushort Partition, bool IsBusy, b
 {
     /// <summary>
     /// The route that a transaction follows if its keys have both. All nodes choose alike, and prefer the older route,
-    /// so that work stays at the home that it has.
+    /// so that work stays at the home that it has. The partition breaks a tie, because the clocks of two shards of one
+    /// node can issue the same timestamp.
     /// </summary>
     public static HomeRoute? Better(HomeRoute? left, HomeRoute? right)
     {
@@ -23,7 +24,8 @@ internal sealed record HomeRoute(Version Since, ushort Partition, bool IsBusy, b
             return left ?? right;
         bool isRightBetter = left.IsPinned != right.IsPinned ? right.IsPinned
             : left.IsBusy != right.IsBusy ? right.IsBusy
-            : right.Since < left.Since;
+            : left.Since != right.Since ? right.Since < left.Since
+            : right.Partition < left.Partition;
         return isRightBetter ? right : left;
     }
 
