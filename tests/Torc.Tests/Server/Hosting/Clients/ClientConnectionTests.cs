@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
+using Microsoft.AspNetCore.Connections;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Platform.Runtime;
 using Torc.Storage.Disk;
@@ -99,6 +100,29 @@ public sealed class ClientConnectionTests : IDisposable
         (IDuplexPipe other, _, _) = _shard.Connect();
         await other.Output.WriteAsync("EXISTS b c\r\nDBSIZE\r\n"u8.ToArray());
         (await ReadText(other, 8)).ShouldBe(":0\r\n:2\r\n");
+    }
+
+    /// <summary>A client that closes its socket without reading its replies causes a reset.</summary>
+    [Fact]
+    public async Task Commands_that_have_arrived_still_run_after_a_connection_reset()
+    {
+        (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect();
+        (IDuplexPipe other, _, _) = _shard.Connect();
+        await client.Output.WriteAsync("SET before 1\r\n"u8.ToArray());
+        (await ReadText(client, 5)).ShouldBe("+OK\r\n");
+        Task held = _shard.Disk.HoldWrites();
+        await client.Output.WriteAsync("SET a 1\r\nRENAME a b\r\nSET c 1\r\n"u8.ToArray());
+        await held.WaitAsync(Patience);
+        SpinWait.SpinUntil(() => connection.CommandsReceived == 4, Patience).ShouldBeTrue();
+
+        await client.Output.CompleteAsync(new ConnectionResetException("a test"));
+        await other.Output.WriteAsync("PING\r\n"u8.ToArray()); // lets the reset overtake the disk
+        (await ReadText(other, 7)).ShouldBe("+PONG\r\n");
+        _shard.Disk.LetWritesGo();
+        await served.WaitAsync(Patience);
+
+        await other.Output.WriteAsync("EXISTS b c\r\n"u8.ToArray());
+        (await ReadText(other, 4)).ShouldBe(":2\r\n");
     }
 
     [Fact]
