@@ -12,15 +12,15 @@ namespace Torc.Simulator.Ledgers;
 /// a run of a script that is aborted has no effect (invariant 21), and a healthy cluster makes progress (invariant 22).
 /// </summary>
 internal sealed class LedgerClients(LedgerWorkload workload, CallerContext context, SeededRandom random)
+    : PacedClients
 {
     private const int EffectInvariant = 21, ProgressInvariant = 22, FirstClient = 2_000;
-    private const long PatienceMicros = 20_000_000, RetryMicros = 50_000, WatchMicros = 3_000;
+    private const long PatienceMicros = 20_000_000, WatchMicros = 3_000;
 
     /// <summary>The first nodes have formed their cluster by then.</summary>
     private const long StartMicros = 3_000_000;
 
     private readonly List<Violation> _effects = [], _stalls = [];
-    private bool _isStopped;
     private bool _hasOwnedKey;
 
     /// <summary>The calls that were answered without an error.</summary>
@@ -34,11 +34,9 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
         {
             SeededRandom own = random.Fork($"client {number}");
             var client = new Client(number, new Caller(context, FirstClient + number, own.Fork("connections")), own);
-            client.Caller.After(StartMicros, () => Connect(client));
+            ConnectAfter(StartMicros, client);
         }
     }
-
-    public void Stop() => _isStopped = true;
 
     /// <param name="mayHaveLost">A fault may have destroyed a part of a transfer, which changes the sum.</param>
     public IEnumerable<Violation> Check(bool mayHaveLost)
@@ -58,10 +56,8 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
     private static bool IsMember(SimulatedMachine machine) =>
         machine.Host?.Node.View.Membership == MembershipState.Member;
 
-    private void Connect(Client client)
+    protected override void Connect(Client client)
     {
-        if (_isStopped)
-            return;
         SimulatedMachine[] members = [.. context.Machines().Where(IsMember)];
         if (members.Length == 0)
         {
@@ -72,19 +68,11 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
         client.Caller.ConnectTo(client.Machine, PatienceMicros, () => Pause(client), () => Reconnect(client));
     }
 
-    private void Reconnect(Client client)
-    {
-        client.Caller.Leave();
-        client.Caller.After(RetryMicros, () => Connect(client));
-    }
+    protected override long NextPauseMicros(Client client) =>
+        1 + (long)client.Random.Exponential(workload.PauseMeanMicros);
 
-    private void Pause(Client client) =>
-        client.Caller.After(1 + (long)client.Random.Exponential(workload.PauseMeanMicros), () => CallNext(client));
-
-    private void CallNext(Client client)
+    protected override void CallNext(Client client)
     {
-        if (_isStopped)
-            return;
         if (ExpectsProgress && client.Number == 0)
             UpdateOwnedKey(client);
         else if (_hasOwnedKey && client.Random.Chance(0.5))
@@ -148,9 +136,4 @@ internal sealed class LedgerClients(LedgerWorkload workload, CallerContext conte
 
     private void Report(List<Violation> to, int invariant, string text) =>
         to.Add(new Violation(invariant, $"at {context.Queue.NowMicros} us: {text}"));
-
-    private sealed record Client(int Number, Caller Caller, SeededRandom Random)
-    {
-        public SimulatedMachine Machine { get; set; } = null!;
-    }
 }

@@ -12,18 +12,19 @@ namespace Torc.Simulator.Pipelines;
 /// in order, and that MGET and EXISTS never see part of a transaction.
 /// </summary>
 internal sealed class PipelineClients(PipelineWorkload workload, CallerContext context, SeededRandom random)
+    : PacedClients
 {
     public const int Invariant = 23;
 
     private const int FirstClient = 2_500, PipelinedReadsMax = 7;
-    private const long PatienceMicros = 20_000_000, RetryMicros = 50_000, StartMicros = 3_000_000;
+    private const long PatienceMicros = 20_000_000, StartMicros = 3_000_000;
 
     private readonly KeyChain?[] _chains = new KeyChain?[workload.Writers];
+    private readonly HashSet<KeyChain> _failedChains = []; // still read, until their writers begin new ones
     private readonly List<Observation> _observations = [];
     private readonly List<Violation> _violations = [];
     private readonly HashSet<Client> _writing = [];
     private int _chainCount;
-    private bool _isStopped;
 
     /// <summary>The reads that were answered without an error.</summary>
     public int Reads { get; private set; }
@@ -37,11 +38,9 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         {
             SeededRandom own = random.Fork($"client {number}");
             var client = new Client(number, new Caller(context, FirstClient + number, own.Fork("connections")), own);
-            client.Caller.After(StartMicros, () => Connect(client));
+            ConnectAfter(StartMicros, client);
         }
     }
-
-    public void Stop() => _isStopped = true;
 
     /// <param name="holdsUntil">Until when no fault can have destroyed a key's acknowledged writes.</param>
     /// <param name="hasCountedHints">A sloppy quorum may have acknowledged writes that reads cannot see yet.</param>
@@ -52,10 +51,8 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         .Select(static found => new Violation(Invariant, $"at {found.Micros} us: {found.Text}"))
         .Concat(_violations);
 
-    private void Connect(Client client)
+    protected override void Connect(Client client)
     {
-        if (_isStopped)
-            return;
         IReadOnlyList<SimulatedMachine> machines = context.Machines();
         client.Machine = machines[client.Random.Below(machines.Count)];
         string[] choice = ["TORC.CONSISTENCY", "PIPELINE-ORDER", OrderOf(client)];
@@ -69,19 +66,11 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
 
     private bool IsWriter(Client client) => client.Number < workload.Writers;
 
-    private void Reconnect(Client client)
-    {
-        client.Caller.Leave();
-        client.Caller.After(RetryMicros, () => Connect(client));
-    }
+    protected override long NextPauseMicros(Client client) =>
+        1 + (long)client.Random.Exponential(workload.PauseMeanMicros);
 
-    private void Pause(Client client) =>
-        client.Caller.After(1 + (long)client.Random.Exponential(workload.PauseMeanMicros), () => CallNext(client));
-
-    private void CallNext(Client client)
+    protected override void CallNext(Client client)
     {
-        if (_isStopped)
-            return;
         if (!client.Caller.IsConnected)
             Reconnect(client);
         else if (IsWriter(client))
@@ -94,8 +83,8 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
 
     private void Write(Client client)
     {
-        KeyChain chain = client.Chain ??= new KeyChain($"chain{++_chainCount}", hasBulk: client.Random.Chance(0.5));
-        _chains[client.Number] = chain;
+        if (_chains[client.Number] is not { } chain || _failedChains.Remove(chain))
+            _chains[client.Number] = chain = new KeyChain($"chain{++_chainCount}", hasBulk: client.Random.Chance(0.5));
         // The only shard of a standalone node starts all commands at once.
         bool stopsAtTimeout =
             context.Network.Options.SplitChance == 0 && client.Machine.Host?.Node.View.IsStandalone == false;
@@ -110,7 +99,7 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
             }
             if (chain.OnFailed(replies, stopsAtTimeout) is { } problem)
                 _violations.Add(new Violation(Invariant, $"at {context.Queue.NowMicros} us: {problem}"));
-            client.Chain = null;
+            _failedChains.Add(chain);
             Reconnect(client);
         });
     }
@@ -172,17 +161,4 @@ internal sealed class PipelineClients(PipelineWorkload workload, CallerContext c
         replies is not null && !Array.Exists(replies, static reply => reply.IsError);
 
     private sealed record Observation(long Micros, string[] Keys, string? Tear, Func<string?> FindDisorder);
-
-    private sealed class Client(int number, Caller caller, SeededRandom random)
-    {
-        public int Number => number;
-
-        public Caller Caller => caller;
-
-        public SeededRandom Random => random;
-
-        public SimulatedMachine Machine { get; set; } = null!;
-
-        public KeyChain? Chain { get; set; }
-    }
 }

@@ -6,17 +6,17 @@ using Torc.Simulator.Clients;
 namespace Torc.Simulator.Queues;
 
 /// <summary>Clients on all nodes that compete for one <see cref="JobQueue"/>, so that its keys get a home.</summary>
-internal sealed class QueueClients(QueueWorkload workload, CallerContext context, SeededRandom random)
+internal sealed class QueueClients(QueueWorkload workload, CallerContext context, SeededRandom random) : PacedClients
 {
     public const int Invariant = 24;
 
     private const int ProgressInvariant = 22, FirstClient = 2_700;
-    private const long PatienceMicros = 8_000_000, RetryMicros = 50_000;
+    private const long PatienceMicros = 8_000_000;
 
     private readonly JobQueue _queue = new(workload);
     private readonly List<Violation> _violations = [];
     private RespValue? _final;
-    private bool _isFilled, _isStopped, _isReading;
+    private bool _isFilled, _isReading;
 
     public IEnumerable<string> Keys => _queue.Keys;
 
@@ -30,10 +30,8 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
         if (workload.Clients == 0)
             return;
         Caller filler = NewCaller(workload.Clients);
-        filler.After(workload.StartMicros, () => Repeat(filler, _queue.Fill, () => _isStopped, _ => StartMoves()));
+        filler.After(workload.StartMicros, () => Repeat(filler, _queue.Fill, () => IsStopped, _ => StartMoves()));
     }
-
-    public void Stop() => _isStopped = true;
 
     /// <summary>Reads the final state, after the faults have been healed.</summary>
     public void Read()
@@ -52,25 +50,27 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
 
     private void StartMoves()
     {
-        _isFilled = !_isStopped;
+        _isFilled = !IsStopped;
         for (int number = 0; number < workload.Clients; number++)
-            Pause(NewCaller(number), random.Fork($"client {number}"));
+            Pause(new Client(number, NewCaller(number), random.Fork($"client {number}")));
     }
 
-    private void Pause(Caller caller, SeededRandom choices) =>
-        caller.After(workload.PeriodMicros - (context.Queue.NowMicros % workload.PeriodMicros), () =>
-        {
-            if (!_isStopped)
-                caller.Connect(PatienceMicros, () => Move(caller, choices));
-        });
+    protected override void Connect(Client client) => client.Caller.Connect(PatienceMicros, () => Move(client));
 
-    private void Move(Caller caller, SeededRandom choices)
+    /// <summary>All clients send at the same moments.</summary>
+    protected override long NextPauseMicros(Client client) =>
+        workload.PeriodMicros - (context.Queue.NowMicros % workload.PeriodMicros);
+
+    /// <summary>A client that has lost its connection reconnects only when its next move is due.</summary>
+    protected override void CallNext(Client client) => Connect(client);
+
+    private void Move(Client client)
     {
-        if (_isStopped)
+        if (IsStopped)
             return;
-        (string[][] commands, Action<RespValue[]> onReplies) = _queue.NextMove(choices);
+        (string[][] commands, Action<RespValue[]> onReplies) = _queue.NextMove(client.Random);
         long sentMicros = context.Queue.NowMicros;
-        caller.Call(commands, PatienceMicros, replies =>
+        client.Caller.Call(commands, PatienceMicros, replies =>
         {
             long micros = context.Queue.NowMicros - sentMicros;
             if (replies is not null && !_isReading) // the final read may have missed a later call
@@ -78,10 +78,10 @@ internal sealed class QueueClients(QueueWorkload workload, CallerContext context
             if (HasSucceeded(replies))
                 Moves++;
             else
-                caller.Leave(); // the node may no longer be a member
+                client.Caller.Leave(); // the node may no longer be a member
             if (workload.ReplyMicrosMax is { } limit && (micros > limit || !HasSucceeded(replies)))
                 _violations.Add(new(ProgressInvariant, $"at {sentMicros} us: a move took {micros} us: {replies?[^1]}"));
-            Pause(caller, choices);
+            Pause(client);
         });
     }
 
