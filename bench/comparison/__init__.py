@@ -8,6 +8,8 @@
     deployed     clusters with a network delay and default durability, against Redis behind the same delay
     applications the loads that applications send, on three nodes against Redis with replicas
     strings      GET and SET on one node in memory, against Redis and Garnet in the same run
+    paged        every type with more data than memory, against Kvrocks
+    bulk         loads gigabytes of incompressible data
     imports      torc import against redis-cli --pipe
     startups     new nodes: the time to their first reply, and their speed before they are warm
     sizes        memory for each key, and the time to come back with millions of keys

@@ -12,7 +12,7 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
-from comparison import contests
+from comparison import contests, scenarios
 from comparison.contenders import ROOT, Contender, Torc
 from comparison.loads import Load
 from comparison.processes import Trouble
@@ -28,6 +28,7 @@ SETUPS: dict[str, tuple[tuple[str, ...], int, str]] = {
     "everysec": (("--durability=everysec",), 1, "redis-benchmark"),
     "always": (("--durability=always",), 1, "redis-benchmark"),
     "quorum": (("--durability=os",), 3, "torc-bench"),
+    "large": (("--durability=everysec",), 1, "large"),
 }
 """Options, nodes and the loading program of each scenario that can be held between builds."""
 
@@ -81,10 +82,13 @@ def find_build(named: str) -> str:
     return program
 
 
-def hold(name: str, other: str, settings: contests.Settings) -> list[Difference]:
+def hold(name: str, other: str, settings: contests.Settings, large_commands: list[str]) -> list[Difference]:
     """Measures one scenario; see the module's docstring."""
     options, nodes, tool = SETUPS[name]
-    loads = [Load(command, pipeline, tool) for pipeline in (1, 16, 64) for command in ("set", "get")]
+    if name == scenarios.LARGE:
+        loads = list(map(scenarios.large_load, large_commands))
+    else:
+        loads = [Load(command, pipeline, tool) for pipeline in (1, 16, 64) for command in ("set", "get")]
     contest = contests.Contest(f"{name}, builds", "", None, None, tuple(loads))
     contenders: list[Contender] = []
     try:

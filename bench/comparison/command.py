@@ -14,6 +14,7 @@ from comparison import (
     nodes, report, scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.deployed import scenario as deployed
+from comparison.paged import catalog as paged_catalog, scenario as paged
 from comparison.processes import Trouble
 
 ABOUT = """Torc beside redis-server, Garnet, etcd and memcached on this machine, under the same load over loopback.
@@ -50,6 +51,7 @@ scenarios:
   join        latencies of a paced load before, while and after a fourth node joins three
   backup      the rate of a full load while a backup is taken, and while the logs are archived, beside the rate without
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
+  paged       random reads and writes of every type, with 1 GB of data in 400 MB of memory, against Kvrocks 2.14
   cache       hit ratios beside redis-server's LRU and LFU, resident memory against maxmemory, and latencies beside eviction
   search      indexes on three nodes: look-ups beside MGET, the cost of a write, sums beside PostgreSQL's, latencies beside scans
   sql         a join of a million rows with a thousand, grouped sums and a top ten on three nodes, beside PostgreSQL
@@ -62,6 +64,9 @@ EXAMPLES = """examples:
   bench/compare applications --load incr lpush --setting shards=4
   bench/compare strings --redis-server ~/.cache/torc-redis/bin/redis-server
   bench/compare large --large hset lpop
+  bench/compare large --large hset-new sadd-new --against HEAD~1
+  bench/compare paged --load strings hashes --restart
+  bench/compare paged --load streams --scale 10 --no-peer
   bench/compare size --keys 5000000 --overwrites 5
   bench/compare cache --cache memory --cache-minutes 60
   bench/compare --against HEAD~1 memory quorum            this build beside another one of Torc
@@ -69,12 +74,16 @@ EXAMPLES = """examples:
 SCENARIOS_OF_OPTION = {
     "pipeline": list(scenarios.SCENARIOS),
     "entry_nodes": [scenarios.APPLICATIONS],
-    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED],
+    "load": [scenarios.APPLICATIONS, scenarios.DEPLOYED, scenarios.PAGED],
+    **dict.fromkeys(("maxmemory_mb", "data_mb", "scale", "restart", "no_peer", "kvrocks"), [scenarios.PAGED]),
     **dict.fromkeys(("configuration", "round_trip_ms", "tags", "resume"), [scenarios.DEPLOYED]),
-    **dict.fromkeys(("setting", "redis_server"), [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED]),
-    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED],
+    "setting": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED, scenarios.PAGED],
+    "redis_server": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.DEPLOYED],
+    "warm_up": [scenarios.APPLICATIONS, scenarios.STRINGS, scenarios.LOOPS, scenarios.DEPLOYED, scenarios.PAGED],
     **dict.fromkeys(("garnet_server", "release"), [scenarios.STRINGS])}
-LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS}
+LOADS_OF_SCENARIO = {scenarios.APPLICATIONS: applications.LOADS, scenarios.DEPLOYED: deployed.STEPS,
+                     scenarios.PAGED: paged_catalog.LOADS}
+ROUNDS = 5
 
 
 def parse(arguments):
@@ -86,7 +95,7 @@ def parse(arguments):
     parser.add_argument("--against", metavar="BUILD",
                         help="compare with another build of Torc in place of other servers: its torc.dll, executable or tree, or a commit "
                              f"(scenarios: {', '.join(builds.SETUPS)})")
-    parser.add_argument("--rounds", type=int, default=5, help="measurements of each load on each side (default 5)")
+    parser.add_argument("--rounds", type=int, help=f"measurements of each load on each side (default {ROUNDS})")
     parser.add_argument("--seconds", type=float, default=3, help="about how long one measurement takes (default 3)")
     parser.add_argument("--pipeline", type=int, nargs="+", metavar="N",
                         help="run only the loads with these pipeline depths, in scenarios such as memory and types")
@@ -99,6 +108,7 @@ def parse(arguments):
     applications.add_options(parser)
     deployed.add_options(parser)
     strings.add_options(parser)
+    paged.add_options(parser)
     larges.add_options(parser)
     backups.add_options(parser)
     caches.add_options(parser)
@@ -107,6 +117,8 @@ def parse(arguments):
     parser.add_argument("--base-port", type=int, default=18600, help="ports from here on are used (default 18600)")
     parser.add_argument("--json", metavar="FILE", help="all figures, every sample, as JSON; '-' prints it instead of the tables")
     options = parser.parse_args(arguments)
+    if options.rounds is None:
+        options.rounds = paged.ROUNDS if options.scenarios == [scenarios.PAGED] else ROUNDS
     unknown = [name for name in options.scenarios if name not in scenarios.NAMES]
     if unknown:
         parser.error(f"no scenario {', '.join(unknown)}; there are: {', '.join(scenarios.NAMES)}")
@@ -123,6 +135,8 @@ def parse(arguments):
             parser.error(f"{name} has no load {', '.join(unknown)}; it has: {', '.join(LOADS_OF_SCENARIO[name])}")
     if options.tags < 1 or not 0 <= options.round_trip_ms <= deployed.ROUND_TRIP_MAX_MS:
         parser.error(f"--tags must be at least 1, and --round-trip-ms between 0 and {deployed.ROUND_TRIP_MAX_MS}")
+    if min(options.maxmemory_mb, options.data_mb, options.scale) < 1:
+        parser.error("--maxmemory-mb, --data-mb and --scale must be at least 1")
     if options.resume and not os.path.isfile(options.json or ""):
         parser.error("--resume needs --json with the file of an earlier run")
     if options.rounds < 1 or options.seconds <= 0 or options.overwrites < 0:
@@ -144,7 +158,7 @@ def run(options):
         "contests": [], "skipped": [], "size": {}, "elements": {}, "join": {}, "cold": {}, "builds": {}}
     quiet = options.json == "-"
     if not quiet:
-        report.print_header(facts, has_own_loads=options.scenarios == [scenarios.DEPLOYED])
+        report.print_header(facts, has_own_loads=options.scenarios in ([scenarios.DEPLOYED], [scenarios.PAGED]))
     if options.against:
         hold_builds(options, settings, facts, quiet)
         return facts
@@ -161,6 +175,8 @@ def run(options):
             hold_loads(name, applications.measure, options, settings, facts, quiet)
         elif name == scenarios.STRINGS:
             hold_loads(name, strings.measure, options, settings, facts, quiet)
+        elif name == scenarios.PAGED:
+            hold_loads(name, paged.measure, options, settings, facts, quiet)
         elif name == scenarios.LOOPS:
             hold_loads(name, loops.measure, options, settings, facts, quiet)
         elif name == scenarios.STARTUP:
@@ -256,7 +272,7 @@ def hold_figures(name: str, measure: Callable[[], Any], print_figures: Callable[
 def hold_builds(options, settings, facts, quiet):
     other = builds.find_build(options.against)
     for name in options.scenarios or builds.SETUPS:
-        differences = builds.hold(name, other, settings)
+        differences = builds.hold(name, other, settings, options.large)
         facts["builds"][name] = [vars(each) for each in differences]
         if not quiet:
             builds.print_differences(name, differences)

@@ -59,6 +59,11 @@ GOALS = {
         f"{command} -P 16": [Goal("rate", 0.7, 1.2)]
         for command in ("HSET HGET SADD SISMEMBER ZADD ZINCRBY ZRANK ZRANGE LPUSH LPOP LINDEX LRANGE SETRANGE GETRANGE "
                         "XADD SETBIT BRPOPLPUSH BLMOVE BLPOP").split()},
+    "paged": {
+        "reads: strings": [Goal("rate", 0.3, 0.8)], "writes: strings": [Goal("rate", 0.1, 0.5)],
+        "reads: kvrocks": [Goal("rate", 0.4, 1.2)],
+        "p99": [Goal("p99_ms", 50, 10)],  # in milliseconds, not a ratio
+        "memory": [Goal("peak_bytes", 1.1, 1)]},  # against maxmemory
     "units": {load: [Goal("rate", 0.8, 1)] for load in ("EVAL -P 16", "MULTI -P 16", "XADD -P 16", "PUBLISH -P 16")},
     "series": {load: [Goal("rate", 1, 1.5)] for load in ("ADD -P 100", "MADD -P 256")},
     "applications": {

@@ -1,6 +1,7 @@
 """A hash, a set, a sorted set, a list and a stream of a million elements each, and a string of 12 MB, for redis-benchmark."""
 import argparse
 
+from comparison import bulk
 from comparison.processes import ask
 from comparison.units import command, connect, read_all
 
@@ -20,11 +21,16 @@ COMMANDS = {
     "xadd": ("stream", "*", "field", "value"), "setbit": ("text", "50000000", "1"),
     "brpoplpush": ("list", "list", "0"), "blmove": ("list", "taken", "RIGHT", "LEFT", "0"), "blpop": ("list", "0")}
 POPPING = ("lpop", "blmove", "blpop")
+# The commands above find their field or member. These add one, because they draw from far more names than they send.
+ADDITIONS = {"hset-new": ("hset", "growing", FIELD, "value"), "sadd-new": ("sadd", "growing", MEMBER)}
+NEW = "new"
+NEW_NAMES = 2_000_000_000
+NAMES = (*COMMANDS, *ADDITIONS)
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--large", nargs="+", choices=COMMANDS, default=list(COMMANDS), metavar="COMMAND",
-                        help=f"large: {', '.join(COMMANDS)} (default all)")
+    parser.add_argument("--large", nargs="+", choices=NAMES, default=list(NAMES), metavar="COMMAND",
+                        help=f"large: {', '.join(NAMES)} (default all)")
 
 
 def fill(port: int) -> None:
@@ -44,6 +50,20 @@ def fill(port: int) -> None:
         connection.sendall(b"".join(command(b"XADD", b"stream", each, b"field", b"value") for each in ids))
         read_all(connection, sum(len(b"$%d\r\n%s\r\n" % (len(each), each)) for each in ids))
     connection.close()
+
+
+def reset_growing(port: int, name: str) -> None:
+    """Gives every run of `name` a hash or a set of a million elements to start from."""
+    def batch(first: int) -> bulk.Batch:
+        numbers = range(first, first + BATCH)
+        if name == "hset":
+            arguments = [part for number in numbers for part in (b"field:%012d" % number, b"value")]
+        else:
+            arguments = [b"member:%012d" % number for number in numbers]
+        return command(name.encode(), b"growing", *arguments), b":%d\r\n" % BATCH
+
+    ask(port, "DEL growing")
+    bulk.pipe(port, map(batch, range(0, ELEMENTS, BATCH)))
 
 
 def resize_lists(port: int, name: str, requests: int) -> None:

@@ -60,7 +60,9 @@ class Run:
 
 def set_up(load, contender, requests):
     """Work before each run that must not be measured."""
-    if load.tool == "large":
+    if load.tool == "large" and load.distribution == larges.NEW:
+        larges.reset_growing(contender.ports[0], load.command)
+    elif load.tool == "large":
         larges.resize_lists(contender.ports[0], load.command, requests)
 
 

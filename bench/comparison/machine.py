@@ -1,4 +1,5 @@
 """What this machine is, and whether anything else keeps it busy."""
+import contextlib
 import os
 import platform
 import time
@@ -31,6 +32,16 @@ def file_system(directory):
     while path not in points:
         path = os.path.dirname(path)
     return points[path]
+
+
+def disk_bytes(directory: str) -> int:
+    """The space that is allocated to the files in a directory, of which a server may delete some meanwhile."""
+    total = 0
+    for folder, _, names in os.walk(directory):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError):
+                total += os.stat(os.path.join(folder, name)).st_blocks * 512
+    return total
 
 
 def processor_ticks():

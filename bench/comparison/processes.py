@@ -70,6 +70,22 @@ class Process:
         with open(f"/proc/{self.process.pid}/status") as status:
             return next(int(line.split()[1]) * 1024 for line in status if line.startswith("VmRSS"))
 
+    def is_running(self) -> bool:
+        return self.process is not None and self.process.poll() is None
+
+    def peak_bytes(self) -> int:
+        return peak_bytes_of(self.process.pid)
+
+    def reset_peak(self) -> None:
+        with open(f"/proc/{self.process.pid}/clear_refs", "w") as counters:
+            counters.write("5")
+
+
+def peak_bytes_of(pid: int) -> int:
+    """The peak resident memory of a process, or 0 if it has exited and was not yet waited for."""
+    with open(f"/proc/{pid}/status") as status:
+        return next((int(line.split()[1]) * 1024 for line in status if line.startswith("VmHWM")), 0)
+
 
 def processor_seconds_of(pid: int) -> float:
     """User and system time of all threads of a process so far."""

@@ -79,11 +79,18 @@ def types():
     ]
 
 
-def large(commands=tuple(larges.COMMANDS)):
+def large_load(name: str) -> Load:
+    if name not in larges.ADDITIONS:
+        return Load(name, 16, "large", arguments=larges.COMMANDS[name])
+    command, *arguments = larges.ADDITIONS[name]
+    return Load(command, 16, "large", larges.NEW_NAMES, tuple(arguments), larges.NEW)
+
+
+def large(commands=larges.NAMES):
     return [Contest(
         "large", "collections of a million elements and a string of 12 MB, on disk within a second",
         torc("torc everysec", "--durability=everysec"), redis("redis everysec", "everysec"),
-        tuple(Load(command, 16, "large", arguments=larges.COMMANDS[command]) for command in commands))]
+        tuple(map(large_load, commands)))]
 
 
 def hot():
@@ -171,7 +178,7 @@ SCENARIOS = {
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
-            "loops": [], "deployed": [],
+            "loops": [], "deployed": [], "paged": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -190,8 +197,9 @@ LOOPS = "loops"
 STARTUP = "startup"
 NODES = "nodes"
 IMPORT = "import"
+PAGED = "paged"
 NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
-         CACHE, SEARCH, SQL, IMPORT)
+         CACHE, SEARCH, SQL, IMPORT, PAGED)
 
 
 def programs(name):

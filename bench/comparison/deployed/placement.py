@@ -31,14 +31,18 @@ def fetch(ports: list[int]) -> list[Placement]:
         return placements_of(json.load(connection.getresponse()), ports)
 
 
+def replicas_of(tag: str, ring: dict[str, Any], ports: list[int]) -> tuple[int, ...]:
+    index_of = {node["node"]: ports.index(int(node["respAddress"].rpartition(":")[2])) for node in ring["nodes"]}
+    slot = binascii.crc_hqx(tag.encode(), 0) % SLOTS
+    partition = next(each for each in ring["partitions"] if each["firstSlot"] <= slot <= each["lastSlot"])
+    return tuple(index_of[node] for node in partition["replicas"])
+
+
 def placements_of(ring: dict[str, Any], ports: list[int]) -> list[Placement]:
     """Returns a tag for each set of replicas, beginning with the set on which the fewest BullMQ clients are."""
-    index_of = {node["node"]: ports.index(int(node["respAddress"].rpartition(":")[2])) for node in ring["nodes"]}
     found: dict[frozenset[int], Placement] = {}
     for tag in map("t{}".format, range(CANDIDATE_TAGS)):
-        slot = binascii.crc_hqx(tag.encode(), 0) % SLOTS
-        partition = next(each for each in ring["partitions"] if each["firstSlot"] <= slot <= each["lastSlot"])
-        replicas = tuple(index_of[node] for node in partition["replicas"])
+        replicas = replicas_of(tag, ring, ports)
         found.setdefault(frozenset(replicas), Placement(tag, replicas))
     workers = {(1 + worker) % len(ports) for worker in range(WORKERS)}
     return sorted(found.values(), key=lambda each: (len(workers & set(each.replicas)), 0 in each.replicas))
