@@ -42,6 +42,8 @@ public sealed record NodeOptions
     /// <summary>Of such a part, about.</summary>
     public int ChunkBytes { get; init; } = 64 << 10;
 
+    public Replication.Paging.PagingOptions Paging { get; init; } = new();
+
     /// <summary>A superseded write is stamped again this many times; a hot key fought over by skewed clocks needs a few.</summary>
     public int RestampsMax { get; init; } = 8;
 

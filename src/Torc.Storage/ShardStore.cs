@@ -21,7 +21,7 @@ namespace Torc.Storage;
 /// The log is the data. A put appends a record to the active segment in memory and points the directory at it; a flush group
 /// writes what was appended. The directory holds, for each key, the address of the record that is last in the log, and
 /// compaction copies such records to the tail before it removes their segment: so "last in the log wins" is all that recovery
-/// needs. Only <see cref="Forget"/> and <see cref="DropPartition"/> take keys out; a delete is a row like any other.
+/// needs. Only <see cref="Forget(in RecordKey)"/> and <see cref="DropPartition"/> take keys out; a delete is a row like any other.
 /// </para>
 /// </summary>
 public sealed unsafe class ShardStore : IDisposable
@@ -33,6 +33,7 @@ public sealed unsafe class ShardStore : IDisposable
     private readonly LogTail _log;
     private readonly Suspects _suspects;
     private readonly RecordLookup _lookup;
+    private readonly ImmediateReader _immediate;
     private readonly HashScan _scan;
     private readonly Maintainer _maintainer;
     private readonly ColdPromotion _promotion;
@@ -49,6 +50,8 @@ public sealed unsafe class ShardStore : IDisposable
         LargeBytesMin = options.LargeRows?.BytesMin ?? int.MaxValue;
         _suspects = new Suspects(segments, partitions);
         _lookup = new RecordLookup(segments, _suspects);
+        _immediate = new ImmediateReader(segments, log.LogId);
+        LargeRows = new LargeRowMemory(edited.Large, segments, log, () => _changes++);
         _scan = new HashScan(segments, log.LogId);
         var mover = new RecordMover(segments, partitions, _suspects, log);
         _maintainer = new Maintainer(options, segments, supply, limit, budget, mover, _suspects, log, edited);
@@ -59,6 +62,8 @@ public sealed unsafe class ShardStore : IDisposable
 
     /// <summary>Keeps the store within a limit of memory that may change.</summary>
     public StoreCache Cache { get; }
+
+    public LargeRowMemory LargeRows { get; }
 
     /// <summary>The log offset after the last appended record.</summary>
     public long AppendedOffset => _log.AppendedOffset;
@@ -145,6 +150,31 @@ public sealed unsafe class ShardStore : IDisposable
         view.FoundAt.Flags = RecordCodec.Flags(record);
         return FindOutcome.Found;
     }
+
+    /// <summary>
+    /// Reads an immutable row of a known length now, from disk if necessary. Views of other records stay valid. After
+    /// NotFound, only <see cref="Find"/> can tell whether the record is missing or corrupt.
+    /// </summary>
+    /// <param name="key">The record's key.</param>
+    /// <param name="rowLength">The length of its row.</param>
+    /// <param name="mayBlock">Wait for the disk. Otherwise the outcome is Cold unless the system has the record cached.</param>
+    /// <param name="row">Valid until the next call.</param>
+    public FindOutcome ReadNow(scoped in RecordKey key, int rowLength, bool mayBlock, out ReadOnlySpan<byte> row)
+    {
+        row = default;
+        if (_partitions.Get(key.Keyspace, key.Partition) is not { } partition)
+            return FindOutcome.NotFound;
+        FindOutcome outcome = _immediate.Find(partition, key, rowLength, mayBlock, out Located located);
+        if (outcome == FindOutcome.Found)
+            row = RecordCodec.Row(located.Record);
+        return outcome;
+    }
+
+    /// <summary>Like <see cref="Forget(in RecordKey)"/>, for a record that <see cref="ReadNow"/> finds without waiting.</summary>
+    public bool TryForgetNow(in RecordKey key, int rowLength) =>
+        _suspects.IsEmpty && _partitions.Get(key.Keyspace, key.Partition) is { } partition
+        && _immediate.Find(partition, key, rowLength, mayBlock: false, out Located old) == FindOutcome.Found
+        && Forget(key, partition, old, isDamaged: false) == PutOutcome.Done;
 
     /// <summary>Remembers that a key was used, whose record a Find of this turn gave. A record that is on disk only, or is still to be written there, remembers nothing.</summary>
     /// <param name="place">Of the record.</param>
@@ -340,6 +370,11 @@ public sealed unsafe class ShardStore : IDisposable
         FindOutcome found = _lookup.Find(partition, key, _resolved, out Located old, out _);
         if (found is FindOutcome.Cold or FindOutcome.NotFound)
             return found == FindOutcome.Cold ? PutOutcome.Unresolved : PutOutcome.Done;
+        return Forget(key, partition, old, found == FindOutcome.Damaged);
+    }
+
+    private PutOutcome Forget(in RecordKey key, PartitionState partition, in Located old, bool isDamaged)
+    {
         PutOutcome logged = _log.AppendControl(RecordKind.Forget, key.Keyspace, key.Partition, key.Key);
         if (logged != PutOutcome.Done)
             return Refused(logged);
@@ -352,7 +387,7 @@ public sealed unsafe class ShardStore : IDisposable
             if (old.Segment.Large is { } large)
                 _edited.Large.Remove(large);
         }
-        if (found == FindOutcome.Damaged)
+        if (isDamaged)
             Suspect(key, partition);
         _changes++;
         return PutOutcome.Done;

@@ -40,7 +40,8 @@ internal sealed class CrashableFile : IDiskFile
         return _disk.Read(_content, offset, into);
     }
 
-    public bool TryReadAtOnce(long offset, Span<byte> into) => Read(offset, into) == DiskOutcome.Done;
+    public bool TryReadAtOnce(long offset, Span<byte> into) =>
+        _disk.IsCached?.Invoke() != false && Read(offset, into) == DiskOutcome.Done;
 
     public void Sync()
     {

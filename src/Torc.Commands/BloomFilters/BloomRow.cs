@@ -136,7 +136,7 @@ internal ref struct BloomRow
 
     private readonly int RankOf(int block) => 1 + _storedLayers + block;
 
-    private readonly int OffsetOf(int rank) => _large?.OffsetOf(rank) ?? (_starts![rank] - _starts[0]);
+    private readonly int OffsetOf(int rank) => (int?)_large?.OffsetOf(rank) ?? (_starts![rank] - _starts[0]);
 
     /// <summary>The length in front of a packed block always takes one byte.</summary>
     private readonly ReadOnlySpan<byte> StoredBlock(int block)

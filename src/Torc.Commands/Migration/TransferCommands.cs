@@ -103,14 +103,14 @@ internal static class TransferCommands
         }
         var large = context.Row.Large as LargeRow;
         ReadOnlySpan<byte> front = large is null ? ValueHead.ValueOf(context.Row) : large.Header;
-        int length = front.Length + (large?.TextLength ?? 0), start = (int)Math.Min(offset, length);
+        long length = front.Length + (large?.ContentLength ?? 0), start = Math.Min(offset, length);
         reply.ArrayHeader(4);
         reply.Bulk(ValueHead.Of(context.Row).Encode());
         reply.Bulk(context.Row.MaxVersion.ToString());
         reply.Integer(length);
         Span<byte> piece = reply.BulkToFill((int)Math.Min(count, length - start));
-        int inFront = Math.Clamp(front.Length - start, 0, piece.Length);
-        front.Slice(Math.Min(start, front.Length), inFront).CopyTo(piece);
+        int inFront = (int)Math.Clamp(front.Length - start, 0, piece.Length);
+        front.Slice((int)Math.Min(start, front.Length), inFront).CopyTo(piece);
         large?.CopyText(Math.Max(start - front.Length, 0), piece[inFront..]);
     }
 

@@ -18,10 +18,11 @@ internal struct Element
 
     public long DeadlineMs;
 
-    /// <summary>Where it is in a large row: the page's id, its place there, and how long it is. A length of 0: it is new.</summary>
-    public int OldPage, OldStart, OldLength;
+    /// <summary>Its <see cref="FoundElement.Place"/> in a large row. Of a new element, the bytes that follow it.</summary>
+    public long OldPlace;
 
-    public readonly long OldPlace => ((long)OldPage << 32) | (uint)OldStart;
+    /// <summary>Its length in a large row, or 0 if it is new.</summary>
+    public int OldLength;
 }
 
 /// <summary>The memory of an <see cref="ElementTable"/>, used again by the next one.</summary>

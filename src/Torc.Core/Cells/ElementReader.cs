@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 
 namespace Torc.Core.Cells;
 
@@ -11,7 +12,7 @@ namespace Torc.Core.Cells;
 ///  hash          varint length | field | varint length | value | if fields may end: varint deadline in Unix ms, 0 for none
 ///  sorted set    score f64 | varint length | member             in the order of scores, then of members bytewise
 /// </code>
-/// Lists have the order of their elements; sets and hashes that in which they came.
+/// Sets and hashes are in insertion order, unless the header has the flag of <see cref="NameOrder"/>.
 /// </summary>
 /// <remarks>
 /// Whoever changes a collection writes all of it anew (<see cref="ElementTable"/>): right for some hundred elements. A <see cref="LargeRow"/> has its elements in pages, which are read one after the other; there
@@ -22,6 +23,7 @@ public ref struct ElementReader
     private const int Untold = -1;
 
     private readonly LargeElements? _large;
+    private readonly TreeElements? _paged; // its leaves are read only when an element of them is
     private Page? _page;
     private ReadOnlySpan<byte> _packed;
     private readonly RowKind _kind;
@@ -41,7 +43,7 @@ public ref struct ElementReader
         _wallMs = wallMs;
         if (packed.IsEmpty)
             return;
-        ulong header = ReadNumber();
+        ulong header = ReadNumber() & ~NameOrder.HeaderFlag;
         Header = (int)(header >> 1);
         _hasDeadlines = (header & 1) != 0;
         _left = (int)Math.Min(header >> 1, (ulong)packed.Length);
@@ -65,7 +67,13 @@ public ref struct ElementReader
             return;
         }
         _kind = row.Kind;
-        _large = large.Elements;
+        if (large.Elements is TreeElements paged)
+        {
+            _paged = paged;
+            _left = paged.Count;
+            return;
+        }
+        _large = (LargeElements)large.Elements;
         _page = _large.First;
         _packed = _page is null ? default : _page.Packed;
         _left = _large.Count;
@@ -75,7 +83,7 @@ public ref struct ElementReader
     internal int Header { get; }
 
     /// <summary>The elements are those of a large row.</summary>
-    public readonly bool IsLarge => _large is not null;
+    public readonly bool IsLarge => _large is not null || _paged is not null;
 
     /// <summary>Elements not visited yet, those that have ended included.</summary>
     public readonly int Left => _left != Untold ? _left : _large!.Count - 1 - _index - PageTree.PlaceOf(_page!).Rank;
@@ -127,6 +135,8 @@ public ref struct ElementReader
     {
         if (_large is not null && HasNames(_kind))
             return MoveToLarge(name);
+        if (_paged is not null && HasNames(_kind))
+            return MoveToPaged(name);
         while (MoveNext())
         {
             if (_nameLength == name.Length && Name.SequenceEqual(name))
@@ -138,6 +148,12 @@ public ref struct ElementReader
     /// <summary>Passes over so many elements; false when there are fewer.</summary>
     public bool Skip(int count)
     {
+        if (_paged is not null && count > 0)
+        {
+            bool hasAll = count <= _left;
+            LeaveLeaf(Math.Max(_left - count, 0));
+            return hasAll;
+        }
         if (_large is not null && count > 0)
         {
             int rank = _large.Count - Left + Math.Min(count, Left);
@@ -157,7 +173,7 @@ public ref struct ElementReader
         while (_left > 0)
         {
             _left--;
-            if (_next == _packed.Length && _page is not null)
+            if (_next == _packed.Length && (_page is not null || _paged is not null))
                 TurnPage();
             Start = _next;
             if (_kind == RowKind.SortedSet)
@@ -176,8 +192,8 @@ public ref struct ElementReader
     /// <summary>Of a sorted set: members in front of a score and a name.</summary>
     public readonly int RankOf(double score, ReadOnlySpan<byte> name)
     {
-        if (_large is not null)
-            return _large.Before(score, name).Rank;
+        if (((ElementContent?)_large ?? _paged) is { } content)
+            return content.Before(score, name).Rank;
         ElementReader members = this;
         int rank = 0;
         while (members.MoveNext() && (members.Score < score || (members.Score == score && members.Name.SequenceCompareTo(name) < 0)))
@@ -185,9 +201,27 @@ public ref struct ElementReader
         return rank;
     }
 
+    /// <summary>Of a series: the ranks to search for the block with a time. Fewer than all if the series is paged.</summary>
+    public readonly (int First, int Count) RanksAround(long time) => _paged?.RanksAround(time) ?? (0, Left);
+
+    private bool MoveToPaged(ReadOnlySpan<byte> name)
+    {
+        bool isThere = _paged!.TryFind(name, out FoundElement found) && found.Rank >= _paged.Count - _left;
+        LeaveLeaf(isThere ? _paged.Count - found.Rank : 0);
+        _packed = isThere ? found.Packed : default;
+        return MoveNext();
+    }
+
+    private void LeaveLeaf(int left)
+    {
+        _left = left;
+        _packed = default;
+        _next = 0;
+    }
+
     private bool MoveToLarge(ReadOnlySpan<byte> name)
     {
-        bool isThere = _large!.TryFind(name, out LargePlace place) && (_left == _large.Count || place.Rank >= _large.Count - Left);
+        bool isThere = _large!.TryLocate(name, out LargePlace place) && (_left == _large.Count || place.Rank >= _large.Count - Left);
         GoTo(isThere ? place : default, isThere ? _large.Count - 1 : _large.Count);
         if (!isThere)
             return false;
@@ -198,9 +232,14 @@ public ref struct ElementReader
 
     private void TurnPage()
     {
+        _next = 0;
+        if (_paged is not null)
+        {
+            _packed = _paged.FromRank(_paged.Count - 1 - _left);
+            return;
+        }
         _page = PageTree.Next(_page!);
         _packed = _page!.Packed;
-        _next = 0;
     }
 
     private void GoTo(in LargePlace place, int rank)

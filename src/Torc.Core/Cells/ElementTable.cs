@@ -92,11 +92,11 @@ public ref struct ElementTable
         if (_index is null && Places >= IndexedFrom && ++_searches > SearchesBeforeIndex)
             MakeIndex();
         int found = _index is not null ? FindIndexed(name) : FindAmongAll(name);
-        return found < 0 && _large is not null && _large.Elements.TryFind(name, out LargePlace large) ? Take(large) : found;
+        return found < 0 && _large is not null && _large.Elements.TryFind(name, out FoundElement large) ? Take(large) : found;
     }
 
     /// <summary>The place of the element that had a rank when the table was opened; -1 when it was removed.</summary>
-    public int At(int rank) => _large is null ? rank : Take(_large.Elements.At(rank));
+    public int At(int rank) => _large is null ? rank : Take(_large.Elements.Find(rank));
 
     /// <summary>Adds an element behind the others; its name must be new, but in a list. The order of a sorted set comes when it is packed.</summary>
     public void Add(scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value = default, double score = 0, long deadlineMs = 0) => Put(Places, name, value, score, deadlineMs);
@@ -106,7 +106,7 @@ public ref struct ElementTable
     {
         Put(_large is null ? place : Places, name, default, 0, 0);
         if (_large is not null)
-            _buffers.Elements[Places - 1].OldStart = _large.Elements.Length - _large.Elements.OffsetOf(place); // of a new element: the bytes behind it
+            _buffers.Elements[Places - 1].OldPlace = _large.Elements.Length - _large.Elements.OffsetOf(place);
     }
 
     private void Put(int place, scoped ReadOnlySpan<byte> name, scoped ReadOnlySpan<byte> value, double score, long deadlineMs)
@@ -209,19 +209,19 @@ public ref struct ElementTable
             if (element.NameLength >= 0)
                 Write(packed, element, hasDeadlines: false);
             int length = packed.Length - start;
-            if (_kind == RowKind.SortedSet && length > 0)
+            if (length > 0 && (_kind == RowKind.SortedSet || (isNew && _large.Elements.IsOrderedByName)))
             {
                 splices.Add(new Splice(_large.Elements.Before(element.Score, Name(place)).Offset, 0, start, length));
                 length = 0;
             }
             else if (isNew)
             {
-                splices.Add(new Splice(_large.Elements.Length - element.OldStart, 0, start, length));
+                splices.Add(new Splice(_large.Elements.Length - element.OldPlace, 0, start, length));
             }
             if (!isNew)
-                splices.Add(new Splice(_large.Elements.OffsetOf(element.OldPage, element.OldStart), element.OldLength, start, length));
+                splices.Add(new Splice(_large.Elements.OffsetOfPlace(element.OldPlace), element.OldLength, start, length));
         }
-        Splice.Replace(edit, _kind, splices, packed.Written);
+        Splice.Replace(edit, _large.Elements, splices, packed.Written);
         edit.End(version, deadlineMs, Count);
         return edit;
     }
@@ -245,7 +245,7 @@ public ref struct ElementTable
     }
 
     /// <summary>An element of a large row gets a place, if it has none.</summary>
-    private int Take(in LargePlace found)
+    private int Take(scoped in FoundElement found)
     {
         ReadOnlySpan<byte> packed = found.Packed;
         var one = new ElementReader(_kind, packed);
@@ -255,8 +255,7 @@ public ref struct ElementTable
         element = new Element
         {
             End = int.MaxValue, // it is as it was
-            OldPage = found.Page.Id,
-            OldStart = found.Element.Start,
+            OldPlace = found.Place,
             OldLength = packed.Length,
             NameStart = Keep(one.Name),
             NameLength = one.Name.Length,

@@ -1,3 +1,4 @@
+using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells;
@@ -24,7 +25,8 @@ public static class PackedCheck
     private static bool AreElements(RowKind kind, ReadOnlyMemory<byte> packed)
     {
         var header = new ByteReader(packed.Span);
-        ulong told = Varint.Read(ref header) >> 1;
+        bool isByName = NameOrder.IsFlagged(kind, packed.Span) && !ElementReader.HasDeadlines(packed.Span);
+        ulong told = (Varint.Read(ref header) - (isByName ? NameOrder.HeaderFlag : 0)) >> 1;
         var elements = new ElementReader(kind, packed.Span, 0);
         List<(ulong Hash, int Start, int Length)> names = [];
         ElementReader before = default;
@@ -32,6 +34,7 @@ public static class PackedCheck
         for (; elements.MoveNext(); count++, before = elements)
         {
             bool isInOrder = kind != RowKind.SortedSet || count == 0 || before.Score < elements.Score || (before.Score == elements.Score && before.Name.SequenceCompareTo(elements.Name) < 0);
+            isInOrder &= !isByName || count == 0 || NameOrder.Compare(before.Name, elements.Name) < 0;
             if (!isInOrder || double.IsNaN(elements.Score))
                 return false;
             if (ElementReader.HasNames(kind))
@@ -57,8 +60,9 @@ public static class PackedCheck
     private static bool IsStream(in StreamView stream)
     {
         StreamId last = StreamId.Zero;
-        int count = 0, lastBlock = 0;
-        for (int start = 0; start < stream.Blocks.Length;)
+        int count = 0;
+        long lastBlock = 0;
+        for (long start = 0; start < stream.Blocks.Length;)
         {
             StreamBlock block = stream.Blocks.At(start);
             if (!IsBlock(block, ref last))

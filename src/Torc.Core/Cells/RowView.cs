@@ -16,6 +16,9 @@ namespace Torc.Core.Cells;
 /// </remarks>
 public ref struct RowView
 {
+    /// <summary>Only a paged row can be longer. This is above every limit that a length is compared with.</summary>
+    private const int LengthMax = 3 << 29;
+
     private ReadOnlySpan<byte> _encoded;
 
     internal RowView(Version max, ReadOnlySpan<byte> encoded, LargeValue? large = null)
@@ -51,10 +54,10 @@ public ref struct RowView
     /// <summary>Its value can be looked at: it is not in parts alone.</summary>
     public readonly bool IsLoaded => Large is not LargeRow { IsLoaded: false };
 
-    /// <summary>Bytes of the row in one piece.</summary>
-    public readonly int Length => Large is null ? _encoded.Length : Large.Length;
+    /// <summary>The bytes of the row in one piece, but at most <see cref="LengthMax"/>.</summary>
+    public readonly int Length => Large is null ? _encoded.Length : (int)Math.Min(Large.Length, LengthMax);
 
-    /// <summary>Bytes of <see cref="Value"/>.</summary>
+    /// <summary>The bytes of <see cref="Value"/>, but at most <see cref="LengthMax"/>.</summary>
     public readonly int ValueLength
     {
         get
@@ -62,12 +65,13 @@ public ref struct RowView
             if (Large is null)
                 return Value.Length;
             Read(out _, out ByteReader header, out _);
-            return Large.Length - _encoded.Length + header.Remaining;
+            return (int)Math.Min(Large.Length - _encoded.Length + header.Remaining, LengthMax);
         }
     }
 
-    /// <summary>That the row takes in memory here.</summary>
-    public readonly long MemoryBytes => Large is LargeRow large ? large.MemoryBytes : Length;
+    /// <summary>The memory that the row takes here. Of a paged row, this counts the part on disk too.</summary>
+    public readonly long MemoryBytes =>
+        Large is LargeRow large ? (large.IsPaged ? large.Length : large.MemoryBytes) : Length;
 
     /// <summary>Where the elements are when the row is not kept in one piece; nearly always null.</summary>
     public LargeValue? Large { readonly get; private set; }

@@ -20,13 +20,14 @@ namespace Torc.Core.Maps;
 /// one round trip. A new cluster places its replicas in a ring.</description></item>
 /// <item><term>8</term><description>Transactions on busy keys run at one node. A database has a pipeline order.
 /// </description></item>
+/// <item><term>9</term><description>Collections are paged, and can be larger than memory.</description></item>
 /// </list>
 /// </remarks>
 public static class ClusterLevel
 {
     public const byte Oldest = 2;
 
-    public const byte Newest = 8;
+    public const byte Newest = 9;
 
     /// <summary>From this level on a map can say a number of copies for each data centre.</summary>
     public const byte CopiesByDataCentre = 3;
@@ -136,6 +137,12 @@ public static class ClusterLevel
 
     /// <summary>From this level on a transaction on one key can commit as a compare-and-set.</summary>
     public const byte SingleKeyCommits = 8;
+
+    /// <summary>
+    /// From this level on a manifest can refer to trees, a hash or a set can be ordered by name, and a value can be
+    /// longer than 1 GB.
+    /// </summary>
+    public const byte PagedRows = 9;
 
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

@@ -16,6 +16,9 @@ public sealed record KeyspaceSettings(byte Id, ConsistencyLevel Read, Consistenc
     /// <summary>Records of this node only: the parts of values that no single record holds.</summary>
     public const byte PartsId = 252;
 
+    /// <summary>Holds the nodes of paged values, in the partition of their key.</summary>
+    public const byte NodesId = 251;
+
     /// <summary>Rows of this node only: writes that it keeps for replicas that are down.</summary>
     public const byte HintsId = 253;
 

@@ -38,6 +38,9 @@ internal sealed unsafe class LargeRecord : IDisposable
 
     public Segment Segment { get; }
 
+    /// <summary>Its position in <see cref="LargeRows.All"/>.</summary>
+    public int Index { get; set; }
+
     public long Address => _segments.AddressOf(Segment, Offset);
 
     /// <summary>The sequence of the segment with the whole row, or with the put on which the first edit since builds. Recovery needs all from there on.</summary>

@@ -1,7 +1,6 @@
 using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Log;
-using Torc.Storage.Records;
 using Torc.Storage.Segments;
 
 namespace Torc.Storage.Large;
@@ -74,11 +73,10 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
 
     private void Settle(LargeRecord record, bool letsGo)
     {
-        if (!rows.All.Contains(record) || !HasRoom(record))
+        if (!rows.Has(record) || !HasRoom(record))
             return;
-        ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
         if (letsGo)
-            rows.LetGo(record, rows.WriteWhole(log, record, header, key, letsGo), header, key);
+            rows.Unload(log, record);
         else
             rows.Rewrite(log, record, AppendUse.Compaction);
     }

@@ -181,7 +181,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="header">Of a record of the row.</param>
     /// <param name="key">Of the record.</param>
     /// <param name="letsGo">It is to be read there from now on.</param>
-    public long WriteWhole(LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool letsGo)
+    private long WriteWhole(LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool letsGo)
     {
         RecordHeader whole = header with { Kind = RecordKind.Put, RowLength = record.Row.Length };
         long address = log.AppendLarge(whole, key, record.Row);
@@ -209,8 +209,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>Another record took the place of a row.</summary>
     public void Remove(LargeRecord record)
     {
-        All.Remove(record);
-        Leave(record);
+        Unlist(record);
         Bytes -= record.CountedBytes;
         segments.NoteLarge(-record.CountedBytes);
         record.Dispose();
@@ -225,8 +224,7 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
             record.Bytes(out RecordHeader header);
             if (header.Keyspace != keyspace || header.Partition != partition)
                 continue;
-            All.RemoveAt(index);
-            Leave(record);
+            Unlist(record);
             _dropped.Add(record);
         }
     }
@@ -236,15 +234,19 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     {
         foreach (LargeRecord record in _dropped)
         {
-            All.Add(record);
+            Enlist(record);
             Remove(record);
         }
         _dropped.Clear();
     }
 
-    /// <summary>Lets a row go that was written whole to an address.</summary>
-    public void LetGo(LargeRecord record, long address, in RecordHeader header, ReadOnlySpan<byte> key)
+    public bool Has(LargeRecord record) => record.Index < All.Count && All[record.Index] == record;
+
+    /// <summary>Writes a row whole to the log, which must have room, and drops it from memory.</summary>
+    public void Unload(LogTail log, LargeRecord record)
     {
+        ReadOnlySpan<byte> key = RecordCodec.Key(record.Bytes(out RecordHeader header));
+        long address = WriteWhole(log, record, header, key, letsGo: true);
         PartitionState partition = partitions.Get(header.Keyspace, header.Partition)!;
         long size = RecordCodec.SizeOf(key.Length, record.Row.Length);
         Check.That(partition.Directory.Replace(StableHash.Hash64(key), record.Address, address));
@@ -266,16 +268,30 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     private LargeRecord Add(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)
     {
         var record = new LargeRecord(segments, row, header, key, logEnd, from);
-        All.Add(record);
+        Enlist(record);
         _oldestFrom = Math.Min(_oldestFrom, from);
         Count(record);
         return record;
     }
 
+    private void Enlist(LargeRecord record)
+    {
+        record.Index = All.Count;
+        All.Add(record);
+    }
+
+    private void Unlist(LargeRecord record)
+    {
+        All[^1].Index = record.Index;
+        All[record.Index] = All[^1];
+        All.RemoveAt(All.Count - 1);
+        Leave(record);
+    }
+
     /// <summary>The row needs its segment no longer.</summary>
     private void Leave(LargeRecord record) => _isOldestKnown &= record.From != _oldestFrom;
 
-    private void Count(LargeRecord record)
+    public void Count(LargeRecord record)
     {
         long bytes = record.Row.MemoryBytes;
         segments.NoteLarge(bytes - record.CountedBytes);

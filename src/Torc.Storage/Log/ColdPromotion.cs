@@ -26,6 +26,8 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     /// <summary>Takes a record that a finished cold read found. True: it has moved to <paramref name="located"/>, whose bytes stay where they were read to.</summary>
     public bool TryPromote(in RecordKey key, ref Located located)
     {
+        if (options.LargeRows?.HoldsChunks(key.Keyspace) == true)
+            return false;
         if (!IsSecond(key.Hash) || located.Record.Length > options.SegmentBytes / LargeOneIn || !log.HasEase)
             return false;
         if (mover.Move(located.Segment!, located.Offset, located.Record, located.Header, key.Hash, AppendUse.Put, out long to) != MoveOutcome.Moved)

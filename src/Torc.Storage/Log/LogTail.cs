@@ -19,7 +19,6 @@ internal sealed class LogTail : IDisposable
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
     private readonly StorageOptions _options;
-    private readonly byte? _keyspaceOfParts;
     private readonly ReachedFile? _reached;
     private readonly MemoryBudget? _budget;
     private readonly MemoryLimit _limit;
@@ -49,7 +48,7 @@ internal sealed class LogTail : IDisposable
         _syncer = new FlushGroup(reached);
         _segments = segments;
         _supply = supply;
-        (_options, _keyspaceOfParts) = (options, options.LargeRows?.KeyspaceOfParts);
+        _options = options;
         LogId = logId;
         Run = run;
         _lastSync = now;
@@ -163,7 +162,7 @@ internal sealed class LogTail : IDisposable
             PutBytesTotal += size;
         if (header.Kind == RecordKind.Edit)
             active.AddUnread(size);
-        else if (header.Keyspace == _keyspaceOfParts)
+        else if (HoldsChunks(header.Keyspace))
             active.SeldomReadBytes += size;
         return _segments.AddressOf(active, offset);
     }
@@ -209,7 +208,7 @@ internal sealed class LogTail : IDisposable
             RecordCodec.ClearUse(to);
         Checksum(to, active, offset);
         Advance(active, record.Length);
-        if (RecordCodec.ReadHeader(record).Keyspace == _keyspaceOfParts)
+        if (HoldsChunks(RecordCodec.ReadHeader(record).Keyspace))
             active.SeldomReadBytes += record.Length;
         return _segments.AddressOf(active, offset);
     }
@@ -390,4 +389,7 @@ internal sealed class LogTail : IDisposable
         if (isFirst || IsMemoryOnly)
             WrittenOffset = DurableOffset = AppendedOffset;
     }
+
+    /// <summary>Keyspace 0 never does, which spares most writes the call.</summary>
+    private bool HoldsChunks(byte keyspace) => keyspace != 0 && _options.LargeRows?.HoldsChunks(keyspace) == true;
 }

@@ -198,7 +198,9 @@ internal sealed class LoopCluster
     }
 
     /// <summary>A node without links starts with what a crash has left on its disks.</summary>
-    public void StartOn(int node, params CrashableDisk[] disks) => _nodes[node] = new LoopNode(this, node, birth: (ulong)(100 + node), _nodes[node].Node.View.Map, disks: disks);
+    public void StartOn(int node, params CrashableDisk[] disks) => _nodes[node] = new LoopNode(
+        this, node, birth: (ulong)(100 + node), _nodes[node].Node.View.Map, disks: disks,
+        starts: (ushort)(_nodes[node].Starts + 1));
 
     /// <summary>A node that was killed starts with its first birth at some address, with the map that it had or an older one; without links.</summary>
     public void StartAt(int node, string address, ClusterMap? map = null)

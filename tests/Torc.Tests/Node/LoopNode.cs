@@ -40,6 +40,7 @@ internal sealed class LoopNode
     {
         _cluster = cluster;
         Index = index;
+        Starts = starts;
         var info = new NodeInfo(joinsWith is not null ? NodeInfo.NoId : (ushort)index, cluster.AddressOf(index), cluster.Host, 6379 + index, 8379 + index, cluster.DataCentres == 1 ? "" : $"dc{index % cluster.DataCentres}", "", 1, birth);
         var identity = new NodeIdentity(info, birth << 16 | starts, map, cluster.ShardCount)
         {
@@ -64,6 +65,9 @@ internal sealed class LoopNode
     }
 
     public int Index { get; }
+
+    /// <summary>The number of this run of the node, which keeps its IDs apart from those of earlier runs.</summary>
+    public ushort Starts { get; }
 
     /// <summary>How far its wall clock is ahead of the others'.</summary>
     public long ClockErrorMs { get; set; }

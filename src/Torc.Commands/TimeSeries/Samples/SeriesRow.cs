@@ -207,7 +207,8 @@ internal readonly ref struct SeriesRow
     {
         if (Blocks < 2 || time >= new SampleBlock(_lastBlock).First)
             return Ranks - 1;
-        int low = 0, high = Blocks - 2;
+        (int first, int count) = _elements.RanksAround(time);
+        int low = Math.Min(first, Blocks - 2), high = Math.Min(first + count - 1, Blocks - 2);
         while (low < high)
         {
             int middle = (low + high + 1) >>> 1;

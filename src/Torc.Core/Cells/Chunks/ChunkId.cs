@@ -25,6 +25,12 @@ public readonly record struct ChunkId(Unsigned128 Hash, int Length)
         BinaryPrimitives.WriteInt32LittleEndian(to[HashBytes..], Length);
     }
 
+    public void Write(ByteWriter to)
+    {
+        Write(to.GetSpan(Bytes));
+        to.Advance(Bytes);
+    }
+
     public byte[] ToArray()
     {
         byte[] bytes = new byte[Bytes];

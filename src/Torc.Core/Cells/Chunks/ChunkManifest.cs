@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 
 namespace Torc.Core.Cells.Chunks;
 
@@ -8,6 +9,8 @@ namespace Torc.Core.Cells.Chunks;
 /// A row with such a value is stored and sent as a stub:
 /// <code>
 ///  stub      7 | summary blob | bytes of the content u32 | header of the checkpoint blob | ids of the checkpoint blob | skipped u32 | ids of the journal blob | tail
+///  paged     the same, with 0xFFFFFFFF | bytes of the content i64 | main root | side root in place of the first u32
+///  root      height u8 | id 20 | bytes i64 | elements i32 | sum u64
 ///  journal   skipped bytes, which the checkpoint has | a ValuePatch as a blob for each change
 /// </code>
 /// No other row begins with 7. A stub has the version and the digest of its row, and copies may have different stubs of one row.
@@ -17,8 +20,10 @@ public sealed class ChunkManifest
     internal const byte StubMark = 7;
 
     private const int FixedBytes = 1 + (6 * sizeof(int));
+    private const uint PagedMark = uint.MaxValue;
 
     private readonly List<ChunkId> _journal = [];
+    private readonly List<long> _journalEnds = [];
     private readonly List<byte> _tail = [];
     private int _tailStart;
     private long _sealedBytes;
@@ -27,6 +32,9 @@ public sealed class ChunkManifest
     public byte[] Header { get; private init; } = [];
 
     public IReadOnlyList<ChunkId> Checkpoint { get; private init; } = [];
+
+    /// <summary>The checkpoint of a paged value, which then has no <see cref="Checkpoint"/> chunks.</summary>
+    public TreeRoots? Trees { get; private set; }
 
     public long CheckpointBytes { get; private init; }
 
@@ -43,7 +51,8 @@ public sealed class ChunkManifest
     public ReadOnlySpan<byte> Tail => CollectionsMarshal.AsSpan(_tail)[_tailStart..];
 
     /// <summary>Without the summary.</summary>
-    public int StubBytes => FixedBytes + Header.Length + ((Checkpoint.Count + _journal.Count) * ChunkId.Bytes) + Tail.Length;
+    public int StubBytes => FixedBytes + Header.Length + ((Checkpoint.Count + _journal.Count) * ChunkId.Bytes) + Tail.Length
+        + (Trees is null ? 0 : sizeof(long) + (2 * TreeRoot.Bytes));
 
     public static bool IsStub(ReadOnlySpan<byte> row) => row is [StubMark, ..];
 
@@ -52,6 +61,7 @@ public sealed class ChunkManifest
     {
         _journal.Add(part);
         _sealedBytes += part.Length;
+        _journalEnds.Add(_sealedBytes);
         _tailStart += part.Length;
         if (_tailStart < _tail.Count / 2)
             return;
@@ -72,11 +82,34 @@ public sealed class ChunkManifest
         return first < _journal.Count ? Of(header, checkpoint, (int)journalBytes, _journal[first..], Tail) : Of(header, checkpoint, 0, [], Tail[(int)journalBytes..]);
     }
 
-    public void WriteStub(ByteWriter to, ReadOnlySpan<byte> summary, int contentBytes)
+    /// <summary>The same, with trees as the checkpoint.</summary>
+    public ChunkManifest With(byte[] header, TreeRoots trees, long journalBytes)
+    {
+        ChunkManifest paged = With(header, [], journalBytes);
+        paged.Trees = trees;
+        return paged;
+    }
+
+    /// <summary>The chunk with a byte of the journal, and the byte's offset in it. Null if it is in the tail.</summary>
+    public (ChunkId Chunk, int Offset)? Locate(long position)
+    {
+        if (position >= _sealedBytes)
+            return null;
+        int found = _journalEnds.BinarySearch(position), index = found < 0 ? ~found : found + 1;
+        return (_journal[index], (int)(position - _journalEnds[index] + _journal[index].Length));
+    }
+
+    public void WriteStub(ByteWriter to, ReadOnlySpan<byte> summary, long contentBytes)
     {
         to.WriteByte(StubMark);
         to.WriteBlob(summary);
-        to.WriteUInt32((uint)contentBytes);
+        to.WriteUInt32(Trees is null ? checked((uint)contentBytes) : PagedMark);
+        if (Trees is not null)
+        {
+            to.WriteInt64(contentBytes);
+            Trees.Main.Write(to);
+            Trees.Side.Write(to);
+        }
         to.WriteBlob(Header);
         Write(to, Checkpoint);
         to.WriteUInt32((uint)Skipped);
@@ -117,16 +150,26 @@ public sealed class ChunkManifest
     }
 
     /// <summary>Null: the bytes are no stub.</summary>
-    internal static ChunkManifest? Read(ReadOnlySpan<byte> stub, out ReadOnlySpan<byte> summary, out int contentBytes)
+    internal static ChunkManifest? Read(ReadOnlySpan<byte> stub, out ReadOnlySpan<byte> summary, out long contentBytes)
     {
         var reader = new ByteReader(stub[1..]);
         summary = reader.ReadBlob();
         contentBytes = (int)reader.ReadUInt32();
+        TreeRoots? trees = null;
+        if ((uint)contentBytes == PagedMark)
+        {
+            contentBytes = reader.ReadInt64();
+            trees = new TreeRoots(TreeRoot.Read(ref reader), TreeRoot.Read(ref reader));
+        }
         byte[] header = reader.ReadBlob().ToArray();
         List<ChunkId>? checkpoint = ReadIds(reader.ReadBlob());
         int skipped = (int)reader.ReadUInt32();
         List<ChunkId>? journal = ReadIds(reader.ReadBlob());
-        return reader.Failed || contentBytes < 0 || skipped < 0 || checkpoint is null || journal is null ? null : Of(header, checkpoint, skipped, journal, reader.TakeRest());
+        if (reader.Failed || contentBytes < 0 || skipped < 0 || checkpoint is null || journal is null)
+            return null;
+        ChunkManifest manifest = Of(header, checkpoint, skipped, journal, reader.TakeRest());
+        manifest.Trees = trees;
+        return manifest;
     }
 
     /// <summary>Adds bytes to the journal.</summary>
@@ -136,8 +179,10 @@ public sealed class ChunkManifest
 
     private static ChunkManifest Of(byte[] header, IReadOnlyList<ChunkId> checkpoint, int skipped, List<ChunkId> journal, ReadOnlySpan<byte> tail)
     {
-        var parts = new ChunkManifest { Header = header, Checkpoint = checkpoint, CheckpointBytes = BytesOf(checkpoint), Skipped = skipped, _sealedBytes = BytesOf(journal) };
+        var parts = new ChunkManifest { Header = header, Checkpoint = checkpoint, CheckpointBytes = BytesOf(checkpoint), Skipped = skipped };
         parts._journal.AddRange(journal);
+        foreach (ChunkId part in journal)
+            parts._journalEnds.Add(parts._sealedBytes += part.Length);
         parts.Append(tail);
         return parts;
     }
@@ -148,10 +193,7 @@ public sealed class ChunkManifest
     {
         to.WriteUInt32((uint)(parts.Count * ChunkId.Bytes));
         foreach (ChunkId part in parts)
-        {
-            part.Write(to.GetSpan(ChunkId.Bytes));
-            to.Advance(ChunkId.Bytes);
-        }
+            part.Write(to);
     }
 
     private static List<ChunkId>? ReadIds(ReadOnlySpan<byte> bytes)

@@ -9,7 +9,7 @@ namespace Torc.Core.Cells.Chunks;
 public sealed class RowLoader
 {
     private readonly LargeRow _row;
-    private readonly LargeContent _content;
+    private LargeContent _content;
     private readonly List<byte> _begun = []; // an element, a block or a change that goes on in the next part
     private readonly long _checkpointBytes, _journalStart;
     private bool _hasFailed;
@@ -17,17 +17,21 @@ public sealed class RowLoader
     public RowLoader(LargeRow row)
     {
         ChunkManifest parts = row.Parts!;
+        Check.That(parts.Trees is null);
         (_row, _checkpointBytes, _journalStart) = (row, parts.CheckpointBytes, parts.CheckpointBytes + parts.Skipped);
         _content = row.Content.Kind switch
         {
             RowKind.String => new LargeText(default),
-            RowKind.Stream => new LargeStream(default, new StreamHeader(parts.Header).BlocksLength),
-            RowKind kind => new LargeElements(kind, row.Count),
+            RowKind.Stream => new LargeStream(default, (int)new StreamHeader(parts.Header).BlocksLength),
+            RowKind kind => new LargeElements(kind, row.Count, NameOrder.IsFlagged(kind, parts.Header)),
         };
     }
 
     /// <summary>Of checkpoint and journal.</summary>
     public long TakenBytes { get; private set; }
+
+    /// <summary>The journal still has the change that orders the row by name, which takes long. Ask on the row's thread.</summary>
+    public bool HasToSort => _content is LargeElements { IsOrderedByName: false } && NameOrder.IsFlagged(_content.Kind, _row.Header);
 
     /// <summary>The next part, or bytes of the tail.</summary>
     public void Take(ReadOnlySpan<byte> bytes)
@@ -61,14 +65,16 @@ public sealed class RowLoader
 
     private bool TryApply(ValuePatch patch)
     {
-        for (int moved = 0; patch.MoveNext(); moved += patch.Added.Length - patch.Removed)
+        for (long moved = 0; patch.MoveNext(); moved += patch.Added.Length - patch.Removed)
         {
-            (_content as LargeText)?.Pad(patch.Offset + moved);
+            (_content as LargeText)?.Pad((int)(patch.Offset + moved));
             if (!_content.CanReplace(patch.Offset + moved, patch.Removed, patch.Added, out _))
                 return false;
             _content.Replace(patch.Offset + moved, patch.Removed, patch.Added);
         }
         (_content as LargeStream)?.Settle(patch.Header);
+        if (_content is LargeElements { IsOrderedByName: false } elements && NameOrder.IsFlagged(_content.Kind, patch.Header))
+            _content = elements.OrderByName();
         return true;
     }
 }

@@ -1,53 +1,53 @@
 namespace Torc.Core.Cells.Large;
 
-/// <summary>What a <see cref="LargeRow"/> has behind its head, in pieces: the elements of a collection, the blocks of a stream, or the bytes of a string.</summary>
+/// <summary>
+/// What follows the header of a <see cref="LargeRow"/>: the elements of a collection, the blocks of a stream, or the
+/// bytes of a string. Paged content is only read through this class; <see cref="Trees.PagedValue"/> changes it.
+/// </summary>
 internal abstract class LargeContent
 {
     public abstract RowKind Kind { get; }
 
-    /// <summary>Elements; none in a string or a stream.</summary>
+    /// <summary>The number of elements, which is 0 for a string or a stream.</summary>
     public abstract int Count { get; }
 
-    /// <summary>Bytes.</summary>
-    public abstract int Length { get; }
+    public abstract long Length { get; }
 
-    /// <summary>That it takes, about.</summary>
+    /// <summary>An estimate, without the nodes of a paged value.</summary>
     public abstract long MemoryBytes { get; }
 
-    /// <summary>Tells whether two copies have the same.</summary>
+    /// <summary>A checksum that is the same for every form of the same content.</summary>
     public abstract ulong Sum { get; }
 
     /// <summary>The number of open <see cref="ContentSnapshot"/>s.</summary>
     public int Snapshots { get; set; }
 
-    /// <summary>Whether bytes may be replaced so.</summary>
-    /// <param name="offset">Of the first that goes.</param>
-    /// <param name="removed">Bytes that go.</param>
-    /// <param name="added">That come.</param>
-    /// <param name="gained">How many more elements there are then.</param>
-    public virtual bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
+    /// <summary>Whether <see cref="Replace"/> accepts these arguments.</summary>
+    /// <param name="offset">The first byte to remove.</param>
+    /// <param name="removed">The number of bytes to remove.</param>
+    /// <param name="added">The bytes to insert.</param>
+    /// <param name="gained">The change in the number of elements, if the content is in memory.</param>
+    public virtual bool CanReplace(long offset, long removed, ReadOnlySpan<byte> added, out int gained)
     {
         gained = 0;
         return offset >= 0 && removed >= 0 && offset <= Length - removed;
     }
 
-    /// <summary>Takes its next bytes while it is made.</summary>
-    /// <param name="bytes">They may end anywhere.</param>
+    /// <summary>Takes the next bytes during a load, and returns how many it took. The rest must be given again.</summary>
+    /// <param name="bytes">They may end in the middle of an element.</param>
     /// <param name="isLast">No more follow.</param>
-    /// <returns>How many it took: the others have to be given again.</returns>
-    public abstract int Append(ReadOnlySpan<byte> bytes, bool isLast);
+    public virtual int Append(ReadOnlySpan<byte> bytes, bool isLast) => throw NotInMemory();
 
     /// <summary>Returns all bytes, in pieces that are copied on write while there are snapshots.</summary>
-    public abstract List<ReadOnlyMemory<byte>> Freeze();
+    public virtual List<ReadOnlyMemory<byte>> Freeze() => throw NotInMemory();
 
-    /// <summary>Puts bytes in the place of others.</summary>
-    public abstract void Replace(int offset, int removed, ReadOnlySpan<byte> added);
+    public virtual void Replace(long offset, long removed, ReadOnlySpan<byte> added) => throw NotInMemory();
 
-    /// <summary>From a byte on, as many as lie in one piece.</summary>
-    public abstract ReadOnlySpan<byte> From(int offset);
+    /// <summary>The bytes from an offset to the end of its page.</summary>
+    public abstract ReadOnlySpan<byte> From(long offset);
 
-    /// <summary>Fills a span with the bytes from one on.</summary>
-    public void CopyTo(int offset, Span<byte> to)
+    /// <summary>Fills a span with the bytes from an offset on.</summary>
+    public void CopyTo(long offset, Span<byte> to)
     {
         while (!to.IsEmpty)
         {
@@ -58,4 +58,6 @@ internal abstract class LargeContent
             to = to[part..];
         }
     }
+
+    protected static InvariantException NotInMemory() => new("a row was accessed although it is not in memory");
 }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Torc.Core.Cells.Trees;
 
 namespace Torc.Core.Cells.Large;
 
@@ -9,20 +10,21 @@ public sealed class LargeDraft(LargeRow row)
 {
     /// <summary>A place where the draft differs from the row as it was.</summary>
     /// <remarks>Every change searches the runs, so they lie side by side, with all that the search needs.</remarks>
-    private struct Run(int offset)
+    private struct Run(long offset)
     {
-        public int Offset = offset;
+        public long Offset = offset;
         public readonly List<byte> Added = [];
-        public int Removed;
+        public long Removed;
         public int AddedCount;
     }
 
     private readonly List<Run> _runs = [];
-    private readonly Stack<(int Offset, int Added, Range Removed)> _made = [];
+    private readonly Stack<(long Offset, long Added, Range Removed)> _made = [];
     private readonly List<byte> _removed = []; // the bytes that the ranges of _made refer to
-    private readonly List<(int Offset, int Removed, Range Added)> _pending = []; // of the change that was taken last
+    private readonly List<(long Offset, long Removed, Range Added)> _pending = []; // of the change that was taken last
     private readonly List<byte> _added = []; // the bytes that the ranges of _pending refer to
     private bool _hasPending;
+    private Action? _undoPaged;
     private QueueRun? _queueRun; // follows the pending change
     private byte[] _summary = row.Summary.ToArray();
     private byte[]? _firstSummary;
@@ -40,7 +42,10 @@ public sealed class LargeDraft(LargeRow row)
 
     public RowKind Kind => row.Kind;
 
-    /// <summary>The row with all changes so far.</summary>
+    /// <summary>Null unless the row is paged.</summary>
+    public PagedValue? Paged => row.Paged;
+
+    /// <summary>The row with all changes so far. After a page fault, the draft can only be ended.</summary>
     public void View(Version version, out RowView view)
     {
         EndQueueRun();
@@ -55,6 +60,8 @@ public sealed class LargeDraft(LargeRow row)
     /// </summary>
     public QueueRun? QueueRunAt(Version version, long wallMs, bool atHead, bool pops)
     {
+        if (row.Paged is not null)
+            return null; // only a command can handle a page fault
         if (_queueRun?.Accepts(atHead, pops) == true)
             return _queueRun;
         View(version, out RowView view);
@@ -68,8 +75,9 @@ public sealed class LargeDraft(LargeRow row)
         Check.That(!_hasPending && _queueRun is null && edit.Row == row);
         _hasPending = true;
         SetSummary(edit.Summary);
-        int position = 0, gained = 0, next = 0, moved = 0;
-        while (edit.TryReadReplacement(ref position, out int offset, out int removed, out ReadOnlySpan<byte> added))
+        int position = 0, next = 0;
+        long gained = 0, moved = 0;
+        while (edit.TryReadReplacement(ref position, out long offset, out long removed, out ReadOnlySpan<byte> added))
         {
             if (removed == 0 && added.IsEmpty)
                 continue;
@@ -93,7 +101,9 @@ public sealed class LargeDraft(LargeRow row)
     /// <summary>The row is as it was.</summary>
     public void End()
     {
-        while (_made.TryPop(out (int Offset, int Added, Range Removed) made))
+        _undoPaged?.Invoke();
+        _undoPaged = null;
+        while (_made.TryPop(out (long Offset, long Added, Range Removed) made))
             row.Content.Replace(made.Offset, made.Added, CollectionsMarshal.AsSpan(_removed)[made.Removed]);
         if (_firstSummary is not null)
             row.Settle(_firstSummary);
@@ -122,22 +132,41 @@ public sealed class LargeDraft(LargeRow row)
 
     private void MakePending()
     {
-        foreach ((int offset, int removed, Range range) in CollectionsMarshal.AsSpan(_pending))
-        {
-            ReadOnlySpan<byte> added = CollectionsMarshal.AsSpan(_added)[range];
-            SaveForUndo(offset, removed, added.Length);
-            row.Content.Replace(offset, removed, added);
-        }
+        if (row.Paged is { } paged)
+            MakePendingOn(paged);
+        else
+            MakePendingInMemory();
         row.Settle(_summary);
         _pending.Clear();
         _added.Clear();
         _hasPending = false;
     }
 
-    private void SaveForUndo(int offset, int removed, int added)
+    private void MakePendingInMemory()
+    {
+        foreach ((long offset, long removed, Range range) in CollectionsMarshal.AsSpan(_pending))
+        {
+            ReadOnlySpan<byte> added = CollectionsMarshal.AsSpan(_added)[range];
+            SaveForUndo(offset, (int)removed, added.Length);
+            row.Content.Replace(offset, removed, added);
+        }
+    }
+
+    private void MakePendingOn(PagedValue paged)
+    {
+        using var bytes = new ByteWriter();
+        var patch = new PatchWriter(bytes);
+        foreach ((long offset, long removed, Range range) in CollectionsMarshal.AsSpan(_pending))
+            patch.Splice(offset - patch.Gained, removed).Write(CollectionsMarshal.AsSpan(_added)[range]);
+        patch.Header().Write(LargeRow.HeaderIn(_summary));
+        _undoPaged ??= paged.BeginDraft();
+        Check.That(paged.TryApply(new ValuePatch(bytes.Written)));
+    }
+
+    private void SaveForUndo(long offset, int removed, int added)
     {
         // A change within the bytes that the previous one added is undone with it, as in a run of pushes.
-        if (_made.TryPeek(out (int Offset, int Added, Range Removed) last)
+        if (_made.TryPeek(out (long Offset, long Added, Range Removed) last)
             && offset >= last.Offset && offset + removed <= last.Offset + last.Added)
         {
             _made.Push(_made.Pop() with { Added = last.Added + added - removed });
@@ -154,7 +183,7 @@ public sealed class LargeDraft(LargeRow row)
     /// <param name="added">That come.</param>
     /// <param name="next">The runs before it lie in front of the offset.</param>
     /// <param name="gained">By those.</param>
-    private void Note(int offset, int removed, ReadOnlySpan<byte> added, ref int next, ref int gained)
+    private void Note(long offset, long removed, ReadOnlySpan<byte> added, ref int next, ref long gained)
     {
         Skip(offset, ref next, ref gained);
         if (added.IsEmpty && next < _runs.Count && _runs[next].Offset + gained == offset + removed)
@@ -168,11 +197,12 @@ public sealed class LargeDraft(LargeRow row)
         if (next == _runs.Count || _runs[next].Offset + gained > offset)
             _runs.Insert(next, new Run(offset - gained));
         ref Run run = ref CollectionsMarshal.AsSpan(_runs)[next];
-        int at = offset - gained - run.Offset;
+        int at = (int)(offset - gained - run.Offset);
         while (true)
         {
-            int ofAdded = Math.Min(removed, run.Added.Count - at);
-            int ofRow = Math.Min(removed - ofAdded, next + 1 < _runs.Count ? _runs[next + 1].Offset - run.Offset - run.Removed : int.MaxValue);
+            int ofAdded = (int)Math.Min(removed, run.Added.Count - at);
+            long untilNext = next + 1 < _runs.Count ? _runs[next + 1].Offset - run.Offset - run.Removed : long.MaxValue;
+            long ofRow = Math.Min(removed - ofAdded, untilNext);
             run.Added.RemoveRange(at, ofAdded);
             run.Removed += ofRow;
             removed -= ofAdded + ofRow;
@@ -187,10 +217,11 @@ public sealed class LargeDraft(LargeRow row)
     }
 
     /// <summary>Passes the runs that end before the offset.</summary>
-    private void Skip(int offset, ref int next, ref int gained)
+    private void Skip(long offset, ref int next, ref long gained)
     {
         ReadOnlySpan<Run> runs = CollectionsMarshal.AsSpan(_runs);
-        int index = next, rest = offset - gained;
+        int index = next;
+        long rest = offset - gained;
         for (; index < runs.Length && runs[index].Offset + runs[index].AddedCount < rest; index++)
             rest -= runs[index].AddedCount - runs[index].Removed;
         next = index;

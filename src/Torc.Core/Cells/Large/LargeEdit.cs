@@ -10,7 +10,7 @@ namespace Torc.Core.Cells.Large;
 public sealed class LargeEdit : LargeValue
 {
     private const int HeaderBytes = 4;
-    private const int PieceBytes = 12;
+    private const int PieceBytesMax = (2 * WideNumber.BytesMax) + sizeof(int);
     private const int KeptBytesMax = 16 * 1024;
 
     /// <summary>A longer summary names changes under way, and most of them are in the one before.</summary>
@@ -18,13 +18,17 @@ public sealed class LargeEdit : LargeValue
 
     private readonly LargeRow _row;
     private readonly ByteWriter _pieces = new(0), _summary = new(0), _difference = new(0), _all = new(0);
-    private int _end, _lastPiece, _length, _count;
+    private long _end, _length;
+    private int _addedAt, _count; // where the bytes of the last piece begin, or -1
 
     internal LargeEdit(LargeRow row) => _row = row;
 
     public override int Count => _count;
 
-    public override int Length => _summary.Length + _length;
+    public override long Length => _summary.Length + _length;
+
+    /// <summary>The number of separate places that it changes.</summary>
+    public int Splices { get; private set; }
 
     /// <summary>Of which it is a change.</summary>
     public LargeRow Row => _row;
@@ -59,7 +63,7 @@ public sealed class LargeEdit : LargeValue
 
     /// <summary>Whether the <see cref="Difference"/> has at most so many bytes. This rarely has to encode it.</summary>
     public bool IsAtMost(int bytes) =>
-        (_difference.Length == 0 && HeaderBytes + (2 * PieceBytes) + _summary.Length + _pieces.Length <= bytes)
+        (_difference.Length == 0 && HeaderBytes + (2 * PieceBytesMax) + _summary.Length + _pieces.Length <= bytes)
         || Difference.Length <= bytes;
 
     /// <summary>The summary of the row that it makes.</summary>
@@ -69,50 +73,41 @@ public sealed class LargeEdit : LargeValue
     /// Reads the replacements from <see cref="Replace"/> in order, which is cheaper than encoding and decoding the
     /// <see cref="Difference"/>. Start with a position of 0.
     /// </summary>
-    internal bool TryReadReplacement(ref int position, out int offset, out int removed, out ReadOnlySpan<byte> added)
+    internal bool TryReadReplacement(ref int position, out long offset, out long removed, out ReadOnlySpan<byte> added)
     {
-        ReadOnlySpan<byte> piece = _pieces.Written[position..];
-        if (piece.IsEmpty)
-        {
-            offset = removed = 0;
-            added = default;
-            return false;
-        }
-        offset = CopyStartOf(piece) + BinaryPrimitives.ReadInt32LittleEndian(piece[sizeof(int)..]);
-        added = piece.Slice(PieceBytes, BinaryPrimitives.ReadInt32LittleEndian(piece[(2 * sizeof(int))..]));
-        ReadOnlySpan<byte> next = piece[(PieceBytes + added.Length)..];
-        removed = (next.IsEmpty ? _end : CopyStartOf(next)) - offset;
-        position += PieceBytes + added.Length;
-        return true;
+        ReadOnlySpan<byte> rest = _pieces.Written[position..];
+        bool isThere = LargePieces.TryReadPiece(ref rest, out long from, out long copied, out added);
+        position = _pieces.Length - rest.Length;
+        offset = from + copied - _row.Summary.Length;
+        removed = (rest.IsEmpty ? _end : WideNumber.Read(ref rest) - _row.Summary.Length) - offset;
+        return isThere;
     }
-
-    private int CopyStartOf(ReadOnlySpan<byte> piece) =>
-        BinaryPrimitives.ReadInt32LittleEndian(piece) - _row.Summary.Length;
 
     /// <summary>Elements take the place of others, behind those that were replaced before.</summary>
     /// <param name="offset">In the row as it is.</param>
     /// <param name="removed">Bytes of elements that go.</param>
     /// <param name="added">Packed elements that come.</param>
-    internal void Replace(int offset, int removed, ReadOnlySpan<byte> added)
+    internal void Replace(long offset, long removed, ReadOnlySpan<byte> added)
     {
         Check.That(offset >= _end);
-        if (offset == _end && _lastPiece >= 0)
+        if (offset == _end && _addedAt >= 0)
         {
-            Span<byte> length = _pieces.Patch(_lastPiece + PieceBytes - sizeof(int), sizeof(int));
+            Span<byte> length = _pieces.Patch(_addedAt - sizeof(int), sizeof(int));
             BinaryPrimitives.WriteInt32LittleEndian(length, BinaryPrimitives.ReadInt32LittleEndian(length) + added.Length);
             _pieces.Write(added);
         }
         else
         {
-            _lastPiece = _pieces.Length;
             WritePiece(_pieces, _row.Summary.Length + _end, offset - _end, added);
+            _addedAt = _pieces.Length - added.Length;
+            Splices++;
         }
         _end = offset + removed;
         _length += added.Length - removed;
     }
 
     /// <summary>Like <see cref="Replace"/>, for an element of a list that is not packed yet.</summary>
-    internal void InsertElement(int offset, ReadOnlySpan<byte> element)
+    internal void InsertElement(long offset, ReadOnlySpan<byte> element)
     {
         ElementWriter.Bytes(_difference, element); // unused until the edit has ended
         Replace(offset, 0, _difference.Written);
@@ -125,7 +120,8 @@ public sealed class LargeEdit : LargeValue
         _summary.ClearAndKeep(KeptBytesMax);
         _difference.ClearAndKeep(KeptBytesMax);
         _all.ClearAndKeep(KeptBytesMax);
-        (_end, _lastPiece, _length, _count) = (0, -1, _row.Content.Length, 0);
+        (_end, _addedAt, _length, _count) = (0, -1, _row.Content.Length, 0);
+        Splices = 0;
     }
 
     /// <summary>The row that it makes.</summary>
@@ -136,7 +132,9 @@ public sealed class LargeEdit : LargeValue
     {
         _count = count;
         RowWriter.BeginValue(_summary, version, _row.Content.Kind, deadlineMs);
-        if (_row.Content.Kind != RowKind.String)
+        if (_row.Content is ElementContent { IsOrderedByName: true })
+            NameOrder.WriteHeader(_summary, count);
+        else if (_row.Content.Kind != RowKind.String)
             ElementWriter.Header(_summary, count);
     }
 
@@ -164,15 +162,18 @@ public sealed class LargeEdit : LargeValue
     }
 
     /// <summary>Becomes a change that another copy has made.</summary>
-    internal void Take(Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, out RowView made)
+    internal void Take(Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, long length, out RowView made)
     {
         Begin();
         _difference.Write(difference);
         _summary.Write(summary);
-        _length = BinaryPrimitives.ReadInt32LittleEndian(difference) - summary.Length;
+        _length = length - summary.Length;
         View(version, out made);
         _count = LargeRow.CountOf(made.Kind, made.WithoutElements.Value);
     }
+
+    /// <summary>A difference begins with the low 31 bits of the new row's length.</summary>
+    internal static int LengthField(long length) => (int)(length & int.MaxValue);
 
     protected override void WriteStub(ByteWriter stub)
     {
@@ -185,18 +186,18 @@ public sealed class LargeEdit : LargeValue
     {
         if (_summary.Length > ShortSummaryBytes && Torc.Base.Difference.TryWrite(_row.Summary, _summary.Written, _summary.Length, _difference))
         {
-            BinaryPrimitives.WriteInt32LittleEndian(_difference.Patch(0, sizeof(int)), Length);
+            BinaryPrimitives.WriteInt32LittleEndian(_difference.Patch(0, sizeof(int)), LengthField(Length));
             return;
         }
         _difference.Clear();
-        _difference.WriteUInt32((uint)Length);
+        _difference.WriteUInt32((uint)LengthField(Length));
         WritePiece(_difference, 0, 0, _summary.Written);
     }
 
-    private static void WritePiece(ByteWriter to, int from, int copied, ReadOnlySpan<byte> added)
+    private static void WritePiece(ByteWriter to, long from, long copied, ReadOnlySpan<byte> added)
     {
-        to.WriteUInt32((uint)from);
-        to.WriteUInt32((uint)copied);
+        to.WriteWide(from);
+        to.WriteWide(copied);
         to.WriteUInt32((uint)added.Length);
         to.Write(added);
     }

@@ -11,6 +11,9 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
 {
     public ReadOnlySpan<byte> Packed => Page.Packed[Element.Start..Element.End];
 
+    /// <summary>Its place is the page's ID, followed by the element's start on the page.</summary>
+    public FoundElement Found => new(Packed, ((long)Page.Id << 32) | (uint)Element.Start);
+
     public int Rank => PageTree.PlaceOf(Page).Rank + Index;
 }
 
@@ -18,7 +21,7 @@ internal readonly record struct LargePlace(Page Page, int Index, PackedElement E
 /// The elements of a collection that is too large to be written anew at each change: the same bytes as those of a small one, cut into <see cref="Page"/>s. An element is found by its name
 /// (not in a list), its rank, or its score, and changed on its page, in time that hardly grows with the collection.
 /// </summary>
-internal sealed class LargeElements : LargeContent
+internal sealed class LargeElements : ElementContent
 {
     public const int PrefetchedPiecesMax = 16;
 
@@ -48,8 +51,9 @@ internal sealed class LargeElements : LargeContent
     private (int Page, int Index, int Start) _bookmark;
 
     /// <summary>Without elements, and with room for so many.</summary>
-    public LargeElements(RowKind kind, int count)
+    public LargeElements(RowKind kind, int count, bool isOrderedByName = false)
     {
+        IsOrderedByName = isOrderedByName;
         Kind = kind;
         _tree = new PageTree(kind);
         _names = ElementReader.HasNames(kind) ? new NameIndex(count) : null;
@@ -57,10 +61,12 @@ internal sealed class LargeElements : LargeContent
 
     public override RowKind Kind { get; }
 
+    public override bool IsOrderedByName { get; }
+
     public override int Count => _tree.Count;
 
     /// <summary>Bytes of all packed elements.</summary>
-    public override int Length => _tree.Length;
+    public override long Length => _tree.Length;
 
     /// <summary>That it takes, about.</summary>
     public override long MemoryBytes => _roomBytes + (_names?.Bytes ?? 0) + (_pages.Count * 96L);
@@ -79,11 +85,13 @@ internal sealed class LargeElements : LargeContent
     /// <summary>Cuts packed elements into pages. False: the bytes are something else.</summary>
     /// <param name="kind">Of the collection.</param>
     /// <param name="packed">Without header; none has a deadline.</param>
-    /// <param name="count">What the header says.</param>
+    /// <param name="header">The header of the value.</param>
     /// <param name="elements">The result.</param>
-    public static bool TryMake(RowKind kind, ReadOnlySpan<byte> packed, int count, [NotNullWhen(true)] out LargeElements? elements)
+    public static bool TryMake(
+        RowKind kind, ReadOnlySpan<byte> packed, ReadOnlySpan<byte> header, [NotNullWhen(true)] out LargeElements? elements)
     {
-        var made = new LargeElements(kind, count);
+        int count = LargeRow.CountOf(kind, header);
+        var made = new LargeElements(kind, count, NameOrder.IsFlagged(kind, header));
         elements = made.Append(packed, isLast: true) == packed.Length && made.Count == count ? made : null;
         return elements is not null;
     }
@@ -109,8 +117,36 @@ internal sealed class LargeElements : LargeContent
 
     public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_pages.Count);
 
+    /// <summary>Returns a copy of a hash or a set in <see cref="NameOrder"/>.</summary>
+    public LargeElements OrderByName()
+    {
+        var ordered = new LargeElements(Kind, Count, isOrderedByName: true);
+        using var page = new ByteWriter(Page.BytesMax);
+        foreach (ReadOnlyMemory<byte> element in NameOrder.Sort(Kind, Freeze()))
+        {
+            if (page.Length > 0 && page.Length + element.Length > Page.BytesMax)
+            {
+                ordered.AppendPage(page.Written);
+                page.Clear();
+            }
+            page.Write(element.Span);
+        }
+        if (page.Length > 0)
+            ordered.AppendPage(page.Written);
+        return ordered;
+    }
+
+    public override bool TryFind(scoped ReadOnlySpan<byte> name, out FoundElement found)
+    {
+        bool isThere = TryLocate(name, out LargePlace place);
+        found = isThere ? place.Found : default;
+        return isThere;
+    }
+
+    public override FoundElement Find(int rank) => At(rank).Found;
+
     /// <summary>Of all but lists.</summary>
-    public bool TryFind(scoped ReadOnlySpan<byte> name, out LargePlace place)
+    public bool TryLocate(scoped ReadOnlySpan<byte> name, out LargePlace place)
     {
         ulong hash = StableHash.Hash64(name);
         uint at = NameIndex.Start(hash);
@@ -149,23 +185,14 @@ internal sealed class LargeElements : LargeContent
         return new LargePlace(page, index, element);
     }
 
-    /// <summary>Bytes in front of the element of a rank; all, when it is <see cref="Count"/>.</summary>
-    public int OffsetOf(int rank)
-    {
-        if (rank == 0 || rank == Count)
-            return rank == 0 ? 0 : Length;
-        LargePlace place = At(rank);
-        return _tree.OffsetOf(place.Page) + place.Element.Start;
-    }
+    public override long OffsetOfPlace(long place) => _tree.OffsetOf(_pages[(int)(place >> 32)]!) + (int)place;
 
-    /// <summary>The same for a place on a page.</summary>
-    public int OffsetOf(int page, int start) => _tree.OffsetOf(_pages[page]!) + start;
-
-    /// <summary>Of a sorted set: how many members come before a score and a name, and where they end.</summary>
-    public (int Rank, int Offset) Before(double score, scoped ReadOnlySpan<byte> name)
+    public override (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name)
     {
         if (Count == 0)
             return default;
+        if (IsOrderedByName)
+            return BeforeName(name);
         Page page = _tree.Search(score, name);
         page.Prefetch();
         (int rank, int offset) = PageTree.PlaceOf(page);
@@ -182,7 +209,7 @@ internal sealed class LargeElements : LargeContent
     }
 
     /// <summary>Takes steps of a scan (<see cref="NameIndex.Scan"/>) until it has found so many elements, which it packs.</summary>
-    public ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count)
+    public override ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count)
     {
         count = 0;
         var found = new List<(uint Hash, int Page)>();
@@ -196,6 +223,22 @@ internal sealed class LargeElements : LargeContent
                 break;
         }
         return cursor;
+    }
+
+    /// <summary>An ordered hash is about to be paged, so a plain binary search will do until then.</summary>
+    private (int Rank, long Offset) BeforeName(scoped ReadOnlySpan<byte> name)
+    {
+        int low = 0, high = Count;
+        while (low < high)
+        {
+            int middle = (low + high) >>> 1;
+            LargePlace place = At(middle);
+            if (NameOrder.Compare(place.Element.Name(place.Page.Packed), name) < 0)
+                low = middle + 1;
+            else
+                high = middle;
+        }
+        return (low, OffsetOf(low));
     }
 
     private int Pack(Page page, uint hash, ByteWriter packed)
@@ -217,27 +260,27 @@ internal sealed class LargeElements : LargeContent
     /// <param name="removed">Bytes that go.</param>
     /// <param name="added">That come.</param>
     /// <param name="gained">How many more there are then.</param>
-    public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained)
+    public override bool CanReplace(long offset, long removed, ReadOnlySpan<byte> added, out int gained)
     {
         if (!base.CanReplace(offset, removed, added, out gained) || !PackedElement.TryCount(Kind, added, out int count))
             return false;
-        int first = RankAt(offset), end = removed == 0 ? first : RankAt(offset + removed);
+        int first = RankAt((int)offset), end = removed == 0 ? first : RankAt((int)(offset + removed));
         gained = count - (end - first);
         return first >= 0 && end >= 0;
     }
 
     /// <summary>Puts packed elements in the place of others.</summary>
-    public override void Replace(int offset, int removed, ReadOnlySpan<byte> added)
+    public override void Replace(long offset, long removed, ReadOnlySpan<byte> added)
     {
         while (added.Length > Page.BytesMax)
         {
             int part = FirstOf(added);
-            ReplaceSome(offset, removed, added[..part]);
+            ReplaceSome((int)offset, (int)removed, added[..part]);
             offset += part;
             removed = 0;
             added = added[part..];
         }
-        ReplaceSome(offset, removed, added);
+        ReplaceSome((int)offset, (int)removed, added);
     }
 
     /// <summary>
@@ -247,13 +290,13 @@ internal sealed class LargeElements : LargeContent
     /// <param name="pieces">A copy of the reader, which is in front of those pieces.</param>
     /// <param name="length">The length before the difference.</param>
     /// <param name="moved">What the earlier pieces have added to it.</param>
-    public void Prefetch(LargePieces pieces, int length, int moved)
+    public void Prefetch(LargePieces pieces, long length, long moved)
     {
         Targets targets = default;
         int count = 0, height = _tree.Height;
         while (count < PrefetchedPiecesMax && pieces.MoveNext(length) && pieces.Offset < length)
         {
-            int start = pieces.Offset + moved;
+            int start = (int)(pieces.Offset + moved);
             TreePart page = _tree.PrefetchAtOffset(ref start, height);
             targets[count++] = (page, start, pieces.Removed > 0);
             PrefetchName(pieces.Added);
@@ -280,7 +323,7 @@ internal sealed class LargeElements : LargeContent
         private (TreePart Page, int Start, bool Removes) _first;
     }
 
-    public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);
+    public override ReadOnlySpan<byte> From(long offset) => _tree.From((int)offset);
 
     /// <summary>Bytes of the first elements, as many as a page is filled with.</summary>
     private int FirstOf(ReadOnlySpan<byte> packed)

@@ -12,7 +12,7 @@ internal ref struct LargePieces
 
     private readonly int _summaryBytes; // in front of the elements before the change
     private ReadOnlySpan<byte> _rest;
-    private int _end; // what lies in front is done
+    private long _end; // what lies in front is done
     private ReadOnlySpan<byte> _added; // behind that
 
     /// <param name="difference">Between rows.</param>
@@ -23,7 +23,8 @@ internal ref struct LargePieces
         if (difference.Length < sizeof(int))
             return;
         _rest = difference[sizeof(int)..];
-        IsValid = TryReadSummary(summary, BinaryPrimitives.ReadInt32LittleEndian(difference), out ReadOnlySpan<byte> made);
+        int lengthMax = Math.Max(BinaryPrimitives.ReadInt32LittleEndian(difference), summary.Length + difference.Length);
+        IsValid = TryReadSummary(summary, lengthMax, out ReadOnlySpan<byte> made);
         Summary = made;
     }
 
@@ -37,20 +38,20 @@ internal ref struct LargePieces
     public ReadOnlySpan<byte> Summary { get; }
 
     /// <summary>Where elements are replaced.</summary>
-    public int Offset { get; private set; }
+    public long Offset { get; private set; }
 
     /// <summary>Bytes that go.</summary>
-    public int Removed { get; private set; }
+    public long Removed { get; private set; }
 
     /// <summary>Elements that come.</summary>
     public ReadOnlySpan<byte> Added { get; private set; }
 
     /// <param name="length">Bytes of all elements before the change.</param>
-    public bool MoveNext(int length)
+    public bool MoveNext(long length)
     {
         while (IsValid && (!_rest.IsEmpty || !_added.IsEmpty || _end < length))
         {
-            int from = length, copied = 0;
+            long from = length, copied = 0;
             ReadOnlySpan<byte> added = default;
             if (!_rest.IsEmpty)
             {
@@ -77,7 +78,7 @@ internal ref struct LargePieces
         long length = 0;
         while (IsInSummary)
         {
-            if (!TryRead(out int from, out int copied, out made) || from < 0 || copied < 0 || copied > old.Length - from)
+            if (!TryRead(out long from, out long copied, out made) || copied > old.Length - from)
                 return false;
             length += copied + made.Length;
         }
@@ -88,32 +89,34 @@ internal ref struct LargePieces
         byte[] summary = new byte[length];
         Span<byte> room = summary;
         _rest = pieces;
-        while (IsInSummary && TryRead(out int from, out int copied, out ReadOnlySpan<byte> added))
+        while (IsInSummary && TryRead(out long from, out long copied, out ReadOnlySpan<byte> added))
         {
-            old.Slice(from, copied).CopyTo(room);
-            added.CopyTo(room[copied..]);
-            room = room[(copied + added.Length)..];
+            old.Slice((int)from, (int)copied).CopyTo(room);
+            added.CopyTo(room[(int)copied..]);
+            room = room[((int)copied + added.Length)..];
         }
         made = summary;
         return true;
     }
 
     /// <summary>The next piece begins with bytes of the old summary.</summary>
-    private readonly bool IsInSummary => _rest.Length >= PieceBytes && BinaryPrimitives.ReadInt32LittleEndian(_rest) < _summaryBytes;
+    private readonly bool IsInSummary => _rest.Length >= PieceBytes && BinaryPrimitives.ReadUInt32LittleEndian(_rest) < _summaryBytes;
 
-    private bool TryRead(out int from, out int copied, out ReadOnlySpan<byte> added)
+    private bool TryRead(out long from, out long copied, out ReadOnlySpan<byte> added) =>
+        TryReadPiece(ref _rest, out from, out copied, out added);
+
+    /// <summary>In a large row's difference, the offset and the length to copy are <see cref="WideNumber"/>s.</summary>
+    public static bool TryReadPiece(
+        scoped ref ReadOnlySpan<byte> pieces, out long from, out long copied, out ReadOnlySpan<byte> added)
     {
-        from = copied = 0;
         added = default;
-        if (_rest.Length < PieceBytes)
+        from = WideNumber.Read(ref pieces);
+        copied = WideNumber.Read(ref pieces);
+        long length = WideNumber.Read(ref pieces);
+        if ((from | copied | length) < 0 || length > pieces.Length)
             return false;
-        from = BinaryPrimitives.ReadInt32LittleEndian(_rest);
-        copied = BinaryPrimitives.ReadInt32LittleEndian(_rest[4..]);
-        int length = BinaryPrimitives.ReadInt32LittleEndian(_rest[8..]);
-        if (length < 0 || length > _rest.Length - PieceBytes)
-            return false;
-        added = _rest.Slice(PieceBytes, length);
-        _rest = _rest[(PieceBytes + length)..];
+        added = pieces[..(int)length];
+        pieces = pieces[(int)length..];
         return true;
     }
 }

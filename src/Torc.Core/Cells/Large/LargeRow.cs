@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Streams;
+using Torc.Core.Cells.Trees;
 
 namespace Torc.Core.Cells.Large;
 
@@ -9,7 +10,10 @@ namespace Torc.Core.Cells.Large;
 /// A row with a large collection or string, kept so that a change touches little of it (<see cref="LargeElements"/>, <see cref="LargeStream"/>, <see cref="LargeText"/>). To everybody else it is the row that it was: what is written, sent and hashed
 /// are its bytes, or how they differ. Which form a copy has is its own affair.
 /// </summary>
-/// <remarks>Hashes whose fields may end stay as they are: each look at them asks the clock for every field.</remarks>
+/// <remarks>
+/// The content of a paged row is a cache of its manifest and journal, so it can always be dropped and opened again.
+/// A hash with field TTLs is never a large row, because every read of it checks the time of every field.
+/// </remarks>
 public sealed class LargeRow : LargeValue
 {
     /// <summary>In the place of the <see cref="Checksum"/> of a row that is not loaded.</summary>
@@ -19,6 +23,9 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>A shorter difference has too few pieces for their cache misses to overlap.</summary>
     private const int PrefetchedBytesMin = 256;
+
+    /// <summary>The objects and buffers of an open paged row.</summary>
+    private const int PagedOverheadBytes = 8 << 10;
 
     private readonly ByteWriter _all = new(0);
     private LargeEdit? _edit;
@@ -41,10 +48,11 @@ public sealed class LargeRow : LargeValue
     /// <summary>Its content can be looked at. If not, it still takes differences, patches and deadlines.</summary>
     public bool IsLoaded => Content is not AbsentContent;
 
-    public override int Length => _summary.Length + Content.Length;
+    public override long Length => _summary.Length + Content.Length;
 
     /// <summary>That it takes, about.</summary>
-    public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0);
+    public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0)
+        + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
 
     /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
     public ReadOnlySpan<byte> Summary => _summary;
@@ -54,8 +62,11 @@ public sealed class LargeRow : LargeValue
 
     public RowKind Kind => Content.Kind;
 
-    /// <summary>Bytes of a string.</summary>
-    public int TextLength => Content.Length;
+    /// <summary>The bytes of a string.</summary>
+    public int TextLength => checked((int)Content.Length);
+
+    /// <summary>The bytes that follow the header.</summary>
+    public long ContentLength => Content.Length;
 
     /// <summary>Equal for two copies that have the same elements, whatever their order.</summary>
     public uint Checksum => IsLoaded ? Combine(Content.Sum, Length) : NoChecksum;
@@ -66,12 +77,29 @@ public sealed class LargeRow : LargeValue
         {
             if (_all.Length == 0)
             {
-                CopyTo(_all.GetSpan(Length));
-                _all.Advance(Length);
+                if (Paged is { } paged && Length > Math.Min(WholeBytesMax, paged.Cache.CommandBytesMax))
+                    throw new PageFaultException(PageFault.TooLarge);
+                CopyTo(_all.GetSpan((int)Length));
+                _all.Advance((int)Length);
             }
             return _all.Written;
         }
     }
+
+    /// <summary>The manifest refers to trees.</summary>
+    public bool IsPaged => _parts?.Trees is not null;
+
+    /// <summary>Null unless the row is paged and has been opened.</summary>
+    public JournalReplay? Replay { get; private set; }
+
+    /// <summary>The same. It lacks the backlog of changes unless the row <see cref="IsLoaded"/>.</summary>
+    public PagedValue? Paged => Replay?.Value;
+
+    /// <summary>A loaded hash or set is in <see cref="NameOrder"/>.</summary>
+    public bool IsOrderedByName => Content is ElementContent { IsOrderedByName: true };
+
+    /// <summary>A hash or a set needs <see cref="OrderByName"/> before it can be paged.</summary>
+    public bool NeedsNameOrder => NameOrder.AppliesTo(Kind) && !NameOrder.IsFlagged(Kind, Header);
 
     /// <summary>The one change of it that may be under way.</summary>
     internal LargeEdit Edit => _edit ??= new LargeEdit(this);
@@ -82,7 +110,7 @@ public sealed class LargeRow : LargeValue
     public ReadOnlySpan<byte> Header => HeaderIn(_summary);
 
     /// <summary>Of a collection.</summary>
-    internal LargeElements Elements => (LargeElements)Content;
+    internal ElementContent Elements => (ElementContent)Content;
 
     /// <summary>False: the row is none that can be kept so.</summary>
     public static bool TryMake(in RowView row, [NotNullWhen(true)] out LargeRow? large)
@@ -96,8 +124,8 @@ public sealed class LargeRow : LargeValue
         LargeContent? content = row.Kind switch
         {
             RowKind.String => new LargeText(packed),
-            RowKind.Stream => new LargeStream(packed, new StreamHeader(value).BlocksLength),
-            _ => LargeElements.TryMake(row.Kind, packed, CountOf(row.Kind, value), out LargeElements? elements) ? elements : null,
+            RowKind.Stream => new LargeStream(packed, (int)new StreamHeader(value).BlocksLength),
+            _ => LargeElements.TryMake(row.Kind, packed, value, out LargeElements? elements) ? elements : null,
         };
         large = content is null ? null : new LargeRow(row.Encoded[..^packed.Length].ToArray(), content);
         return large is not null;
@@ -106,9 +134,11 @@ public sealed class LargeRow : LargeValue
     /// <summary>The row that a stub stands for, not loaded. Null: the bytes are no stub.</summary>
     internal static LargeRow? OfStub(Version version, ReadOnlySpan<byte> stub)
     {
-        if (ChunkManifest.Read(stub, out ReadOnlySpan<byte> summary, out int length) is not { } parts || ChunkManifest.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
+        if (ChunkManifest.Read(stub, out ReadOnlySpan<byte> summary, out long length) is not { } parts || ChunkManifest.IsStub(summary) || !RowView.TryDecode(version, summary, out RowView head))
             return null;
         var row = new LargeRow(summary.ToArray(), new AbsentContent(head.Kind, length)) { _parts = parts, Journal = parts };
+        if (parts.Trees is not null && !PagedValue.Supports(head.Kind))
+            return null;
         return head.Kind is not (RowKind.None or RowKind.Json) && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
     }
 
@@ -132,6 +162,70 @@ public sealed class LargeRow : LargeValue
         return false;
     }
 
+    /// <summary>
+    /// Opens the trees of the manifest, and drops any other content. The row is loaded at once if that needs no reads,
+    /// and otherwise after <see cref="StepReplay"/>.
+    /// </summary>
+    public void Open(NodeCache cache, INodeSource source)
+    {
+        Replay = new JournalReplay(Kind, _parts!, cache, source);
+        Feed = null;
+        Content = Replay.BacklogBytes == 0 && Kind != RowKind.Stream
+            ? Replay.Value.Content
+            : new AbsentContent(Kind, Content.Length);
+    }
+
+    /// <summary>Drops the changed nodes. The journal still has their changes.</summary>
+    public void Reopen() => Open(Paged!.Cache, Replay!.Source);
+
+    /// <summary>Makes commands wait until the next <see cref="StepReplay"/>.</summary>
+    public void Suspend() => Content = new AbsentContent(Kind, Content.Length);
+
+    /// <summary>Applies some of the journal's backlog. It may throw a <see cref="PageFaultException"/>.</summary>
+    public ReplayStep StepReplay()
+    {
+        if (Replay!.IsBroken)
+            Reopen();
+        ReplayStep step = Replay.Step(_parts!);
+        if (step != ReplayStep.Done)
+            return step;
+        LargeContent content = Replay.Value.Content;
+        if (content.Length != Content.Length || content.Count != Count)
+            throw new PageFaultException(PageFault.Damaged);
+        Content = content;
+        return step;
+    }
+
+    /// <summary>Turns a short paged row back into one record. It may throw a page fault, and then changes nothing.</summary>
+    /// <param name="tryWrite">Writes the row to the log. If that fails, the row stays paged.</param>
+    public bool TryUnpage(Func<bool> tryWrite)
+    {
+        Check.That(TryMake(new RowView(new Version(1, 0), Whole), out LargeRow? resident));
+        (LargeContent Content, JournalReplay? Replay) before = (Content, Replay);
+        Content = resident.Content;
+        Replay = null;
+        Rest();
+        if (TryStoreIn(null, tryWrite))
+            return true;
+        (Content, Replay) = before;
+        return false;
+    }
+
+    /// <summary>
+    /// The edit that puts a chunked hash or set into <see cref="NameOrder"/>. It only sets the flag. Each replica then
+    /// unloads the row, and sorts it when it replays the journal (<see cref="RowLoader"/>).
+    /// </summary>
+    public LargeEdit OrderByName(Version version, long deadlineMs)
+    {
+        Check.That(_parts is not null && NeedsNameOrder);
+        using var header = new ByteWriter();
+        NameOrder.WriteHeader(header, Count);
+        LargeEdit edit = Edit;
+        edit.Begin();
+        edit.End(version, deadlineMs, header.Written);
+        return edit;
+    }
+
     /// <summary>Elements that a header tells of.</summary>
     internal static int CountOf(RowKind kind, ReadOnlySpan<byte> header) => kind is RowKind.String or RowKind.Stream ? 0 : new ElementReader(kind, header, 0).Header;
 
@@ -144,7 +238,7 @@ public sealed class LargeRow : LargeValue
         if (row.Kind is RowKind.String or RowKind.Json)
             return Combine(LargeText.SumOf(value), row.Length);
         if (row.Kind == RowKind.Stream && new StreamHeader(value) is var header)
-            return Combine(LargeStream.SumOf(value[header.Bytes..], header.BlocksLength), row.Length);
+            return Combine(LargeStream.SumOf(value[header.Bytes..], (int)header.BlocksLength), row.Length);
         var elements = new ElementReader(row.Kind, value, 0);
         ulong sum = 0;
         while (elements.MoveNext())
@@ -156,9 +250,9 @@ public sealed class LargeRow : LargeValue
     public bool TryEdit(Version version, ReadOnlySpan<byte> difference, out RowView made)
     {
         made = default;
-        if (!Fits(version, difference, out ReadOnlySpan<byte> summary))
+        if (!Fits(version, difference, out ReadOnlySpan<byte> summary, out long length))
             return false;
-        Edit.Take(version, difference, summary, out made);
+        Edit.Take(version, difference, summary, length, out made);
         return true;
     }
 
@@ -177,14 +271,10 @@ public sealed class LargeRow : LargeValue
     }
 
     /// <summary>The element of a list at a rank. The span is valid until the row changes.</summary>
-    public ReadOnlySpan<byte> ElementAt(int rank)
-    {
-        LargePlace place = Elements.At(rank);
-        return place.Element.Name(place.Page.Packed);
-    }
+    public ReadOnlySpan<byte> ElementAt(int rank) => NameOf(Elements.Find(rank).Packed);
 
     /// <summary>The offset of an element in a <see cref="ValuePatch"/>. The rank may be <see cref="Count"/>.</summary>
-    public int OffsetOf(int rank) => Elements.OffsetOf(rank);
+    public long OffsetOf(int rank) => Elements.OffsetOf(rank);
 
     /// <summary>Adds one element to either end of a list.</summary>
     public LargeEdit Push(Version version, long deadlineMs, bool atHead, ReadOnlySpan<byte> element)
@@ -199,9 +289,8 @@ public sealed class LargeRow : LargeValue
     /// <summary>Moves the first element of a list to its end, or the last one to its start.</summary>
     public LargeEdit Rotate(Version version, long deadlineMs, bool fromHead, out ReadOnlySpan<byte> element)
     {
-        LargePlace place = Elements.At(fromHead ? 0 : Count - 1);
-        ReadOnlySpan<byte> packed = place.Packed;
-        element = place.Element.Name(place.Page.Packed);
+        ReadOnlySpan<byte> packed = Elements.Find(fromHead ? 0 : Count - 1).Packed;
+        element = NameOf(packed);
         LargeEdit edit = Edit;
         edit.Begin();
         if (fromHead)
@@ -229,7 +318,7 @@ public sealed class LargeRow : LargeValue
     {
         LargeEdit edit = Edit;
         edit.Begin();
-        int offset = Elements.OffsetOf(rank);
+        long offset = Elements.OffsetOf(rank);
         if (removed > 0 || addedCount > 0)
             edit.Replace(offset, removed == 0 ? 0 : Elements.OffsetOf(rank + removed) - offset, added);
         edit.End(version, deadlineMs, Count - removed + addedCount);
@@ -273,14 +362,14 @@ public sealed class LargeRow : LargeValue
     public ReadOnlySpan<byte> Slice(int offset, int count) => ((LargeText)Content).Slice(offset, count);
 
     /// <summary>As many as fill a span.</summary>
-    public void CopyText(int offset, Span<byte> to) => Content.CopyTo(offset, to);
+    public void CopyText(long offset, Span<byte> to) => Content.CopyTo(offset, to);
 
     /// <summary>All elements go but those in a range of ranks.</summary>
     public LargeEdit Keep(Version version, long deadlineMs, int rank, int count)
     {
         LargeEdit edit = Edit;
         edit.Begin();
-        int end = Elements.OffsetOf(rank + count);
+        long end = Elements.OffsetOf(rank + count);
         edit.Replace(0, Elements.OffsetOf(rank), default);
         edit.Replace(end, Elements.Length - end, default);
         edit.End(version, deadlineMs, count);
@@ -291,7 +380,7 @@ public sealed class LargeRow : LargeValue
     public void CopyTo(Span<byte> to)
     {
         _summary.CopyTo(to);
-        Content.CopyTo(0, to[_summary.Length..Length]);
+        Content.CopyTo(0, to[_summary.Length..checked((int)Length)]);
     }
 
     /// <summary>The row in one piece goes, if somebody asked for that: it takes as much memory again.</summary>
@@ -300,15 +389,16 @@ public sealed class LargeRow : LargeValue
     /// <summary>Whether a <see cref="Difference"/> is one that <see cref="Apply"/> takes: it makes what stands in front of the elements by itself, and replaces whole elements.</summary>
     /// <param name="version">Of the row that it makes.</param>
     /// <param name="difference">From anywhere.</param>
-    public bool Fits(Version version, ReadOnlySpan<byte> difference) => Fits(version, difference, out _);
+    public bool Fits(Version version, ReadOnlySpan<byte> difference) => Fits(version, difference, out _, out _);
 
-    private bool Fits(Version version, ReadOnlySpan<byte> difference, out ReadOnlySpan<byte> summary)
+    private bool Fits(Version version, ReadOnlySpan<byte> difference, out ReadOnlySpan<byte> summary, out long length)
     {
         var pieces = new LargePieces(difference, _summary);
         summary = pieces.Summary;
-        if (!pieces.IsValid || !IsSummary(version, pieces.Summary, out int count))
+        length = summary.Length + Content.Length;
+        if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_parts is null && Reorders(summary)))
             return false;
-        int length = pieces.Summary.Length + Content.Length, found = Count;
+        int found = Count;
         while (pieces.MoveNext(Content.Length))
         {
             if (!Content.CanReplace(pieces.Offset, pieces.Removed, pieces.Added, out int gained))
@@ -316,7 +406,8 @@ public sealed class LargeRow : LargeValue
             length += pieces.Added.Length - pieces.Removed;
             found += gained;
         }
-        return pieces.IsComplete && length == BinaryPrimitives.ReadInt32LittleEndian(difference) && (count == found || !IsLoaded);
+        return pieces.IsComplete && LargeEdit.LengthField(length) == BinaryPrimitives.ReadInt32LittleEndian(difference)
+            && (count == found || !IsLoaded || Paged is not null);
     }
 
     /// <summary>Makes the change that a difference tells of.</summary>
@@ -326,7 +417,10 @@ public sealed class LargeRow : LargeValue
         {
             WriteForJournal(difference, _entry ??= new ByteWriter());
             Journal.Append(_entry.Written);
+            bool isApplied = TryApplyJournaled(_entry.Written, difference);
             _entry.ClearAndKeep(KeptBytesMax);
+            if (isApplied)
+                return;
         }
         if (Feed?.TryAppend(difference) == false)
             Feed = null;
@@ -349,7 +443,7 @@ public sealed class LargeRow : LargeValue
     private void ApplyUnrecorded(ReadOnlySpan<byte> difference)
     {
         var pieces = new LargePieces(difference, _summary);
-        int moved = 0, length = Content.Length;
+        long moved = 0, length = Content.Length;
         LargeElements? prefetching = difference.Length >= PrefetchedBytesMin ? Content as LargeElements : null;
         for (int index = 0; ; index++)
         {
@@ -381,7 +475,34 @@ public sealed class LargeRow : LargeValue
 
     protected override void WriteStub(ByteWriter stub) => _parts!.WriteStub(stub, _summary, Content.Length);
 
-    private static uint Combine(ulong sum, int length) => (uint)StableHash.Combine(sum, (ulong)length);
+    private bool Reorders(ReadOnlySpan<byte> summary) =>
+        Content is LargeElements { IsOrderedByName: false } && NameOrder.AppliesTo(Kind)
+        && NameOrder.IsFlagged(Kind, HeaderIn(summary));
+
+    /// <summary>
+    /// Applies an entry of the journal to a paged row. Returns false if the caller must apply the difference to
+    /// <see cref="Content"/>, which is absent if the entry has to be replayed later.
+    /// </summary>
+    private bool TryApplyJournaled(ReadOnlySpan<byte> entry, ReadOnlySpan<byte> difference)
+    {
+        if (Replay is null && !NameOrder.AppliesTo(Kind))
+            return false;
+        ReadOnlySpan<byte> summary = new LargePieces(difference, _summary).Summary;
+        long length = Content.Length;
+        if (Replay?.TryApply(entry, IsLoaded) == true)
+        {
+            Settle(summary.ToArray());
+            return true;
+        }
+        if (IsLoaded && (Replay is not null || Reorders(summary)))
+            Content = new AbsentContent(Kind, length);
+        return false;
+    }
+
+    private static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> element) =>
+        PackedElement.At(RowKind.List, element, 0, 0).Name(element);
+
+    private static uint Combine(ulong sum, long length) => (uint)StableHash.Combine(sum, (ulong)length);
 
     private bool IsSummary(Version version, ReadOnlySpan<byte> summary, out int count)
     {

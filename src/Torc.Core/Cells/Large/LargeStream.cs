@@ -5,7 +5,7 @@ namespace Torc.Core.Cells.Large;
 
 /// <summary>A long stream: one <see cref="Page"/> for each of its blocks, and a last one for its groups.</summary>
 /// <remarks>A change replaces any bytes, such as the length of a block and then its end. So pages are cut anew when all of a change is made (<see cref="Settle"/>).</remarks>
-internal sealed class LargeStream : LargeContent
+internal sealed class LargeStream : BlockContent
 {
     private const int PageOverheadBytes = 160;
 
@@ -24,11 +24,7 @@ internal sealed class LargeStream : LargeContent
     /// <param name="blocksLength">Where the groups begin.</param>
     public LargeStream(ReadOnlySpan<byte> content, int blocksLength) => Insert(null, content, _firstBlocksLength = blocksLength);
 
-    public override RowKind Kind => RowKind.Stream;
-
-    public override int Count => 0;
-
-    public override int Length => _tree.Length;
+    public override long Length => _tree.Length;
 
     public override long MemoryBytes => Length + ((long)_tree.Count * PageOverheadBytes);
 
@@ -41,7 +37,7 @@ internal sealed class LargeStream : LargeContent
         }
     }
 
-    public int Blocks => _tree.Count - 1;
+    public override int BlockCount => _tree.Count - 1;
 
     /// <summary>The same of a stream that lies in one piece.</summary>
     public static ulong SumOf(ReadOnlySpan<byte> content, int blocksLength)
@@ -55,14 +51,26 @@ internal sealed class LargeStream : LargeContent
         return sum;
     }
 
-    public override ReadOnlySpan<byte> From(int offset) => _tree.From(offset);
+    public override ReadOnlySpan<byte> From(long offset) => _tree.From((int)offset);
 
-    /// <summary>Where the block of a number begins.</summary>
-    public int StartOf(int block) => _tree.OffsetOf(_tree.AtRank(ref block));
+    public override long Find(StreamId id)
+    {
+        Page? found = null;
+        for (int low = 1, high = BlockCount; low < high;)
+        {
+            int middle = (low + high) >>> 1, rank = middle;
+            Page page = _tree.AtRank(ref rank);
+            if (new StreamBlock(page.Packed, 0).FirstId <= id)
+                (low, found) = (middle + 1, page);
+            else
+                high = middle;
+        }
+        return found is null ? 0 : _tree.OffsetOf(found);
+    }
 
     public override int Append(ReadOnlySpan<byte> bytes, bool isLast)
     {
-        int blocksLeft = _firstBlocksLength - Length, whole = isLast ? bytes.Length : 0;
+        int blocksLeft = _firstBlocksLength - _tree.Length, whole = isLast ? bytes.Length : 0;
         while (PageLength(bytes[whole..], blocksLeft - whole, int.MaxValue) is var length && length <= bytes.Length - whole)
             whole += length;
         Insert(_tree.Last, bytes[..whole], blocksLeft);
@@ -71,7 +79,10 @@ internal sealed class LargeStream : LargeContent
 
     public override List<ReadOnlyMemory<byte>> Freeze() => _tree.Freeze(_tree.Count);
 
-    public override void Replace(int offset, int removed, ReadOnlySpan<byte> added)
+    public override void Replace(long offset, long removed, ReadOnlySpan<byte> added) =>
+        ReplaceBytes((int)offset, (int)removed, added);
+
+    private void ReplaceBytes(int offset, int removed, ReadOnlySpan<byte> added)
     {
         if (removed == 0)
         {
@@ -93,7 +104,7 @@ internal sealed class LargeStream : LargeContent
     /// <param name="header">What the stream has in front of its blocks now.</param>
     public void Settle(ReadOnlySpan<byte> header)
     {
-        int blocksLength = new StreamHeader(header).BlocksLength;
+        int blocksLength = (int)new StreamHeader(header).BlocksLength;
         _changed.RemoveAll(static page => page.Parent is null);
         if (_changed.Count > 1)
             _changed.Sort((left, right) => _tree.OffsetOf(left) - _tree.OffsetOf(right));
@@ -115,7 +126,7 @@ internal sealed class LargeStream : LargeContent
     /// <summary>Makes whole blocks of a changed page. Those in front of it are whole.</summary>
     private void Cut(Page page, int blocksLength)
     {
-        int offset = _tree.OffsetOf(page), blocksLeft = blocksLength - offset, left = Length - offset;
+        int offset = _tree.OffsetOf(page), blocksLeft = blocksLength - offset, left = _tree.Length - offset;
         for (int at = 0; at < page.Length;)
         {
             int end = at + PageLength(page.Packed[at..], blocksLeft - at, left - at);

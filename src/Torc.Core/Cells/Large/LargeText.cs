@@ -25,7 +25,7 @@ internal sealed class LargeText : LargeContent
 
     public override int Count => 0;
 
-    public override int Length => _length;
+    public override long Length => _length;
 
     public override long MemoryBytes => (_blocks.Count * 48L) + ((long)_filledBlocks * BlockBytes);
 
@@ -70,10 +70,13 @@ internal sealed class LargeText : LargeContent
         return slice;
     }
 
-    public override bool CanReplace(int offset, int removed, ReadOnlySpan<byte> added, out int gained) =>
+    public override bool CanReplace(long offset, long removed, ReadOnlySpan<byte> added, out int gained) =>
         base.CanReplace(offset, removed, added, out gained) && (removed == added.Length || offset + removed == _length);
 
-    public override void Replace(int offset, int removed, ReadOnlySpan<byte> added)
+    public override void Replace(long offset, long removed, ReadOnlySpan<byte> added) =>
+        ReplaceBytes((int)offset, (int)removed, added);
+
+    private void ReplaceBytes(int offset, int removed, ReadOnlySpan<byte> added)
     {
         if (removed != added.Length)
         {
@@ -116,7 +119,8 @@ internal sealed class LargeText : LargeContent
         return [.. _blocks.Select((bytes, block) => (ReadOnlyMemory<byte>)bytes.AsMemory(0, BytesOf(block).Length))];
     }
 
-    public override ReadOnlySpan<byte> From(int offset) => BytesOf(offset / BlockBytes)[(offset % BlockBytes)..];
+    public override ReadOnlySpan<byte> From(long offset) =>
+        BytesOf((int)offset / BlockBytes)[((int)offset % BlockBytes)..];
 
     private static ulong SumOf(int block, ReadOnlySpan<byte> bytes) => bytes.ContainsAnyExcept((byte)0) ? StableHash.Hash64(bytes, (ulong)block) : 0;
 

@@ -9,7 +9,7 @@ public abstract class LargeValue
     public abstract int Count { get; }
 
     /// <summary>Bytes of the whole row.</summary>
-    public abstract int Length { get; }
+    public abstract long Length { get; }
 
     /// <summary>All bytes of the row, put together for who asks: that takes as long as there are many. Valid until the row changes.</summary>
     public abstract ReadOnlySpan<byte> Whole { get; }

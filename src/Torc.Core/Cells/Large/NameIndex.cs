@@ -69,7 +69,7 @@ internal sealed class NameIndex
             if (((uint)entries[at] & mask) == start)
                 found.Add(((uint)entries[at], PageOf(entries[at])));
         }
-        place = Reverse(Reverse(place | ~mask) + 1);
+        place = NameOrder.Reverse(NameOrder.Reverse(place | ~mask) + 1);
         part += place == 0 ? 1u : 0;
         return part == _parts.Length ? 0 : ((ulong)part << 32) | place;
     }
@@ -104,14 +104,6 @@ internal sealed class NameIndex
     {
         ulong[] entries = _parts[hash >> (64 - PartBits)];
         entries[Find(entries, Entry(hash, from))] = Entry(hash, to);
-    }
-
-    private static uint Reverse(uint bits)
-    {
-        bits = ((bits >> 1) & 0x55555555) | ((bits & 0x55555555) << 1);
-        bits = ((bits >> 2) & 0x33333333) | ((bits & 0x33333333) << 2);
-        bits = ((bits >> 4) & 0x0F0F0F0F) | ((bits & 0x0F0F0F0F) << 4);
-        return System.Buffers.Binary.BinaryPrimitives.ReverseEndianness(bits);
     }
 
     /// <summary>

@@ -28,7 +28,7 @@ public sealed class QueueRun
     }
 
     /// <summary>The size of the row with the elements that have been pushed.</summary>
-    public int RowBytes => _list.Length + _pushed.Count;
+    public long RowBytes => _list.Length + _pushed.Count;
 
     public int PushedBytes => _pushed.Count;
 

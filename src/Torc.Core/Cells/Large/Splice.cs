@@ -5,18 +5,18 @@ namespace Torc.Core.Cells.Large;
 /// <param name="Removed">Bytes that go.</param>
 /// <param name="Start">Of what comes, among all that comes.</param>
 /// <param name="Length">Of what comes.</param>
-internal readonly record struct Splice(int Offset, int Removed, int Start, int Length)
+internal readonly record struct Splice(long Offset, int Removed, int Start, int Length)
 {
     /// <summary>Adds them to an edit in the order of their places. At one place what comes is in front, in the order of the set or as it came.</summary>
-    public static void Replace(LargeEdit edit, RowKind kind, List<Splice> splices, ReadOnlySpan<byte> packed)
+    public static void Replace(LargeEdit edit, ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
     {
         if (splices.Count > 1)
-            Sort(kind, splices, packed);
+            Sort(content, splices, packed);
         foreach (Splice splice in splices)
             edit.Replace(splice.Offset, splice.Removed, packed.Slice(splice.Start, splice.Length));
     }
 
-    private static void Sort(RowKind kind, List<Splice> splices, ReadOnlySpan<byte> packed)
+    private static void Sort(ElementContent content, List<Splice> splices, ReadOnlySpan<byte> packed)
     {
         if (splices.Count == 2 && splices[0].Offset != splices[1].Offset)
         {
@@ -24,23 +24,25 @@ internal readonly record struct Splice(int Offset, int Removed, int Start, int L
                 splices.Reverse();
             return;
         }
-        byte[] names = kind == RowKind.SortedSet ? packed.ToArray() : [];
+        byte[] names = content.Kind == RowKind.SortedSet || content.IsOrderedByName ? packed.ToArray() : [];
         splices.Sort((left, right) =>
         {
             int order = left.Offset.CompareTo(right.Offset);
             if (order == 0)
                 order = left.Removed.CompareTo(right.Removed);
             if (order == 0 && names.Length > 0 && left.Length > 0)
-                order = Compare(names.AsSpan(left.Start, left.Length), names.AsSpan(right.Start, right.Length));
+                order = Compare(content.Kind, names.AsSpan(left.Start), names.AsSpan(right.Start));
             return order != 0 ? order : left.Start.CompareTo(right.Start);
         });
     }
 
-    private static int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
+    private static int Compare(RowKind kind, ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
         PackedElement first = default, second = default;
-        first.MoveNext(RowKind.SortedSet, left);
-        second.MoveNext(RowKind.SortedSet, right);
+        first.MoveNext(kind, left);
+        second.MoveNext(kind, right);
+        if (kind != RowKind.SortedSet)
+            return NameOrder.Compare(first.Name(left), second.Name(right));
         int order = first.Score(left).CompareTo(second.Score(right));
         return order != 0 ? order : first.Name(left).SequenceCompareTo(second.Name(right));
     }

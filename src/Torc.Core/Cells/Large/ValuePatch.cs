@@ -7,26 +7,26 @@ namespace Torc.Core.Cells.Large;
 /// How a value differs from the one before, whatever version, deadline and names of changes its row has. It fits a row in one piece and a <see cref="LargeRow"/> alike.
 /// <code>
 ///  patch    bytes of the splices u32 | splices | the new header
-///  splice   offset u32 | bytes that go u32 | length u32 | bytes that come
+///  splice   offset | bytes removed | length u32 | bytes added          the first two are wide numbers
 /// </code>
 /// The header is what a value has in front of its elements or blocks. Offsets count from its end in the old value, and grow.
 /// </summary>
 public ref struct ValuePatch
 {
-    private ByteReader _splices;
+    private ReadOnlySpan<byte> _splices;
 
     public ValuePatch(ReadOnlySpan<byte> patch)
     {
         var reader = new ByteReader(patch);
-        _splices = new ByteReader(reader.ReadBlob());
+        _splices = reader.ReadBlob();
         Header = reader.TakeRest();
     }
 
     public ReadOnlySpan<byte> Header { get; }
 
-    internal int Offset { get; private set; }
+    internal long Offset { get; private set; }
 
-    internal int Removed { get; private set; }
+    internal long Removed { get; private set; }
 
     internal ReadOnlySpan<byte> Added { get; private set; }
 
@@ -50,20 +50,23 @@ public ref struct ValuePatch
         int copied = 0;
         while (splices.MoveNext())
         {
-            to.Write(content[copied..splices.Offset]);
+            to.Write(content[copied..(int)splices.Offset]);
             to.Write(splices.Added);
-            copied = splices.Offset + splices.Removed;
+            copied = (int)(splices.Offset + splices.Removed);
         }
         to.Write(content[copied..]);
     }
 
     internal bool MoveNext()
     {
-        if (_splices.Remaining == 0)
+        if (_splices.IsEmpty)
             return false;
-        (Offset, Removed) = ((int)_splices.ReadUInt32(), (int)_splices.ReadUInt32());
-        Added = _splices.ReadBlob();
-        return !_splices.Failed;
+        Offset = WideNumber.Read(ref _splices);
+        Removed = WideNumber.Read(ref _splices);
+        var rest = new ByteReader(_splices);
+        Added = rest.ReadBlob();
+        _splices = rest.TakeRest();
+        return !rest.Failed && Offset >= 0 && Removed >= 0;
     }
 }
 
@@ -72,7 +75,8 @@ public struct PatchWriter
 {
     private readonly ByteWriter _to;
     private readonly int _start;
-    private int _addedAt, _gained; // of the open splice; by all before it, less what it removes
+    private int _addedAt; // of the open splice
+    private long _gained; // by all splices before it, less what it removes
 
     public PatchWriter(ByteWriter to)
     {
@@ -81,21 +85,21 @@ public struct PatchWriter
     }
 
     /// <summary>By how many bytes the splices so far make the value longer.</summary>
-    public readonly int Gained => _gained + _to.Length - _addedAt;
+    public readonly long Gained => _gained + _to.Length - _addedAt;
 
-    public ByteWriter Splice(int offset, int removed)
+    public ByteWriter Splice(long offset, long removed)
     {
         _gained = Gained - removed;
         SetLengthBefore(_addedAt);
-        _to.WriteUInt32((uint)offset);
-        _to.WriteUInt32((uint)removed);
+        _to.WriteWide(offset);
+        _to.WriteWide(removed);
         _to.WriteUInt32(0);
         _addedAt = _to.Length;
         return _to;
     }
 
     /// <summary>Splices that make some bytes out of others, which begin at an offset.</summary>
-    public void Differing(int offset, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
+    public void Differing(long offset, ReadOnlySpan<byte> before, ReadOnlySpan<byte> after)
     {
         using var difference = new ByteWriter();
         Difference.TryWrite(before, after, int.MaxValue, difference);

@@ -8,7 +8,7 @@ internal readonly ref struct StreamBlock
 
     /// <param name="bytes">Begin with the block.</param>
     /// <param name="start">Where it lies among the blocks.</param>
-    public StreamBlock(ReadOnlySpan<byte> bytes, int start)
+    public StreamBlock(ReadOnlySpan<byte> bytes, long start)
     {
         Start = start;
         Bytes = bytes[..(sizeof(uint) + new PackedParts(bytes).LongBytes().Length)];
@@ -24,9 +24,9 @@ internal readonly ref struct StreamBlock
     public ReadOnlySpan<byte> Bytes { get; }
 
     /// <summary>Where it lies among the blocks.</summary>
-    public int Start { get; }
+    public long Start { get; }
 
-    public int End => Start + Bytes.Length;
+    public long End => Start + Bytes.Length;
 
     /// <summary>Entries in it.</summary>
     public int Count { get; }
@@ -35,7 +35,7 @@ internal readonly ref struct StreamBlock
     public int Removed { get; }
 
     /// <summary>Behind the numbers that change.</summary>
-    public int RestStart { get; }
+    public long RestStart { get; }
 
     /// <summary>Of the entry that began it. No id in it is lower.</summary>
     public StreamId FirstId { get; }
@@ -43,7 +43,7 @@ internal readonly ref struct StreamBlock
     /// <summary>The names that its entries share.</summary>
     public ReadOnlySpan<byte> Names { get; }
 
-    public int EntriesStart { get; }
+    public long EntriesStart { get; }
 
     /// <summary>Whether one more entry belongs here, and not into a block of its own.</summary>
     public bool Takes(NewStreamFields fields, int entriesMax) =>

@@ -7,7 +7,7 @@ internal readonly ref struct StreamBlocks
 {
     private readonly ReadOnlySpan<byte> _packed;
     private readonly List<int>? _starts;
-    private readonly LargeStream? _large;
+    private readonly BlockContent? _large;
 
     public StreamBlocks(ReadOnlySpan<byte> packed, List<int>? starts = null)
     {
@@ -15,11 +15,11 @@ internal readonly ref struct StreamBlocks
         (_starts, Length) = (starts, packed.Length);
     }
 
-    public StreamBlocks(LargeStream large, int length) => (_large, Length) = (large, length);
+    public StreamBlocks(BlockContent large, long length) => (_large, Length) = (large, length);
 
-    public int Length { get; }
+    public long Length { get; }
 
-    public int Count => _large?.Blocks ?? Indexed._starts!.Count;
+    public int Count => _large?.BlockCount ?? Indexed._starts!.Count;
 
     /// <summary>The same for who searches many times: blocks in one piece are walked once.</summary>
     public StreamBlocks Indexed
@@ -29,23 +29,27 @@ internal readonly ref struct StreamBlocks
             if (_large is not null || _starts is not null)
                 return this;
             List<int> starts = [];
-            for (int start = 0; start < Length; start = At(start).End)
+            for (int start = 0; start < Length; start = (int)At(start).End)
                 starts.Add(start);
             return new StreamBlocks(_packed, starts);
         }
     }
 
-    public StreamBlock At(int start) => new(_large is null ? _packed[start..] : _large.From(start), start);
+    public StreamBlock At(long start) => new(_large is null ? _packed[(int)start..] : _large.From(start), start);
 
     /// <summary>The last block that does not begin above an id; the first when all do.</summary>
-    public int Find(StreamId id)
+    public long Find(StreamId id)
     {
-        if (_large is null && _starts is null)
+        if (id == StreamId.Zero)
+            return 0;
+        if (_large is not null)
+            return _large.Find(id);
+        if (_starts is null)
             return Walk(id);
         int found = 0;
-        for (int low = 1, high = id == StreamId.Zero ? 0 : Count; low < high;)
+        for (int low = 1, high = Count; low < high;)
         {
-            int middle = (low + high) >>> 1, start = _large?.StartOf(middle) ?? _starts![middle];
+            int middle = (low + high) >>> 1, start = _starts[middle];
             if (At(start).FirstId <= id)
                 (low, found) = (middle + 1, start);
             else
@@ -55,7 +59,7 @@ internal readonly ref struct StreamBlocks
     }
 
     /// <summary>The block in front of one that is not the first.</summary>
-    public int Before(int start) => Find(At(start).FirstId.Previous);
+    public long Before(long start) => Find(At(start).FirstId.Previous);
 
     private int Walk(StreamId id)
     {
@@ -65,7 +69,7 @@ internal readonly ref struct StreamBlocks
             StreamBlock block = At(start);
             if (block.FirstId > id)
                 break;
-            (found, start) = (start, block.End);
+            (found, start) = (start, (int)block.End);
         }
         return found;
     }

@@ -16,12 +16,12 @@ public readonly record struct StreamTrim(long? CountMax, StreamId From, bool ByW
 public ref struct StreamEdit
 {
     /// <summary>Entries side by side that go.</summary>
-    private readonly record struct Gap(int Block, int Start, int End, int Entries);
+    private readonly record struct Gap(long Block, long Start, long End, int Entries);
 
     private readonly StreamBlocks _blocks;
     private readonly ReadOnlySpan<byte> _groups;
-    private readonly int _lastBlock;
-    private int _kept; // where the blocks begin that stay
+    private readonly long _lastBlock;
+    private long _kept; // where the blocks begin that stay
     private List<Gap>? _gaps; // in their order
     private NewStreamFields? _added;
     private bool _isInLastBlock; // the added entry
@@ -130,7 +130,7 @@ public ref struct StreamEdit
     {
         var patch = new PatchWriter(to);
         using ByteWriter scratch = ByteWriter.Small();
-        int last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
+        long last = PatchBlocks(ref patch, scratch), length = _blocks.Length + patch.Gained;
         if (_changesGroup || Producers is not null || References is { IsChanged: true })
         {
             scratch.Clear();
@@ -163,7 +163,7 @@ public ref struct StreamEdit
         int before = Count;
         _gaps = [];
         bool goesOn = true;
-        for (int start = 0; goesOn && (start < _blocks.Length || _added is not null);)
+        for (long start = 0; goesOn && (start < _blocks.Length || _added is not null);)
         {
             StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
             bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);
@@ -199,7 +199,8 @@ public ref struct StreamEdit
     private void TrimWithin(in StreamBlock block, in StreamTrim trim)
     {
         var entries = new StreamEntries(block, StreamId.Zero, StreamId.Max);
-        int end = block.EntriesStart, removed = 0;
+        long end = block.EntriesStart;
+        int removed = 0;
         while (entries.MoveNext() && IsExcess(entries.Id, trim))
         {
             end = entries.End;
@@ -211,17 +212,18 @@ public ref struct StreamEdit
     }
 
     /// <returns>Where the last block begins.</returns>
-    private readonly int PatchBlocks(ref PatchWriter patch, ByteWriter scratch)
+    private readonly long PatchBlocks(ref PatchWriter patch, ByteWriter scratch)
     {
         ReadOnlySpan<Gap> gaps = CollectionsMarshal.AsSpan(_gaps);
         bool grows = _added is not null && _isInLastBlock;
-        int at = _kept, last = 0;
+        long at = _kept, last = 0;
         if (_kept > 0)
             patch.Splice(0, _kept);
         while (!gaps.IsEmpty || (grows && at <= _lastBlock))
         {
             StreamBlock block = _blocks.At(gaps.IsEmpty ? _lastBlock : gaps[0].Block);
-            int within = 0, gained = patch.Gained;
+            int within = 0;
+            long gained = patch.Gained;
             while (within < gaps.Length && gaps[within].Block == block.Start)
                 within++;
             if (TryPatchBlock(ref patch, block, gaps[..within], grows && block.Start == _lastBlock ? _added : null, scratch))
@@ -241,9 +243,9 @@ public ref struct StreamEdit
     /// <summary>False: nothing is left of it.</summary>
     private readonly bool TryPatchBlock(ref PatchWriter patch, in StreamBlock block, ReadOnlySpan<Gap> gaps, NewStreamFields? added, ByteWriter entry)
     {
-        int removed = 0, restBytes = block.End - block.RestStart;
+        int removed = 0, restBytes = (int)(block.End - block.RestStart);
         foreach (Gap gap in gaps)
-            (removed, restBytes) = (removed + gap.Entries, restBytes - (gap.End - gap.Start));
+            (removed, restBytes) = (removed + gap.Entries, restBytes - (int)(gap.End - gap.Start));
         int count = block.Count - removed + (added is null ? 0 : 1);
         ByteWriter to = patch.Splice(block.Start, (count == 0 ? block.End : block.RestStart) - block.Start);
         if (count == 0)

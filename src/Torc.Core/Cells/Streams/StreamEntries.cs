@@ -26,12 +26,12 @@ public ref struct StreamEntries
     public readonly StreamFields Fields => new(_names, _values);
 
     /// <summary>Where the entry lies among the blocks.</summary>
-    internal int Start { readonly get; private set; }
+    internal long Start { readonly get; private set; }
 
-    internal int End { readonly get; private set; }
+    internal long End { readonly get; private set; }
 
     /// <summary>Where its block begins.</summary>
-    internal readonly int Block => _block.Start;
+    internal readonly long Block => _block.Start;
 
     public bool MoveNext()
     {
@@ -40,7 +40,7 @@ public ref struct StreamEntries
             ReadAt(End);
             if (Id > _to)
             {
-                End = int.MaxValue;
+                End = long.MaxValue;
                 return false;
             }
             if (Id >= _from)
@@ -60,10 +60,10 @@ public ref struct StreamEntries
     }
 
     /// <summary>Goes to an entry of the same block that was visited before.</summary>
-    internal void ReadAt(int start)
+    internal void ReadAt(long start)
     {
         Start = start;
-        var parts = new PackedParts(_block.Bytes, start - _block.Start);
+        var parts = new PackedParts(_block.Bytes, (int)(start - _block.Start));
         Id = new StreamId(unchecked(_block.FirstId.Ms + parts.Number()), parts.Number());
         ReadOnlySpan<byte> names = parts.Bytes();
         _names = names.IsEmpty ? _block.Names : names;
@@ -88,9 +88,9 @@ public ref struct StreamEntriesBackwards
 
     private readonly StreamBlocks _blocks;
     private readonly StreamId _from, _to;
-    private readonly List<int> _entriesLeft = [];
+    private readonly List<long> _entriesLeft = [];
     private StreamEntries _entry; // of the present block
-    private int _next; // block
+    private long _next; // block
 
     internal StreamEntriesBackwards(StreamBlocks blocks, StreamId from, StreamId to)
     {

@@ -13,6 +13,7 @@ namespace Torc.Core.Cells.Streams;
 ///  id       milliseconds | number
 /// </code>
 /// From cluster level 7 on, the groups may be followed by <see cref="StreamProducers"/>.
+/// The first two numbers are <see cref="WideNumber"/>s, so they take more room in a stream of 2 GB or more.
 /// All numbers but u32 are LEB128 with up to 64 bits. A stream without entries is still there: it keeps its last id and its groups.
 /// </summary>
 /// <remarks>
@@ -29,14 +30,14 @@ public readonly ref struct StreamView
             return;
         _header = new StreamHeader(packed);
         var parts = new PackedParts(packed, _header.Bytes);
-        Blocks = new StreamBlocks(parts.Take(_header.BlocksLength));
+        Blocks = new StreamBlocks(parts.Take((int)Math.Min(_header.BlocksLength, int.MaxValue)));
         Groups = parts.Rest.IsEmpty ? throw PackedParts.Malformed() : parts.Rest;
     }
 
     /// <param name="row">A stream, whose blocks may be in pages.</param>
     public StreamView(scoped in RowView row)
     {
-        if (row.Large is not LargeRow { Content: LargeStream stream } large)
+        if (row.Large is not LargeRow { Content: BlockContent stream } large)
         {
             this = new StreamView(row.Value);
             return;
@@ -53,7 +54,7 @@ public readonly ref struct StreamView
     public List<int> BlockCounts()
     {
         List<int> counts = [];
-        for (int start = 0; start < Blocks.Length; start = Blocks.At(start).End)
+        for (long start = 0; start < Blocks.Length; start = Blocks.At(start).End)
             counts.Add(Blocks.At(start).Count);
         return counts;
     }
@@ -84,7 +85,7 @@ public readonly ref struct StreamView
 
     internal StreamBlocks Blocks { get; }
 
-    internal int LastBlock => _header.LastBlock;
+    internal long LastBlock => _header.LastBlock;
 
     internal ReadOnlySpan<byte> Groups { get; }
 

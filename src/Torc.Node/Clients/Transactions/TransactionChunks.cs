@@ -1,4 +1,5 @@
 using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -18,14 +19,19 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class TransactionChunks(PlanContext context)
 {
     /// <summary>Without bytes it has to be fetched first.</summary>
-    private readonly record struct Part(TransactionRow Row, ChunkId Id, ReadOnlyMemory<byte> Bytes);
+    private readonly record struct Part(TransactionRow Row, ChunkId Id, ReadOnlyMemory<byte> Bytes, int? Level = null)
+    {
+        public ChunkFlags Flags => Level is null ? ChunkFlags.None : ChunkFlags.Node;
+    }
 
     private readonly HashSet<(TransactionRow, ChunkId)> _known = [];
     private readonly Queue<Part> _waiting = [];
+    private readonly Stack<Part> _nodes = []; // depth first, so that few are waiting
     private readonly Dictionary<int, Part> _asked = [];
     private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
 
-    public int Waiting => _waiting.Count;
+    /// <summary>A branch may have any number of chunks below it, so it counts as many.</summary>
+    public int Waiting => _nodes.Any(static node => node.Level > 1) ? int.MaxValue : _waiting.Count + _nodes.Count;
 
     public bool IsInFlight => _asked.Count > 0;
 
@@ -39,6 +45,7 @@ internal sealed class TransactionChunks(PlanContext context)
         {
             foreach (ChunkId part in moved.All)
                 Add(new Part(row, part, default));
+            AddNodes(row, moved.Trees?.Nodes ?? [], areRoots: true);
             return;
         }
         List<ChunkId> parts = [];
@@ -52,7 +59,7 @@ internal sealed class TransactionChunks(PlanContext context)
 
     public void Advance()
     {
-        while (Error is null && _asked.Count < _inFlightMax && _waiting.TryDequeue(out Part part))
+        while (Error is null && _asked.Count < _inFlightMax && (_waiting.TryDequeue(out Part part) || _nodes.TryPop(out part)))
             Ask(part);
     }
 
@@ -63,7 +70,7 @@ internal sealed class TransactionChunks(PlanContext context)
         if (ReplyReader.IsError(reply))
             Error ??= ReplyReader.ErrorText(reply).ToArray();
         else if (part.Bytes.IsEmpty)
-            Ask(part with { Bytes = ReplyReader.BulkOf(reply).ToArray() });
+            Forward(part with { Bytes = ReplyReader.BulkOf(reply).ToArray() });
         Advance();
     }
 
@@ -73,11 +80,25 @@ internal sealed class TransactionChunks(PlanContext context)
             _waiting.Enqueue(part);
     }
 
+    /// <summary>Only roots and branches are remembered, because the leaves are too many.</summary>
+    private void AddNodes(TransactionRow row, IEnumerable<NodeAddress> nodes, bool areRoots = false)
+    {
+        foreach (NodeAddress node in nodes.Where(node => (node.Level == 0 && !areRoots) || _known.Add((row, node.Id))))
+            _nodes.Push(new Part(row, node.Id, default, node.Level));
+    }
+
+    private void Forward(Part part)
+    {
+        if (part.Level > 0)
+            AddNodes(part.Row, NodeCodec.ChildrenOf(part.Bytes.Span));
+        Ask(part);
+    }
+
     private void Ask(Part part)
     {
         int number = part.Bytes.IsEmpty
-            ? ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[1], part.Id)
-            : ChunkCommand.Issue(context, part.Row.Place, part.Row.Key, part.Id, part.Bytes.Span);
+            ? ChunkCommand.Issue(context, context.Databases.PlaceOf(context.Call.Keyspace), context.Arguments[1], part.Id, flags: part.Flags)
+            : ChunkCommand.Issue(context, part.Row.Place, part.Row.Key, part.Id, part.Bytes.Span, part.Flags);
         _asked.Add(number, part);
     }
 }

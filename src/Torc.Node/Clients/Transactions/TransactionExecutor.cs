@@ -112,7 +112,7 @@ internal sealed class TransactionExecutor(Transaction unit, KeyUsage? usage = nu
             KeyEventRecord.Write(unit.Events, KeyEvents.Expired, request.Keyspace, request.Key);
         usage?.Record(this, row, request, reply.Length - replyStart);
         BytesWorkedOn += row.Bytes;
-        unit.IsIncomplete |= row.Remote is { IsIncomplete: true };
+        unit.IsIncomplete |= row.Remote is { IsIncomplete: true } || row.Fault is not null;
         while (!events.IsEmpty)
         {
             events = events.TakeFirst(out byte number);

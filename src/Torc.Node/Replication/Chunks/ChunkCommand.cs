@@ -6,10 +6,21 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Chunks;
 
+[Flags]
+internal enum ChunkFlags : byte
+{
+    None = 0,
+
+    /// <summary>The node also sends the chunk to the other replicas, or asks them if it lacks the chunk.</summary>
+    ForAll = 1,
+
+    /// <summary>The chunk is a node of a paged value's tree. It exists from cluster level 9 on.</summary>
+    Node = 2,
+}
+
 /// <summary>
 /// The internal command <c>torc.part key head bytes</c>, which stores a chunk of a key's value, or returns it if the
-/// bytes are empty. <see cref="ChunkRequest"/> runs it. The head is <c>id 20 | keyspace u8 | for all u8</c>. With "for
-/// all", the node also sends the chunk to the other replicas, or asks them if it lacks the chunk.
+/// bytes are empty. <see cref="ChunkRequest"/> runs it. The head is <c>id 20 | keyspace u8 | flags u8</c>.
 /// </summary>
 internal static class ChunkCommand
 {
@@ -49,17 +60,19 @@ internal static class ChunkCommand
         return waits ? InFlightMax : NearInFlightMax;
     }
 
-    public static int Issue(PlanContext context, byte place, ReadOnlySpan<byte> key, ChunkId part, ReadOnlySpan<byte> bytes = default)
+    public static int Issue(
+        PlanContext context, byte place, ReadOnlySpan<byte> key, ChunkId part, ReadOnlySpan<byte> bytes = default,
+        ChunkFlags flags = ChunkFlags.None)
     {
         Request request = context.NewRequest(Name);
-        Add(request.Arguments, place, key, part, isForAll: true, bytes);
+        Add(request.Arguments, place, key, part, flags | ChunkFlags.ForAll, bytes);
         return context.Issue(request);
     }
 
-    public static void Add(CommandBuffer arguments, byte place, ReadOnlySpan<byte> key, ChunkId part, bool isForAll, ReadOnlySpan<byte> bytes)
+    public static void Add(CommandBuffer arguments, byte place, ReadOnlySpan<byte> key, ChunkId part, ChunkFlags flags, ReadOnlySpan<byte> bytes)
     {
         arguments.Add(key);
-        arguments.Add([.. part.ToArray(), place, isForAll ? (byte)1 : (byte)0]);
+        arguments.Add([.. part.ToArray(), place, (byte)flags]);
         arguments.Add(bytes);
     }
 
@@ -69,7 +82,7 @@ internal static class ChunkCommand
 
     public static byte KeyspaceOf(Request request) => request.Arguments[HeadAt][^2];
 
-    public static bool IsForAll(Request request) => request.Arguments[HeadAt][^1] != 0;
+    public static bool Has(Request request, ChunkFlags flag) => ((ChunkFlags)request.Arguments[HeadAt][^1] & flag) != 0;
 
     public static ReadOnlySpan<byte> BytesOf(Request request) => request.Arguments[BytesAt];
 }

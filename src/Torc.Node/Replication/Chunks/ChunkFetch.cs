@@ -1,4 +1,6 @@
 using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
 
 namespace Torc.Node.Replication.Chunks;
 
@@ -6,7 +8,12 @@ namespace Torc.Node.Replication.Chunks;
 /// Fetches the chunks of an incoming row that this replica lacks, within the <see cref="Repair.RepairBudget"/>.
 /// <see cref="ChunkedRows"/> starts it, and the row's write waits until it ends.
 /// </summary>
-internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts) : PendingIo(owner.Shard)
+/// <param name="owner">The row's key.</param>
+/// <param name="parts">The row's chunks.</param>
+/// <param name="trees">The row's trees, if they have to be checked.</param>
+/// <param name="current">The trees of the row that it will replace, if they are complete.</param>
+internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? trees, TreeRoots? current)
+    : PendingIo(owner.Shard)
 {
     private const int AskedTogether = 8;
 
@@ -27,6 +34,18 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts) : PendingIo(
             owner.UnfetchedUntilMicros = Shard.Deadline(RefusalMs);
             yield break;
         }
+        var fetch = new TreeFetch(this, owner);
+        foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current))
+            yield return wait;
+        if (fetch.Missing is not null)
+        {
+            owner.UnfetchedUntilMicros = Shard.Deadline(RefusalMs);
+            owner.Trees.InUseUntilMicros = Shard.Deadline(ChunkSweep.UnusedMs(Shard)); // the next try needs most nodes
+            Shard.Paging.Scrub.Request(owner.Key.Partition);
+            yield break;
+        }
+        if (trees is not null)
+            owner.Trees.AddLease(trees, ChunkSweep.UnusedMs(Shard));
         Array.ForEach([.. parts.Where(owner.Chunks.ContainsKey)], owner.Retain);
         yield return PendingIoWait.Later; // it ends when what waited for it goes on, so that no later message comes in between
     }

@@ -1,6 +1,7 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -11,7 +12,7 @@ namespace Torc.Node.Replication.Chunks;
 /// The chunks that this node stores for one key, and the <see cref="PendingIo"/> tasks that are running for that key.
 /// Each chunk is a record in the key's partition, named <c>id 20 | keyspace u8 | key</c>.
 /// </summary>
-internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, byte[] name)
+internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, byte[] name) : IChunkStore
 {
     public const int NameAt = ChunkId.Bytes + 1;
 
@@ -20,7 +21,23 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
 
     private readonly List<PendingIo> _tasks = [];
 
+    private OwnedTrees? _trees;
+
     public Shard Shard => shard;
+
+    public OwnedTrees Trees => _trees ??= new OwnedTrees(this);
+
+    /// <summary>Nothing would be lost if this object were dropped.</summary>
+    public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !Runs<PendingIo>();
+
+    public IEnumerable<PendingIo> Tasks => _tasks.Where(static task => !task.IsOver);
+
+    /// <summary>At most one checkpoint runs at a time, because each replaces the manifest that it began with.</summary>
+    public bool IsCheckpointing => Runs<RowCheckpoint>() || Runs<TreeCheckpoint>();
+
+    ChunkOwner IChunkStore.Owner => this;
+
+    bool IChunkStore.HoldsNodes => false;
 
     public RecordKey Key => new(keyspace, partition, name);
 
@@ -39,7 +56,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     public long UnfetchedUntilMicros { get; set; }
 
     /// <summary>The row's parts cannot be read, here or elsewhere.</summary>
-    public bool IsDamaged { get; set; }
+    public bool IsDamaged { get; private set; }
 
     /// <summary>When it last told which parts the row has.</summary>
     public long MarkedMicros { get; set; }
@@ -50,14 +67,14 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     /// <summary>Parts are gathered that no row has yet.</summary>
     public bool IsGathering => Runs<RowCheckpoint>() || Runs<ChunkFetch>();
 
-    /// <summary>The key's row, if the store keeps it as a large one. To ask counts as a use.</summary>
+    /// <summary>The key's row, if the store keeps it as a large one. Asking keeps it in memory for a moment.</summary>
     public LargeRow? Row
     {
         get
         {
             shard.Store.Find(Key, null, out RecordView record, out _);
             var large = record.Large as LargeCollection;
-            large?.NoteAccess(shard);
+            large?.Pin(shard);
             return large?.Row;
         }
     }
@@ -82,6 +99,31 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     /// <summary>Writes what the store keeps of <see cref="Row"/> to the log again.</summary>
     public bool TryRewrite() => shard.Store.Find(Key, null, out RecordView record, out _) == FindOutcome.Found && shard.Store.Rewrite(record.Place) == PutOutcome.Done;
 
+    /// <summary>Has the store count the memory of <see cref="Row"/> again.</summary>
+    public void Recount()
+    {
+        shard.Store.Find(Key, null, out RecordView record, out _);
+        shard.Store.LargeRows.Recount(record.Place);
+    }
+
+    /// <summary>The row cannot be loaded, so it counts as a corrupt record.</summary>
+    public void OnUnreadable()
+    {
+        bool isNews = !IsDamaged;
+        IsDamaged = true;
+        DueMicros = 0;
+        _trees?.DistrustLeases();
+        if (isNews && shard.IsMemberOf(partition))
+            shard.OnDamagedRecord(partition);
+    }
+
+    /// <summary>The row has been loaded after all, or replaced.</summary>
+    public void ClearDamage()
+    {
+        IsDamaged = false;
+        _trees?.Missing = null;
+    }
+
     /// <summary>A part is here, and stays until a row may have come that has it.</summary>
     public void Retain(ChunkId part)
     {
@@ -97,48 +139,34 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         DueMicros = 0;
     }
 
-    /// <summary>False: the errand has to wait for the disk, and ask again.</summary>
-    /// <param name="errand">That asks.</param>
-    /// <param name="part">Which one.</param>
-    /// <param name="bytes">Null: it is not here, or cannot be read.</param>
-    /// <param name="wait">For what.</param>
-    public bool TryRead(PendingIo errand, ChunkId part, out byte[]? bytes, out PendingIoWait wait)
+    public bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
-        bool isKnown = TryView(errand, part, out ReadOnlySpan<byte> view, out wait);
-        bytes = view.IsEmpty ? null : view.ToArray();
-        return isKnown;
-    }
-
-    /// <summary>Like <see cref="TryRead"/>, without a copy. The view is empty if the chunk is missing.</summary>
-    public bool TryView(PendingIo errand, ChunkId part, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
-    {
-        FindOutcome found = shard.Store.Find(KeyOf(part), errand.Finished, out RecordView record, out ColdRead? cold);
+        FindOutcome found = shard.Store.Find(KeyOf(id), task.Finished, out RecordView record, out ColdRead? cold);
         bytes = found == FindOutcome.Found ? record.Row : default;
         wait = new PendingIoWait(cold);
-        if (found == FindOutcome.Found && !Chunks.ContainsKey(part))
-            Retain(part);
-        else if (found is FindOutcome.NotFound or FindOutcome.Damaged && Chunks.Remove(part))
+        if (found == FindOutcome.Found && !Chunks.ContainsKey(id))
+            Retain(id);
+        else if (found is FindOutcome.NotFound or FindOutcome.Damaged && Chunks.Remove(id))
             DueMicros = 0;
         return found != FindOutcome.Cold;
     }
 
-    /// <summary>False: the errand has to wait for the disk or for room, and ask again.</summary>
-    public bool TryPut(PendingIo errand, ChunkId part, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
+    public bool TryPut(PendingIo task, ChunkId id, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
     {
         wait = PendingIoWait.Later;
-        if (!Chunks.ContainsKey(part))
+        if (!Chunks.ContainsKey(id))
         {
-            RecordKey key = KeyOf(part);
-            FindOutcome found = shard.Store.Find(key, errand.Finished, out _, out ColdRead? cold);
+            RecordKey key = KeyOf(id);
+            FindOutcome found = shard.Store.Find(key, task.Finished, out _, out ColdRead? cold);
             wait = new PendingIoWait(cold);
             if (found == FindOutcome.Cold || shard.Store.Put(key, RecordFlags.None, Unsigned128.One, bytes) != PutOutcome.Done)
                 return false;
         }
-        Retain(part);
+        Retain(id);
         return true;
     }
 
-    /// <summary>The same for one that is to go.</summary>
+    /// <summary>Returns false if the task must wait and ask again.</summary>
     public bool TryForget(PendingIo errand, ChunkId part, out PendingIoWait wait)
     {
         RecordKey key = KeyOf(part);

@@ -14,6 +14,7 @@ namespace Torc.Node.Replication.Chunks;
 internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingIo(owner.Shard)
 {
     private readonly ChunkId _part = ChunkCommand.ChunkIdOf(request);
+    private readonly IChunkStore _store = ChunkCommand.Has(request, ChunkFlags.Node) ? owner.Trees : owner;
 
     public static void Begin(Shard shard, Request request)
     {
@@ -21,7 +22,16 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         owner.RunNow(new ChunkRequest(owner, request));
     }
 
-    protected override IEnumerable<PendingIoWait> Run() => ChunkCommand.BytesOf(request).IsEmpty ? Get() : Put();
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        bool isGet = ChunkCommand.BytesOf(request).IsEmpty;
+        if (_store.HoldsNodes)
+        {
+            long until = Shard.Deadline(isGet ? ChunkSweep.FormerMs(Shard) : ChunkSweep.UnusedMs(Shard));
+            owner.Trees.InUseUntilMicros = Math.Max(owner.Trees.InUseUntilMicros, until);
+        }
+        return isGet ? Get() : Put();
+    }
 
     private IEnumerable<PendingIoWait> Get()
     {
@@ -32,8 +42,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             yield return read;
         if (isAnswered)
             yield break;
-        var search = new ChunkSearch(this, owner, [_part]);
-        foreach (PendingIoWait wait in ChunkCommand.IsForAll(request) ? search.AskOthers(keeps: false) : [])
+        var search = new ChunkSearch(this, _store, [_part]);
+        foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.ForAll) ? search.AskOthers(keeps: false) : [])
             yield return wait;
         if (search.Found[0] is { } bytes)
             Shard.Replies.Begin(request).Bulk(bytes);
@@ -50,7 +60,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     /// </summary>
     private bool TryAnswerLocally(out bool isAnswered, out PendingIoWait wait)
     {
-        bool isKnown = owner.TryView(this, _part, out ReadOnlySpan<byte> bytes, out wait);
+        bool isKnown = _store.TryView(this, _part, out ReadOnlySpan<byte> bytes, out wait);
         wait.Cold?.UsesPool = true;
         isAnswered = !bytes.IsEmpty;
         if (isAnswered)
@@ -65,7 +75,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
     /// <summary>A copy that does not get the part now fetches it when the row comes.</summary>
     private IEnumerable<PendingIoWait> Put()
     {
-        while (!owner.TryPut(this, _part, ChunkCommand.BytesOf(request), out PendingIoWait wait))
+        while (!_store.TryPut(this, _part, ChunkCommand.BytesOf(request), out PendingIoWait wait))
         {
             if (Shard.Chunks.Shortage is { } shortage)
             {
@@ -74,8 +84,10 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             }
             yield return wait;
         }
-        ushort[] others = ChunkCommand.IsForAll(request) ? ChunkCall.NodesOf(owner) : [];
-        ChunkCall[] calls = [.. others.TakeWhile(_ => !Shard.Operations.IsFull).Select(node => new ChunkCall(this, node, owner, _part, ChunkCommand.BytesOf(request)))];
+        if (_store.HoldsNodes)
+            Shard.Paging.Scrub.Request(owner.Key.Partition); // no manifest may ever refer to the node
+        ushort[] others = ChunkCommand.Has(request, ChunkFlags.ForAll) ? ChunkCall.NodesOf(owner) : [];
+        ChunkCall[] calls = [.. others.TakeWhile(_ => !Shard.Operations.IsFull).Select(node => new ChunkCall(this, node, _store, _part, ChunkCommand.BytesOf(request)))];
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;
         Shard.Replies.Send(request, "+OK\r\n"u8, refused: false);

@@ -3,42 +3,62 @@ using Torc.Core.Cells.Chunks;
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Looks for chunks locally, and then on one other replica after another. A chunk from a peer is accepted only if its
-/// content matches its ID.
+/// Looks for chunks or tree nodes locally, and then on one other replica after another. A chunk from a peer is accepted
+/// only if its content matches its ID.
 /// </summary>
-internal sealed class ChunkSearch(PendingIo errand, ChunkOwner owner, ChunkId[] parts)
+internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] ids)
 {
-    /// <summary>For each part its bytes; null: nobody has it.</summary>
-    public byte[]?[] Found { get; } = new byte[parts.Length][];
+    /// <summary>The bytes of each chunk, or null if no replica has it.</summary>
+    public byte[]?[] Found { get; } = new byte[ids.Length][];
 
-    /// <param name="keeps">What comes from others is stored here, as long as there is room.</param>
+    /// <summary>The bytes that came from other replicas.</summary>
+    public int FetchedBytes { get; private set; }
+
+    /// <summary>A fetched chunk could not be stored, because the disk or the memory is full.</summary>
+    public bool HasFailedToKeep { get; private set; }
+
+    /// <param name="keeps">Chunks from other replicas are stored here, as long as there is room.</param>
     public IEnumerable<PendingIoWait> Run(bool keeps) => ReadLocally().Concat(AskOthers(keeps));
-
-    private IEnumerable<PendingIoWait> ReadLocally()
-    {
-        for (int index = 0; index < parts.Length; index++)
-        {
-            while (!owner.TryRead(errand, parts[index], out Found[index], out PendingIoWait wait))
-                yield return wait;
-        }
-    }
 
     /// <summary>The second half of <see cref="Run"/>.</summary>
     public IEnumerable<PendingIoWait> AskOthers(bool keeps)
     {
-        foreach (ushort node in Found.Contains(null) ? ChunkCall.NodesOf(owner) : [])
+        foreach (ushort node in Found.Contains(null) ? ChunkCall.NodesOf(store.Owner) : [])
         {
-            ChunkCall?[] calls = [.. parts.Select((part, index) => Found[index] is null && errand.Shard.View.IsUp(node) && !errand.Shard.Operations.IsFull ? new ChunkCall(errand, node, owner, part) : null)];
+            ChunkCall?[] calls = [.. ids.Select((id, index) => Found[index] is null ? Ask(node, id) : null)];
             while (Array.Exists(calls, static call => call is { IsOver: false }))
                 yield return PendingIoWait.ForPeers;
-            for (int index = 0; index < parts.Length; index++)
+            for (int index = 0; index < ids.Length; index++)
             {
-                if (calls[index]?.Bytes is not { } bytes || ChunkId.Of(bytes) != parts[index])
+                if (calls[index]?.Bytes is not { } bytes || ChunkId.Of(bytes) != ids[index])
                     continue;
                 Found[index] = bytes;
-                while (keeps && !owner.TryPut(errand, parts[index], bytes, out PendingIoWait wait) && errand.Shard.Chunks.Shortage is null)
+                FetchedBytes += bytes.Length;
+                while (keeps && !HasFailedToKeep && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
+                {
+                    HasFailedToKeep = task.Shard.Chunks.Shortage is not null;
                     yield return wait;
+                }
             }
         }
+    }
+
+    private ChunkCall? Ask(ushort node, ChunkId id) =>
+        task.Shard.View.IsUp(node) && !task.Shard.Operations.IsFull ? new ChunkCall(task, node, store, id) : null;
+
+    private IEnumerable<PendingIoWait> ReadLocally()
+    {
+        for (int index = 0; index < ids.Length; index++)
+        {
+            while (!TryRead(index, out PendingIoWait wait))
+                yield return wait;
+        }
+    }
+
+    private bool TryRead(int index, out PendingIoWait wait)
+    {
+        bool isKnown = store.TryView(task, ids[index], out ReadOnlySpan<byte> bytes, out wait);
+        Found[index] = bytes.IsEmpty ? null : bytes.ToArray();
+        return isKnown;
     }
 }

@@ -65,7 +65,7 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
             if (++forgotten % ChunksPerTurn == 0)
                 yield return PendingIoWait.ForOthers;
         }
-        if (owner is { Chunks.Count: 0, IsDamaged: false } && !owner.Runs<PendingIo>())
+        if (owner.IsIdle)
             Shard.Chunks.Forget(owner);
         yield return PendingIoWait.ForOthers;
     }
@@ -96,10 +96,11 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
             owner.Chunks[part] = used.Contains(part) ? ChunkOwner.InUse : until == ChunkOwner.InUse || isShort ? Math.Min(until, Shard.Deadline(formerMs)) : until;
         bool isWhole = used.All(owner.Chunks.ContainsKey), rests = view.MaxVersion == owner.SeenVersion;
         bool isFlushed = !view.IsAbsent && view.MaxVersion <= Shard.FlushWatermarkOf(owner.Key.Keyspace, owner.Key.Partition);
-        owner.IsDamaged &= row is not null;
+        if (row is null)
+            owner.ClearDamage();
         (owner.SeenVersion, owner.MarkedMicros) = (view.MaxVersion, Shard.Now.MonotonicMicros);
         owner.DueMicros = isWhole && rests && !isFlushed && used.Count == owner.Chunks.Count ? Shard.Deadline(UnusedMs(Shard)) : 0;
-        if (row is not null && (!isWhole || owner.IsDamaged || (rests && RowCheckpoint.IsDueAtRest(row))))
+        if (row is not null && (!isWhole || owner.IsDamaged || (rests && Shard.Chunks.IsDueAtRest(row))))
             Shard.Chunks.Checkpoint(owner, row);
         return true;
     }

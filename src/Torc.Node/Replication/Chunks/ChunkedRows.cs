@@ -1,3 +1,6 @@
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
+
 // Rows whose values are split into chunks (docs/internals/large-collections.md).
 //
 // Such a row is stored and sent as its manifest (ChunkManifest), so writes, repairs and moves treat it like any other
@@ -28,7 +31,7 @@ internal sealed class ChunkedRows(Shard shard)
     public const string LoadingError =
         "LOADING the value of this key is being loaded from disk or from another node; try again in a moment";
 
-    /// <summary>Offsets in a row have 31 bits, and buffers grow by doubling.</summary>
+    /// <summary>For a row that is not paged. Its offsets have 31 bits, and buffers grow by doubling.</summary>
     private const int RowBytesMax = 1 << 30;
 
     /// <summary>
@@ -72,7 +75,7 @@ internal sealed class ChunkedRows(Shard shard)
     public bool MayGrow(ReadOnlySpan<byte> key, LargeEdit edit) =>
         (edit.Parts is null && edit.Length + key.Length + HeaderBytes <= shard.RecordBytesMax)
         || (edit.IsAtMost((shard.RecordBytesMax / 2) - key.Length)
-            && edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key));
+            && (edit.Row.IsPaged || edit.Length + key.Length + HeaderBytes <= BytesMaxOf(key)));
 
     /// <summary>A cheap test that implies <see cref="MayGrow"/>, for an edit that is not encoded yet.</summary>
     public bool HasAmpleRoom(ReadOnlySpan<byte> key, long rowBytes, long addedBytes) =>
@@ -84,12 +87,18 @@ internal sealed class ChunkedRows(Shard shard)
     {
         if (!MayGrow(key.Key, edit))
             return ApplyOutcome.TooLarge;
-        int rowBytes = edit.Parts is { } parts
+        if (MustWaitForMemory(edit))
+            return ApplyOutcome.Stalled;
+        long rowBytes = edit.Parts is { } parts
             ? parts.StubBytes + edit.Row.Summary.Length + edit.Difference.Length
             : edit.Length;
         bool fits = rowBytes + key.Key.Length + HeaderBytes <= shard.RecordBytesMax;
         return fits ? ApplyOutcome.Applied : MakeRoom(key, edit.Row);
     }
+
+    /// <summary>A paged row needs no such check, because it leaves its changes in the journal instead.</summary>
+    public bool MustWaitForMemory(LargeEdit edit) =>
+        shard.Paging.Memory.IsFull && edit.Row is { IsPaged: false, IsLoaded: true } && edit.Length > edit.Row.Length;
 
     /// <summary>The request has to look into a row that is not loaded.</summary>
     public bool Lacks(Request request, in RowView row) =>
@@ -103,8 +112,16 @@ internal sealed class ChunkedRows(Shard shard)
 
     public bool IsDamaged(in RecordKey key) => Find(key) is { IsDamaged: true };
 
-    public void NoteUse(LargeCollection large)
+    public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.Runs<PendingIo>();
+
+    public bool IsDueAtRest(LargeRow row) => row.IsPaged
+        ? row.IsLoaded && TreeCheckpoint.AppliedBytes(row) > ChunkBytes
+        : RowCheckpoint.IsDueAtRest(row);
+
+    public void NoteUse(in RecordKey key, LargeCollection large)
     {
+        if (large.Row is { Replay: null, IsPaged: true })
+            shard.Paging.Open(key, large.Row);
         large.NoteAccess(shard);
         large.Row.WholeBytesMax = Math.Max(FullValueLimit.BytesMax, shard.RecordBytesMax);
     }
@@ -116,11 +133,18 @@ internal sealed class ChunkedRows(Shard shard)
             owner.Start(new RowLoad(owner));
     }
 
-    /// <summary>Whether a row that comes can be stored. Stalled: its parts are being fetched.</summary>
-    public ApplyOutcome Gather(in RecordKey key, ChunkManifest parts)
+    /// <summary>Whether an incoming row can be stored. Stalled means that its chunks are being fetched.</summary>
+    /// <param name="key">The row's key.</param>
+    /// <param name="parts">Its manifest.</param>
+    /// <param name="replaced">The row that the key has now.</param>
+    public ApplyOutcome Gather(in RecordKey key, ChunkManifest parts, in RowView replaced)
     {
         ChunkOwner owner = OwnerOf(key);
-        if (parts.All.All(owner.Chunks.ContainsKey))
+        TreeRoots? current = owner.IsDamaged ? null : replaced.Large?.Parts?.Trees;
+        bool hasTrees = parts.Trees is null || parts.Trees == current || owner.Trees.HasComplete(parts.Trees);
+        if (hasTrees && parts.Trees is not null)
+            owner.Trees.AddLease(parts.Trees, ChunkSweep.FormerMs(shard));
+        if (hasTrees && parts.All.All(owner.Chunks.ContainsKey))
         {
             owner.Use(parts);
             return ApplyOutcome.Applied;
@@ -128,21 +152,30 @@ internal sealed class ChunkedRows(Shard shard)
         if (shard.Now.MonotonicMicros < owner.UnfetchedUntilMicros)
             return Shortage ?? ApplyOutcome.LacksBase;
         if (!owner.Runs<ChunkFetch>())
-            owner.Start(new ChunkFetch(owner, [.. parts.All]));
+            owner.Start(new ChunkFetch(owner, [.. parts.All], hasTrees ? null : parts.Trees, current));
         return ApplyOutcome.Stalled;
     }
 
-    /// <summary>A large row was changed, or is to be: begins what that makes due.</summary>
+    public void OnEdited(in RecordKey key, LargeEdit edit, bool isLogged)
+    {
+        if (isLogged && edit.Row.IsPaged)
+            shard.Paging.EditedBytes += edit.Difference.Length;
+        Maintain(key, edit.Row);
+    }
+
+    /// <summary>Starts the work that a change of a large row has made due.</summary>
     public void Maintain(in RecordKey key, LargeRow row)
     {
-        if (row.Journal is null && (row.Length < BytesMin || !MayChunk(key.Key)))
+        if (row is { Journal: null, IsOrderedByName: false } && (row.Length < BytesMin || !MayChunk(key.Key)))
             return;
         if (row.Journal?.Tail.Length >= Splitter.BytesMax && OwnerOf(key) is var sealing && !sealing.Runs<JournalSeal>())
             sealing.Start(new JournalSeal(sealing, row));
-        if (RowCheckpoint.IsDue(row, BytesMin))
+        if (!row.IsPaged && shard.Paging.MustPage(key.Key, row))
+            shard.Paging.Page(OwnerOf(key), row);
+        if (IsCheckpointDue(key, row))
             Checkpoint(OwnerOf(key), row);
-        else if (row is { IsLoaded: false, Kind: not RowKind.String })
-            Load(key); // this copy may have to coordinate it at any time
+        if (row is { IsLoaded: false, Kind: not RowKind.String } && (row.IsPaged || !shard.Paging.Memory.IsShort))
+            Load(key); // this replica may have to coordinate it at any time
     }
 
     /// <summary>What becomes of an edit that would make its row, or the stub, too long for a record.</summary>
@@ -153,20 +186,30 @@ internal sealed class ChunkedRows(Shard shard)
         return Shortage ?? ApplyOutcome.Stalled;
     }
 
-    public void Checkpoint(ChunkOwner owner, LargeRow row)
+    /// <summary>Returns the checkpoint if it has started one.</summary>
+    public PendingIo? Checkpoint(ChunkOwner owner, LargeRow row)
     {
         if (!row.IsLoaded)
             Load(owner.Key);
-        else if (!owner.Runs<RowCheckpoint>())
-            owner.Start(new RowCheckpoint(owner, row));
+        bool canRun = row.IsPaged ? row.Replay is { IsBroken: false } && Shortage is null && !owner.IsDamaged : row.IsLoaded;
+        if (!canRun || owner.IsCheckpointing)
+            return null;
+        PendingIo checkpoint = row.IsPaged ? new TreeCheckpoint(owner, row) : new RowCheckpoint(owner, row);
+        owner.Start(checkpoint);
+        return checkpoint;
     }
 
-    /// <summary>The key has another record.</summary>
-    public void OnReplaced(in RecordKey key)
+    /// <summary>The key has another record, or none.</summary>
+    public void OnReplaced(in RecordKey key, LargeValue? before)
     {
+        if (before?.Parts?.Trees is { } trees)
+            OwnerOf(key).Trees.Retire(trees, trees.Length);
         if (_owners.Count == 0 || Find(key) is not { } owner)
             return;
-        (owner.DueMicros, owner.IsDamaged) = (0, false);
+        if (owner.IsDamaged)
+            shard.Paging.Scrub.Request(key.Partition); // the old row was not visible
+        owner.DueMicros = 0;
+        owner.ClearDamage();
         if (AreFreedEagerly)
             _sweepMicros = 0;
     }
@@ -179,12 +222,14 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>Rows of a partition are flushed, or dropped.</summary>
     public void OnEmptied(ushort partition)
     {
+        shard.Paging.Scrub.Request(partition);
         foreach (ChunkOwner owner in Owners.Where(owner => owner.Key.Partition == partition))
             owner.DueMicros = Math.Min(owner.DueMicros, shard.Deadline(ChunkSweep.IntervalMs));
     }
 
     public void OnTick()
     {
+        shard.Paging.OnTick();
         if (_sweep is not null && (!_sweep.IsOver || _owners.Count == 0 || shard.Now.MonotonicMicros < _sweepMicros))
             return;
         _sweepMicros = shard.Deadline(ChunkSweep.IntervalMs);
@@ -208,6 +253,10 @@ internal sealed class ChunkedRows(Shard shard)
             _owners.Remove(owner.Key.Hash);
     }
 
+    private bool IsCheckpointDue(in RecordKey key, LargeRow row) => row.IsPaged
+        ? row.Paged is not null && TreeCheckpoint.IsDue(row, BytesMin, shard.Paging.Options)
+        : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key.Key))) && RowCheckpoint.IsDue(row, BytesMin);
+
     private ChunkOwner? Find(in RecordKey key)
     {
         if (_owners.Count == 0 || !_owners.TryGetValue(key.Hash, out List<ChunkOwner>? owners))
@@ -220,6 +269,6 @@ internal sealed class ChunkedRows(Shard shard)
         return null;
     }
 
-    private bool MayChunk(ReadOnlySpan<byte> key) =>
+    public bool MayChunk(ReadOnlySpan<byte> key) =>
         shard.View.Map?.Level >= ClusterLevel.Collections && shard.Store.LargeBytesMin < int.MaxValue && key.Length <= Math.Min(KeyBytesMax, shard.RecordBytesMax / IdsOneIn);
 }

@@ -2,8 +2,10 @@ using System.Text;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
@@ -48,13 +50,13 @@ internal sealed class LongGet : CommandPlan
         row.IsChunked && row.Length > shard.RecordBytesMax && row.Kind == RowKind.String
         && request.Spec.Has(CommandTraits.ReturnsString);
 
-    /// <summary>Runs the handler of a read, or answers the stub.</summary>
-    public static void Read(Shard shard, in ReadContext context)
+    /// <summary>Like <see cref="ReadContext.Run"/>, but answers a long string with its manifest.</summary>
+    public static PageFaultException? Read(Shard shard, in ReadContext context, in PageFaults faults)
     {
-        if (context.Row.Large is not null && context.IsLive && Takes(shard, context.Request, context.Row))
-            context.Reply.Write(context.Row.Encoded);
-        else
-            context.Request.Spec.OnRead!(context);
+        if (context.Row.Large is null || !context.IsLive || !Takes(shard, context.Request, context.Row))
+            return context.Run(faults);
+        context.Reply.Write(context.Row.Encoded);
+        return null;
     }
 
     public override bool IsExclusive(CommandBuffer arguments) => false;

@@ -36,6 +36,9 @@ internal abstract class PendingIo(Shard shard) : IResumable
     /// <summary>The read that it waited for last.</summary>
     public ColdRead? Finished { get; private set; }
 
+    /// <summary>The read that it is waiting for now, which others may wait for too.</summary>
+    public ColdRead? Awaited => IsOver ? null : _steps?.Current.Cold;
+
     /// <summary>It begins in a later turn: who starts it may be looking at a record.</summary>
     public PendingIo Start()
     {

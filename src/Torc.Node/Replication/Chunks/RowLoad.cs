@@ -1,55 +1,78 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
+using Torc.Node.Replication.Paging;
 using Torc.Storage;
 
 namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
-/// Loads a chunked row into memory, doing the expensive work outside of the shard's turns. Edits that arrive in the
-/// meantime are picked up from the row's journal. An unreadable chunk is fetched from another replica
-/// (<see cref="ChunkSearch"/>).
+/// Loads a chunked row into memory, doing the expensive work outside of the shard's turns, or has a paged row replay
+/// its journal (<see cref="TreeLoad"/>). Edits that arrive in the meantime are picked up from the journal. An unreadable
+/// chunk is fetched from another replica (<see cref="ChunkSearch"/>).
 /// </summary>
 internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
 {
+    private bool _hasFailed;
+
     protected override IEnumerable<PendingIoWait> Run()
     {
         while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
-        if (owner.Row is not { IsLoaded: false, Parts: { } parts } row)
+        while (owner.Row is { IsLoaded: false, IsPaged: false } && owner.IsCheckpointing)
+            yield return PendingIoWait.Later; // it is about to replace the manifest
+        if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
-        Shard.Chunks.Maintain(owner.Key, row); // a long tail becomes parts first
+        Shard.Chunks.Maintain(owner.Key, row); // a long tail becomes chunks first
+        var replay = new TreeLoad(this, owner, row);
+        foreach (PendingIoWait wait in row.IsPaged ? replay.Run() : LoadWithinBudget(row))
+            yield return wait;
+        if (owner.Row != row)
+            yield break;
+        if (_hasFailed || replay.HasFailed)
+        {
+            owner.OnUnreadable();
+            yield break;
+        }
+        owner.ClearDamage();
+        owner.DueMicros = 0;
+        owner.Recount();
+        Shard.Chunks.Maintain(owner.Key, row);
+        Shard.Paging.Memory.WakeWaiters();
+    }
+
+    private IEnumerable<PendingIoWait> LoadWithinBudget(LargeRow row)
+    {
+        long bytes = row.Length + (row.Length / 4), patientUntil = Shard.Deadline(Shard.Options.OperationTimeoutMs / 4);
+        while (!Shard.Paging.Memory.TryReserve(bytes, hasWaited: Shard.Now.MonotonicMicros > patientUntil))
+            yield return PendingIoWait.Later;
+        foreach (PendingIoWait wait in owner.Row == row ? Load(row, row.Parts!) : [])
+            yield return wait;
+        Shard.Paging.Memory.EndReservation(bytes);
+    }
+
+    private IEnumerable<PendingIoWait> Load(LargeRow row, ChunkManifest manifest)
+    {
         RowLoader loader = null!;
         yield return PendingIoWait.Aside(() => loader = new RowLoader(row));
         for (int next = 0; owner.Row == row; next++)
         {
-            while (next == parts.Checkpoint.Count + parts.Journal.Count && owner.Runs<JournalSeal>() && Shard.Chunks.Shortage is null)
-                yield return PendingIoWait.Later;
-            if (next == parts.Checkpoint.Count + parts.Journal.Count)
+            long position = loader.TakenBytes - manifest.CheckpointBytes;
+            (ChunkId Id, int Offset)? chunk = position < 0 ? (manifest.Checkpoint[next], 0) : manifest.Locate(position);
+            int tailBytes = (int)Math.Min(manifest.JournalBytes - position, manifest.Tail.Length);
+            if (chunk is null && (tailBytes == 0 || (tailBytes <= Shard.Chunks.Splitter.BytesMax && !loader.HasToSort)))
             {
-                End(row, loader.TryEnd());
+                _hasFailed = !loader.TryEnd();
                 yield break;
             }
-            var search = new ChunkSearch(this, owner, [next < parts.Checkpoint.Count ? parts.Checkpoint[next] : parts.Journal[next - parts.Checkpoint.Count]]);
+            var search = new ChunkSearch(this, owner, chunk is null ? [] : [chunk.Value.Id]);
+            byte[]? bytes = chunk is null ? manifest.Tail[^tailBytes..].ToArray() : null;
             foreach (PendingIoWait wait in search.Run(keeps: true))
                 yield return wait;
-            if (search.Found[0] is not { } bytes)
-            {
-                End(row, isLoaded: false);
+            bytes ??= search.Found[0];
+            _hasFailed = bytes is null;
+            if (_hasFailed)
                 yield break;
-            }
-            yield return PendingIoWait.Aside(() => loader.Take(bytes), buildsValue: true);
+            yield return PendingIoWait.Aside(() => loader.Take(bytes.AsSpan(chunk?.Offset ?? 0)), buildsValue: true);
         }
-    }
-
-    private void End(LargeRow row, bool isLoaded)
-    {
-        if (owner.Row != row)
-            return;
-        bool isNews = !isLoaded && !owner.IsDamaged;
-        (owner.IsDamaged, owner.DueMicros) = (!isLoaded, 0);
-        if (isLoaded)
-            owner.TryRewrite(); // the store counts its memory
-        else if (isNews && Shard.IsMemberOf(owner.Key.Partition))
-            Shard.OnDamagedRecord(owner.Key.Partition);
     }
 }

@@ -99,7 +99,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         return made.Large switch
         {
             LargeEdit edit => shard.Chunks.Admit(KeyIn(partition), edit),
-            LargeRow stub => shard.Chunks.Gather(KeyIn(partition), stub.Parts!),
+            LargeRow stub => shard.Chunks.Gather(KeyIn(partition), stub.Parts!, row),
             _ => SpaceNeed.BytesMore(Key.Length, made.Length, 0) <= shard.RecordBytesMax
                 ? ApplyOutcome.Applied : ApplyOutcome.TooLarge,
         };
@@ -112,7 +112,7 @@ internal sealed record BatchEntry(byte Keyspace, byte[] Key, Version Stamp, byte
         {
             int editBytes = edit.Difference.Length;
             bool isLoggedWhole = shard.IsPersistent && edit.Parts is null && editBytes >= edit.Length / EditOneIn;
-            return SpaceNeed.BytesMore(Key.Length, isLoggedWhole ? edit.Length : editBytes, 0);
+            return SpaceNeed.BytesMore(Key.Length, isLoggedWhole ? (int)edit.Length : editBytes, 0);
         }
         if (made.IsDeleted && shard.Rows.ForgetsDeletes)
             return 0;

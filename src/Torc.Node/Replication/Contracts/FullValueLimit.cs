@@ -18,7 +18,7 @@ internal static class FullValueLimit
     {
         if (row.Large is not LargeRow large || large.Length <= large.WholeBytesMax)
             return true;
-        reply.Error($"ERR this command needs the entire value, which has {row.ValueLength} bytes, and the limit is "
+        reply.Error($"ERR this command needs the entire value, which has {large.Header.Length + large.ContentLength} bytes, and the limit is "
             + $"{large.WholeBytesMax}; read it in ranges or with a scan command");
         return false;
     }

@@ -3,6 +3,7 @@ using System.Globalization;
 using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Transactions;
 using Torc.Protocols.Resp;
@@ -80,6 +81,7 @@ public static class InternalCommands
             Summary = "Is answered in the shard's next turn.",
         },
         ChunkCommand.Spec,
+        OrderCommand.Spec,
         SingleKeyCommit.Spec,
         new()
         {

@@ -1,6 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
@@ -91,6 +94,30 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
             return TryElements(kind, out elements);
         elements = new ElementTable(large);
         return true;
+    }
+
+    /// <summary>Runs the command's handler. Returns a fault, and writes no reply, if it has to run again later.</summary>
+    internal readonly PageFaultException? Run(in PageFaults faults)
+    {
+        if (_row.Large is LargeRow { Paged: { } paged })
+            return RunOn(paged, faults);
+        Request.Spec.OnRead!(this);
+        return null;
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private readonly PageFaultException? RunOn(PagedValue paged, in PageFaults faults)
+    {
+        using PageFaults.Scope scope = faults.Enter(paged.Cache, Reply);
+        try
+        {
+            Request.Spec.OnRead!(this);
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            return scope.Abandon(fault);
+        }
     }
 
     /// <summary>The row is there.</summary>

@@ -1,10 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Counting;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
@@ -126,12 +129,16 @@ public ref struct WriteContext
 
     /// <summary>Runs the command's handler on the row. Every write of every command goes through here.</summary>
     /// <param name="stamp">The version that the change gets.</param>
-    internal WriteResult Run(Version stamp)
+    /// <param name="faults">The page faults of the earlier attempts.</param>
+    internal WriteResult Run(Version stamp, scoped in PageFaults faults = default)
     {
         _stamp = stamp;
         IsLive = _row.IsLive(Now.WallMs);
-        Request.Spec.OnWrite!(ref this);
         WriteResult result = default;
+        if (_row.Large is LargeRow { Paged: { } paged })
+            result.Fault = RunOn(paged, faults);
+        else
+            Request.Spec.OnWrite!(ref this);
         result.Statistics = new WriteStatistics(IsLookUp ? IsLive : null, Changed && !IsBookkeeping, Expired);
         result.IsRelative = IsRelative;
         if (!Changed)
@@ -433,6 +440,29 @@ public ref struct WriteContext
         Check.That(!Changed && Row.HasEnded(Now.WallMs));
         DeltaVersion = RowWriter.Collapsed(_delta, Row);
         Changed = true;
+    }
+
+    /// <summary>Applies <see cref="LargeRow.OrderByName"/>.</summary>
+    internal void OrderByName(LargeRow large) => SetEdit(large.OrderByName(_stamp, Row.DeadlineMs));
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private PageFaultException? RunOn(PagedValue paged, scoped in PageFaults faults)
+    {
+        using PageFaults.Scope scope = faults.Enter(paged.Cache, Reply);
+        try
+        {
+            Request.Spec.OnWrite!(ref this);
+            if (Edit is not null && !paged.HasRoomFor(Edit))
+                throw new PageFaultException(PageFault.TooLarge);
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            Changed = IsRelative = IsLookUp = false;
+            Edit = null;
+            Expired = default;
+            return scope.Abandon(fault);
+        }
     }
 
     [DoesNotReturn]

@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Shards;
 
@@ -25,6 +26,9 @@ internal enum WriteMode
 internal ref struct WriteResult
 {
     public bool IsChanged;
+
+    /// <summary>The handler has written no reply, and has to run again when a page has been read.</summary>
+    public PageFaultException? Fault;
 
     /// <summary>The change. It is valid until the delta's buffer or the edited row is used again.</summary>
     public RowView Delta;

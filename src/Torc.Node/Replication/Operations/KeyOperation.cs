@@ -1,8 +1,10 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -33,6 +35,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         + "details, or write the key again to replace it";
 
     private LinkedListNode<KeyOperation>? _queueNode;
+    private PageFaults _faults;
 
     public Request Request { get; protected set; } = null!;
 
@@ -152,6 +155,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         Check.That(IsReusable);
         IsPooled = IsEnded = false;
         CompletedRead = null;
+        _faults = default;
         Request = request;
         Map = Shard.View.Map!;
         GateKey = request.GateKey;
@@ -286,6 +290,15 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         Shard.Park(this, cold);
         if (Shard.Locks.HolderOf(GateKey) is not null)
             ClaimKey();
+    }
+
+    protected ref readonly PageFaults Faults => ref _faults;
+
+    /// <summary>Parks the operation until the page that its handler has missed has been read.</summary>
+    protected void WaitForPage(PageFaultException fault)
+    {
+        _faults.Add(fault);
+        Park(Shard.Paging.Load(RecordKey, fault));
     }
 
     /// <summary>Parks the operation if too few replicas are in sync and the partition has just moved.</summary>

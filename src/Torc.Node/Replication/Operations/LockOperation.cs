@@ -1,11 +1,13 @@
 using System.Text;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
@@ -125,12 +127,25 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     }
 
     /// <summary>See <see cref="RemoteRunCommand"/>.</summary>
-    public static void Try(Shard shard, Request request)
+    public static void Try(Shard shard, Request request, PageFaults faults = default)
     {
-        if (Find(shard, request) is { } held && held.TryReadLocked(out RowView row) && row.IsLoaded)
-            RemoteRunCommand.Answer(shard, request, row, shard.Replies.Begin(request));
-        else
-            shard.Replies.Begin(request).Write("$-1\r\n"u8);
+        ByteWriter reply = shard.Replies.Begin(request);
+        if (Find(shard, request) is not { } held || !held.TryReadLocked(out RowView row))
+        {
+            reply.Write("$-1\r\n"u8);
+        }
+        else if (!row.IsLoaded)
+        {
+            shard.Chunks.Load(held.RecordKey);
+            shard.Park(new RepeatedTry(shard, request, faults), null);
+            return;
+        }
+        else if (RemoteRunCommand.Answer(shard, request, row, reply, faults) is { } fault)
+        {
+            faults.Add(fault);
+            shard.Park(new RepeatedTry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
+            return;
+        }
         shard.Replies.End(request);
     }
 
@@ -502,5 +517,10 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     {
         row = Row;
         return !_isLarge || (Shard.Rows.Read(RecordKey, CompletedRead, Shard.Outbox, out row, out _) == FindOutcome.Found && row.Digest == Row.Digest);
+    }
+
+    private sealed class RepeatedTry(Shard shard, Request request, PageFaults faults) : IResumable
+    {
+        public void Resume(ColdRead? finished) => Try(shard, request, faults);
     }
 }

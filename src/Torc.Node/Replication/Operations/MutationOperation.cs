@@ -60,6 +60,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         Version stamp = shard.Clock.Stamp(shard.Now, context.Row.MaxVersion);
         shard.Delta.Clear();
         WriteResult result = context.Run(stamp);
+        if (result.Fault is not null)
+            return false;
         if (result.IsChanged)
         {
             shard.Rows.Author = request.Author;
@@ -268,7 +270,12 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
         WriteMode mode = isLocal && Replicas.Length == 1 ? WriteMode.OnlyReplica : WriteMode.Delta;
         var context = new WriteContext(Shard, Request, mode, Shard.Now, _delta, _reply) { CountsAbove = CountsAbove };
         context.Found = row;
-        WriteResult result = context.Run(stamp);
+        WriteResult result = context.Run(stamp, Faults);
+        if (result.Fault is { } fault)
+        {
+            WaitForPage(fault);
+            return;
+        }
         if (!_wasSent)
             result.Statistics.AddTo(Shard.Keys);
         if (!result.IsChanged)

@@ -1,4 +1,6 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
@@ -6,6 +8,7 @@ using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -88,7 +91,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             shard.Store.NoteUse(record.Place, shard.Accesses.Second);
         else
             (context.UnusedSeconds, context.Uses) = (shard.Accesses.SecondsSince(shard.Store.LastUse(record.Place)), KeyAccessTracker.Lately(shard, request));
-        LongGet.Read(shard, context);
+        if (LongGet.Read(shard, context, default) is not null)
+            return false;
         Count(shard, request, context.IsLive);
         shard.Replies.End(request);
         return true;
@@ -101,7 +105,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         var context = new ReadContext(shard, request, reply);
         context.Found = row;
         context.EvaluateLiveness();
-        LongGet.Read(shard, context);
+        if (LongGet.Read(shard, context, PageFaults.Blocking) is not null)
+            PageFaults.WriteRetryError(reply);
     }
 
     /// <summary>Counts a hit or a miss. The internal reads of commands such as RENAME and COPY do not count.</summary>
@@ -160,8 +165,8 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         bool isLive = _isLiveAhead;
         if (isAhead)
             reply.Write(_earlyReply.Written);
-        else
-            isLive = Answer(row, reply);
+        else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
+            PageFaults.WriteRetryError(reply);
         Count(Shard, Request, isLive);
         Shard.Replies.End(Request);
         while (NextFollower() is { } follower)
@@ -172,35 +177,36 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         End();
     }
 
-    /// <summary>Runs the command's handler, and returns whether the key exists.</summary>
-    private bool Answer(in RowView row, ByteWriter reply)
+    /// <summary>Runs the command's handler: see <see cref="ReadContext.Run"/>.</summary>
+    private PageFaultException? Answer(in RowView row, ByteWriter reply, in PageFaults faults, out bool isLive)
     {
         var context = new ReadContext(Shard, Request, reply);
         context.Found = row;
         context.EvaluateLiveness();
         if (Request.Spec.Has(CommandFlags.Passive) && Shard.Store.Find(RecordKey, CompletedRead, out RecordView record, out _) == FindOutcome.Found)
             (context.UnusedSeconds, context.Uses) = (Shard.Accesses.SecondsSince(Shard.Store.LastUse(record.Place)), KeyAccessTracker.Lately(Shard, Request));
-        LongGet.Read(Shard, context);
-        return context.IsLive;
+        isLive = context.IsLive;
+        return LongGet.Read(Shard, context, faults);
     }
 
     /// <summary>
     /// Builds the reply for a large row before the other replicas are asked, because they only confirm its digest. The
     /// reads that share this one get new replies too whenever it restarts.
     /// </summary>
-    private void BuildEarlyReply(in RowView row)
+    private PageFaultException? BuildEarlyReply(in RowView row, in PageFaults faults)
     {
         _rowDigest = row.Digest;
         _earlyReply.Clear();
         _lacksAhead = Shard.Chunks.Lacks(Request, row);
-        if (row.Large is not null && !_lacksAhead)
-            _isLiveAhead = Answer(row, _earlyReply);
+        if (row.Large is not null && !_lacksAhead && Answer(row, _earlyReply, faults, out _isLiveAhead) is { } fault)
+            return fault;
         for (int next = _followersEnded; next < _followers.Count; next++)
         {
             (ReadOperation follower, ulong id) = _followers[next];
-            if (Shard.Operations.Find(id) == follower)
-                follower.BuildEarlyReply(row);
+            if (Shard.Operations.Find(id) == follower && follower.BuildEarlyReply(row, faults) is { } missed)
+                return missed;
         }
+        return null;
     }
 
     public void OnReadFailed(int required)
@@ -290,6 +296,13 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         if (KeyAccessTracker.Counts(Request))
             Shard.Store.NoteUse(record.Place, Shard.Accesses.Second);
         QuorumRule rule = RuleOf(Request.ReadLevel);
+        if (rule.Required > 1 && TryWaitForMove(rule))
+            return;
+        if ((rule.Required > 1 || row.Large is LargeRow { IsPaged: true }) && BuildEarlyReply(row, Faults) is { } fault)
+        {
+            WaitForPage(fault);
+            return;
+        }
         if (rule.Required == 1)
         {
             if (row.LacksValue)
@@ -298,9 +311,6 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
                 OnRow(row);
             return;
         }
-        if (TryWaitForMove(rule))
-            return;
-        BuildEarlyReply(row);
         if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;
         Shard.ReadsThisTurn[GateKey] = this;

@@ -6,6 +6,7 @@ using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.LegacyCommits;
 using Torc.Node.Replication.Operations.OneRound;
 using Torc.Node.Replication.Operations.ReadModifyWrite;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
 
@@ -74,9 +75,8 @@ internal sealed class RequestRouting(Shard shard)
     /// rewriting the entire row would keep only one of them.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
-        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request) && request.Owner is null
-            && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
-        && request.Policy != KeyspacePolicy.Siblings;
+        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request) && request.Owner is null or OrderCommand
+        && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>
     /// Whether the request's level rules out promises. One-round commands bypass the usual coordinator's queue, so only

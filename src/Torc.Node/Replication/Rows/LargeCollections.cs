@@ -11,25 +11,32 @@ namespace Torc.Node.Replication.Rows;
 /// <summary>Adapts a <see cref="LargeRow"/> to the store's interface.</summary>
 internal sealed class LargeCollection(LargeRow row) : ILargeRow
 {
-    /// <summary>For so long after its last use a row in parts stays loaded.</summary>
+    /// <summary>A chunked row that has to be loaded whole stays this long after its last use, if memory allows.</summary>
     private const int StaysMs = 5_000;
 
+    /// <summary>It stays this long after a task has worked on it, so that those who waited for a load get their turn.</summary>
+    private const int PinnedMs = 250;
+
     private Shard? _shard;
-    private long _staysUntilMicros;
+    private long _staysUntilMicros, _pinnedUntilMicros;
 
     public LargeRow Row => row;
 
-    public int Length => row.Parts is { } parts ? parts.StubBytes + row.Summary.Length : row.Length;
+    public int Length => row.Parts is { } parts ? parts.StubBytes + row.Summary.Length : (int)row.Length;
 
     public bool IsStub => row.Parts is not null;
 
-    public bool Stays => _shard?.Now.MonotonicMicros < _staysUntilMicros;
+    public bool Stays => IsPinned || _shard?.Now.MonotonicMicros < _staysUntilMicros;
+
+    public bool IsPinned => _shard?.Now.MonotonicMicros < _pinnedUntilMicros;
 
     public long MemoryBytes => row.MemoryBytes;
 
     public ReadOnlySpan<byte> Summary => row.Summary;
 
     public void NoteAccess(Shard shard) => (_shard, _staysUntilMicros) = (shard, shard.Deadline(StaysMs));
+
+    public void Pin(Shard shard) => (_shard, _pinnedUntilMicros) = (shard, shard.Deadline(PinnedMs));
 
     public void CopyTo(Span<byte> to)
     {
@@ -60,7 +67,7 @@ public sealed class LargeCollections(int rowBytesMin = LargeCollections.RowBytes
 
     public int BytesMin => rowBytesMin;
 
-    public byte? KeyspaceOfParts => Torc.Core.Maps.KeyspaceSettings.PartsId;
+    public bool HoldsChunks(byte keyspace) => keyspace is KeyspaceSettings.PartsId or KeyspaceSettings.NodesId;
 
     public bool IsStub(ReadOnlySpan<byte> row) => ChunkManifest.IsStub(row);
 

@@ -165,7 +165,7 @@ internal sealed class LocalRows(
                     parted.Maintain(key, enlarged);
             }
             if (row.IsChunked && record.Large is LargeCollection used)
-                parted.NoteUse(used);
+                parted.NoteUse(key, used);
             if (!isRow || IsDamaged(key, ref row))
                 outcome = FindOutcome.Damaged;
             else if (!_damaged.IsEmpty)
@@ -372,6 +372,7 @@ internal sealed class LocalRows(
             return false;
         outbox.Observe(store.AppendedOffset);
         trees.Removed(key, before);
+        parted.OnReplaced(key, row.Large);
         Observers.OnForgotten(key);
         return true;
     }
@@ -575,7 +576,7 @@ internal sealed class LocalRows(
         bool hasSameContent = isObserved && HaveSameContent(current, row);
         if (forgets || current.NamesChanges)
             RememberRequests(key, current, row, forgets);
-        ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, row);
+        ApplyOutcome outcome = forgets ? ApplyOutcomes.Of(store.Forget(key)) : row.Large is null ? Put(key, place, row) : StoreLarge(key, place, current, row);
         outbox.Observe(store.AppendedOffset);
         if (outcome == ApplyOutcome.Applied)
         {
@@ -583,7 +584,7 @@ internal sealed class LocalRows(
             if (isObserved)
                 Observers.OnStored(key, row, hasSameContent);
             if (row.Large is not LargeEdit)
-                parted.OnReplaced(key);
+                parted.OnReplaced(key, current.Large);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
             NotifyWatchers(key, row.MaxVersion);
@@ -625,14 +626,16 @@ internal sealed class LocalRows(
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView row)
+    private ApplyOutcome StoreLarge(in RecordKey key, in RecordPlace place, in RowView current, in RowView row)
     {
         if (row.Large is not LargeEdit edit || !IsEditOf(key, place, edit))
-            return row.Large!.Parts is { } parts && parted.Gather(key, parts) is var lack and not ApplyOutcome.Applied ? lack : Put(key, place, row);
+            return row.Large!.Parts is { } parts && parted.Gather(key, parts, current) is var lack and not ApplyOutcome.Applied ? lack : Put(key, place, row);
         if (!parted.MayGrow(key.Key, edit))
             return ApplyOutcome.TooLarge;
+        if (!_isReplicated && parted.MustWaitForMemory(edit))
+            return ApplyOutcome.Stalled;
         PutOutcome put = store.Edit(place, FlagsOf(row), row.MaxVersion.ToNumber(), edit.Difference, _isReplicated);
-        parted.Maintain(key, edit.Row);
+        parted.OnEdited(key, edit, put == PutOutcome.Done);
         return put == PutOutcome.TooLarge ? parted.MakeRoom(key, edit.Row) : ApplyOutcomes.Of(put);
     }
 

@@ -304,7 +304,11 @@ internal sealed class ReplicaRequests(Shard shard)
             return false;
         if (row.Large is LargeRow large && large.TryEdit(edit.Version, edit.Difference, out delta))
             return true;
-        return !row.IsChunked && Difference.TryApply(row.Encoded, edit.Difference, _edited) && RowView.TryDecode(edit.Version, _edited.Written, out delta);
+        if (row.IsChunked || !Difference.TryApply(row.Encoded, edit.Difference, _edited)
+            || !RowView.TryDecode(edit.Version, _edited.Written, out delta))
+            return false;
+        // The edit that orders a hash only sets a flag, so it needs a journal.
+        return !edit.IsLarge || !NameOrder.IsFlagged(delta.Kind, delta.Value) || NameOrder.IsFlagged(row.Kind, row.Value);
     }
 
     private void AnswerApplied(ushort from, in PeerMessage message, ulong operation, in ApplyResult applied)

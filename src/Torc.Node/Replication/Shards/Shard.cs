@@ -1,3 +1,5 @@
+using Torc.Node.Replication.Paging;
+
 // A shard owns some of a node's partitions: it stores their rows, coordinates requests on them, and acts as a replica
 // for other coordinators. This header is the map of the Replication folder.
 //
@@ -129,6 +131,7 @@ public sealed class Shard
             Watched = node.WatchedWrites,
             Observers = new([.. observers]),
         };
+        Paging = new PagedRows(this, node.Options.Paging);
         Eviction = new ShardEviction(this);
         _trackingNotifier = new TrackingNotifier(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);
@@ -279,6 +282,8 @@ public sealed class Shard
 
     internal ChunkedRows Chunks => Rows.Chunks;
 
+    internal PagedRows Paging { get; }
+
     internal RowTrees Trees { get; }
 
     internal GcWatermarks GcWatermarks { get; }
@@ -398,6 +403,7 @@ public sealed class Shard
     public void EndTurn()
     {
         RunWaitingWork();
+        Paging.Memory.OnTurnEnded();
         Eviction.OnTurnEnded();
         // Eviction may have let waiting writes finish, and coalesced requests need their replies in this turn.
         RunWaitingWork();

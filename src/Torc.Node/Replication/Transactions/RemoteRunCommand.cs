@@ -1,9 +1,12 @@
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
 using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 
@@ -36,29 +39,47 @@ internal static class RemoteRunCommand
 
     public static bool Is(CommandSpec spec) => ReferenceEquals(spec.Name, Name);
 
-    public static void Answer(Shard shard, Request request, in RowView held, ByteWriter reply)
+    /// <summary>Returns a fault, and writes no reply, if the commands have to run again later.</summary>
+    public static PageFaultException? Answer(
+        Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
+    {
+        if (held.Large is not LargeRow { Paged: { } paged })
+            return Run(shard, request, held, reply, faults);
+        using PageFaults.Scope scope = faults.Enter(paged.Cache, reply);
+        try
+        {
+            return Run(shard, request, held, reply, faults) is { } missed ? scope.Abandon(missed) : null;
+        }
+        catch (PageFaultException fault)
+        {
+            return scope.Abandon(fault);
+        }
+    }
+
+    private static PageFaultException? Run(
+        Shard shard, Request request, in RowView held, ByteWriter reply, in PageFaults faults)
     {
         CommandBuffer arguments = request.Arguments;
         var now = new Instant((long)NumberArgument.At(arguments, TimeAt), (long)NumberArgument.At(arguments, TimeAt + 1));
         if (arguments.Count == FirstAt && !FullValueLimit.Fits(held, reply))
-            return;
+            return null;
         reply.ArrayHeader(((arguments.Count - FirstAt) * StringsOfCommand) + 1 + LockedValue.Strings);
         if (arguments.Count == FirstAt)
         {
             reply.BulkInteger(0);
             new LockedValue(held.Kind, held.Value, held.DeadlineMs).Answer(reply);
-            return;
+            return null;
         }
         TransactionRow row = TransactionRow.Rent(request.Keyspace, request.Keyspace, request.Key, request.Partition);
         row.Read(held, isLive: true, Version.None, absence: default);
         using var answer = new ByteWriter();
         Request command = FreeList<Request>.Rent();
-        for (int at = FirstAt; at < arguments.Count; at++)
+        for (int at = FirstAt; at < arguments.Count && row.Fault is null; at++)
         {
             answer.Clear();
             KeyEventList events = default;
             if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
-                events = row.Run(command, now, shard, answer);
+                events = row.Run(command, now, shard, answer, faults);
             else
                 answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);
             reply.Bulk(answer.Written);
@@ -72,6 +93,8 @@ internal static class RemoteRunCommand
         row.EndDraft();
         reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
         row.ValueAt(now.WallMs).Answer(reply);
+        PageFaultException? fault = row.Fault;
         row.Return();
+        return fault;
     }
 }

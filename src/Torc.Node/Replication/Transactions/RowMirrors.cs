@@ -55,8 +55,8 @@ internal sealed class RowMirrors(Shard shard)
             to.WriteBlob(difference);
         if (differences is not null)
             return;
-        large.CopyTo(to.GetSpan(large.Length));
-        to.Advance(large.Length);
+        large.CopyTo(to.GetSpan((int)large.Length));
+        to.Advance((int)large.Length);
     }
 
     /// <summary>Records that a transaction has fallen back to holds because of a row that could be mirrored.</summary>
@@ -89,12 +89,12 @@ internal sealed class RowMirrors(Shard shard)
         LargeRow? row = from == default ? Decode(version, update.TakeRest())
             : from == mirror.Position && TryApply(mirror.Row!, version, ref update) ? mirror.Row
             : null;
-        if (row is null || (row.Length > mirror.ReservedBytes && !HasRoom(mirror, row.Length)))
+        if (row is null || (row.Length > mirror.ReservedBytes && !HasRoom(mirror, (int)row.Length)))
             return null;
         row.View(version, out RowView view);
         if (view.Digest != digest || row.Checksum != checksum)
             return null;
-        (mirror.Row, mirror.Position, mirror.ReservedBytes) = (row, to, row.Length);
+        (mirror.Row, mirror.Position, mirror.ReservedBytes) = (row, to, (int)row.Length);
         mirror.ExpiresMicros = shard.Deadline(IdleMs);
         _byKey.Add(gateKey, mirror);
         return row;

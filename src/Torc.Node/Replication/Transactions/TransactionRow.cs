@@ -1,10 +1,12 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Notifications;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
@@ -105,6 +107,12 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Whether the last command found the key, or null if that command did not look it up.</summary>
     public bool? WasFound { get; private set; }
 
+    /// <summary>A command has missed a page, so its reply is a placeholder, and the run has to be discarded.</summary>
+    public PageFaultException? Fault { get; private set; }
+
+    /// <summary>The draft of a paged row has used so much of a command's memory that no other transaction should join.</summary>
+    public bool IsDraftLarge => _draft?.Paged?.IsDraftLarge == true;
+
     /// <summary>The changes that INFO counts: one for each command, or one in all if they ran elsewhere.</summary>
     public int Changes => _changes ?? 1;
 
@@ -143,6 +151,7 @@ internal sealed class TransactionRow : ITurnRow
         (_kind, _deadlineMs, LockId, AskedMicros, LastCommand) = (RowKind.None, 0, 0, 0, 0);
         (Remote, _draft, _fetched) = (null, null, null);
         Base = null;
+        Fault = null;
         _rewritten = Version.None;
         UsedBeforeFlush = null;
         _changes = null;
@@ -256,7 +265,8 @@ internal sealed class TransactionRow : ITurnRow
 
     /// <summary>The log would refuse it, in parts too, while other keys of the unit are changed.</summary>
     public bool IsTooLongFor(Shard limits) =>
-        NeedsChunks(limits) && (_isPatch || Head.HasFieldDeadlines || Head.Kind == RowKind.Json || (Head.IsChunked && IsBeyondRecord(limits)) || Head.Length + Key.Length + ChunkedRows.HeadBytes > limits.Chunks.BytesMaxOf(Key));
+        NeedsChunks(limits) && (_isPatch || Head.HasFieldDeadlines || Head.Kind == RowKind.Json || (Head.IsChunked && IsBeyondRecord(limits))
+            || (Manifest?.Trees is null && Head.Length + Key.Length + ChunkedRows.HeadBytes > limits.Chunks.BytesMaxOf(Key)));
 
     /// <summary>Makes the row a stub.</summary>
     /// <param name="parts">Of its <see cref="Content"/>.</param>
@@ -345,7 +355,27 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
-    public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply)
+    public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults = default)
+    {
+        if (_draft?.Paged is not { } paged)
+            return RunCommand(request, now, limits, reply, faults);
+        using PageFaults.Scope scope = faults.Enter(paged.Cache, reply);
+        try
+        {
+            if (Fault is null)
+                View(out _); // applies the previous command's change, which may fault too
+        }
+        catch (PageFaultException fault)
+        {
+            Fault = fault;
+        }
+        KeyEventList events = Fault is null ? RunCommand(request, now, limits, reply, faults) : default;
+        if (Fault is not null)
+            PageFaults.WriteRetryError(reply);
+        return events;
+    }
+
+    private KeyEventList RunCommand(Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults)
     {
         WasFound = request.Kind == CommandKind.Read ? true : null;
         if (IsRegister && !_isPatch && _draft is null && Expirations.HaveCome(Head, now.WallMs))
@@ -361,14 +391,15 @@ internal sealed class TransactionRow : ITurnRow
             View(out read.Found);
             read.EvaluateLiveness();
             WasFound = read.IsLive;
-            request.Spec.OnRead!(read);
+            Fault = read.Run(faults);
             return default;
         }
         _delta.Clear();
         int replyStart = reply.Length;
         var context = new WriteContext(limits, request, WriteMode.Transaction, now, _delta, reply);
         View(out context.Found);
-        WriteResult write = context.Run(Version.Max(_version, First).Following);
+        WriteResult write = context.Run(Version.Max(_version, First).Following, faults);
+        Fault = write.Fault;
         WasFound = write.Statistics.IsHit;
         if (!write.IsChanged || IsRemote)
             return default;

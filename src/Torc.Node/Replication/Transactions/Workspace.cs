@@ -50,7 +50,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     private TransactionRow? _placeholder, _last;
     private long _bytes;
     private int _commands, _rowsBefore, _guessesBefore;
-    private bool _hasAwaitedKey;
+    private bool _hasAwaitedKey, _isPagedFull;
 
     public Shard Shard => shard;
 
@@ -96,7 +96,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// No further transaction should join. Clients that block on a key are served first, as in Redis.
     /// </summary>
     public bool IsFull =>
-        _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey;
+        _commands >= CommandsMax || _bytes >= Math.Min(BytesMax, shard.RecordBytesMax / 8) || _hasAwaitedKey
+        || _isPagedFull;
 
     /// <summary>The copies that the current transaction is waiting for.</summary>
     public List<FetchedRow> MissingRows { get; } = [];
@@ -167,6 +168,12 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         int replyStart = reply.Length;
         KeyEventList events = row.Run(request, shard.Now, shard, reply);
+        if (row.Fault is { } fault)
+        {
+            shard.Paging.Load(new RecordKey(row.Place, (ushort)row.Partition, row.Key), fault);
+            HasChangedSharedRow |= row.Number < _rowsBefore;
+            Meet(Obstacle.NeedsHolds);
+        }
         int bytes = request.Arguments.ArgumentBytes + reply.Length - replyStart;
         CountCommand(row, bytes, mayHaveChanged: request.Kind != CommandKind.Read);
         return events;
@@ -177,6 +184,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         row.LastCommand = ++_commands;
         _bytes += bytes + (row.Bytes / RowBytesPerByte);
+        _isPagedFull |= row.IsDraftLarge;
         Changes += mayHaveChanged && row.IsChanged ? 1 : 0;
         HasChangedSharedRow |= mayHaveChanged && row.IsLocked && row.Number < _rowsBefore;
     }
@@ -225,7 +233,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         _bytes = _commands = _rowsBefore = _guessesBefore = Changes = 0;
         GuessedRows.Clear();
-        _hasAwaitedKey = false;
+        _hasAwaitedKey = _isPagedFull = false;
         HasOnlyReads = true;
         _sharedKeys.Clear();
         DiscardTransaction();

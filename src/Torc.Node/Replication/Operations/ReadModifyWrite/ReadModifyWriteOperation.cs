@@ -1,3 +1,6 @@
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
+
 // An atomic read-modify-write, such as INCR or SET NX. All such commands on a key take effect in one order, and each is
 // applied exactly once, however many nodes attempt it. A queue at the coordinator would not be enough, because
 // coordinators fail, and two nodes can both believe that they coordinate a key. RequestDispatcher starts this
@@ -50,6 +53,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     private readonly ByteWriter _changes = new();
     private readonly ByteWriter _difference = new();
     private LargeEdit? _edit; // the change, if it is an edit of a large row
+    private PageFaultException? _fault; // of the last run of the handler
     private Version _promise;
     private bool _maySkipRead;
     private bool _isCounted;
@@ -111,7 +115,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     internal virtual bool CanBatch => Request.Kind == CommandKind.ReadModifyWrite && !MayBeApplied
         && Request.RequestId.Node != RequestId.ByClient && !IsRewriteCommand;
 
-    private bool IsRewriteCommand => ReferenceEquals(Request.Spec.Name, LockCommands.Rewrite);
+    private bool IsRewriteCommand =>
+        ReferenceEquals(Request.Spec.Name, LockCommands.Rewrite) || ReferenceEquals(Request.Spec.Name, OrderCommand.Name);
 
     protected override void Reset()
     {
@@ -334,6 +339,15 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
             Run(null);
     }
 
+    /// <summary>Nothing was written, so a last writer may still skip the read afterward.</summary>
+    private void RunAgainWithPage(PageFaultException fault, bool keepsTurn)
+    {
+        Register();
+        LeaveAttempt();
+        _maySkipRead = keepsTurn;
+        WaitForPage(fault);
+    }
+
     private void Wait()
     {
         Register();
@@ -463,15 +477,14 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Check.That(last.IsNone || !MayBeApplied); // only a quorum read can find an earlier attempt
         _batch.Forget(); // left over from an attempt that found the log full
         bool isAgreed = (Replicas.Length == 1 || (last.IsNone && Reading.IsAgreed)) && Shard.Registers.MayShow(this, row);
-        Delta.Clear();
-        Reply.Clear();
         bool isRelative = false;
-        bool isMade = RowChanges.TryFind(row.Changes, Request.RequestId, out ReadOnlySpan<byte> answer);
-        answer = RecordedReply.ReplyOf(answer);
-        Reply.Write(answer);
-        AppliedRequests.Translate(Reply, Request.Protocol);
-        _edit = null;
+        bool isMade = BeginChange(row, out ReadOnlySpan<byte> answer);
         bool changes = !isMade && TryRunHandler(row, stamp, out isRelative);
+        if (_fault is not null)
+        {
+            RunAgainWithPage(_fault, keepsTurn: !last.IsNone);
+            return;
+        }
         var earlier = new EarlierAttempt(Request.RequestId, MayBeApplied, IsFresh, WasSent ? Stamp.Stamp : Request.RequestId.Number);
         if (!IsRead && (earlier.IsMixedInto(row) || (isMade ? answer.IsEmpty : earlier.IsUndecidableFrom(row, changes))))
         {
@@ -533,6 +546,20 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Send(stamp, _row, applied, follows);
     }
 
+    /// <summary>Clears the previous attempt. Returns true if the row has recorded the request, and takes its reply.</summary>
+    private bool BeginChange(scoped in RowView row, out ReadOnlySpan<byte> answer)
+    {
+        Delta.Clear();
+        Reply.Clear();
+        _edit = null;
+        _fault = null;
+        bool isMade = RowChanges.TryFind(row.Changes, Request.RequestId, out answer);
+        answer = RecordedReply.ReplyOf(answer);
+        Reply.Write(answer);
+        AppliedRequests.Translate(Reply, Request.Protocol);
+        return isMade;
+    }
+
     private ApplyResult ApplyHere(in RowView made, in RowView row, long author)
     {
         Shard.Rows.Author = author;
@@ -559,7 +586,10 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         }
         var context = new WriteContext(Shard, Request, WriteMode.FullRow, Shard.Now, Delta, Reply);
         context.Found = row;
-        WriteResult result = context.Run(stamp);
+        WriteResult result = context.Run(stamp, Faults);
+        _fault = result.Fault;
+        if (_fault is not null)
+            return false;
         if (!_isCounted)
             result.Statistics.AddTo(Shard.Keys);
         _isCounted = true;
@@ -630,7 +660,7 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         _row.Clear();
         changes = TryRunHandler(row, stamp, out bool isRelative);
         // A forwarded command that changes nothing cannot join: no row may record it, and its node could retry it.
-        if ((anyValue && !isRelative) || (!changes && Request.Session is null))
+        if (_fault is not null || (anyValue && !isRelative) || (!changes && Request.Session is null))
             return false;
         if (changes)
             AppliedRequests.WriteBatched(Shard, Request, row, unnamed, Reply, _changes);

@@ -1,6 +1,7 @@
 using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Node;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Simulator.Disks;
 using Torc.Storage;
@@ -12,8 +13,12 @@ internal static class ChunkedCluster
 {
     public const int RecordBytes = 128 << 10;
 
-    public static LoopCluster Of(int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCentres = 1) => new(
-        nodes, partitions: 1, shards: 1, dataCentres: dataCentres, options: new NodeOptions { ChunkBytes = 4 << 10 },
+    /// <summary>Collections are paged only if the test passes options for that.</summary>
+    public static LoopCluster Of(
+        int nodes, StorageMode mode = StorageMode.Log, long residentBytes = 1 << 26, int dataCentres = 1,
+        PagingOptions? paging = null) => new(
+        nodes, partitions: 1, shards: 1, dataCentres: dataCentres,
+        options: new NodeOptions { ChunkBytes = 4 << 10, Paging = paging ?? new() { RowBytesMin = int.MaxValue } },
         storage: new StorageOptions { SegmentBytes = 2 * RecordBytes, Mode = mode, ResidentBytesMax = residentBytes, LargeRows = new LargeCollections() });
 
     public static ShardStore StoreOf(this LoopCluster cluster, int node) => cluster[node].Node.Shards[0].Store;
@@ -30,10 +35,10 @@ internal static class ChunkedCluster
     }
 
     /// <summary>Gives a hash so many thousand fields.</summary>
-    public static void FillHash(this LoopCluster cluster, string key, int thousands)
+    public static void FillHash(this LoopCluster cluster, string key, int thousands, string prefix = "value")
     {
         foreach (int[] fields in Enumerable.Range(0, thousands * 1_000).Chunk(500))
-            cluster.Ask(0, ["HSET", key, .. fields.SelectMany(static field => (string[])[$"field{field}", $"value{field}"])]).ShouldBe(":500");
+            cluster.Ask(0, ["HSET", key, .. fields.SelectMany(field => (string[])[$"field{field}", $"{prefix}{field}"])]).ShouldBe(":500");
     }
 
     /// <summary>The only node loses its power, and starts again.</summary>

@@ -1,0 +1,40 @@
+namespace Torc.Core.Cells.Large;
+
+/// <summary>An element of a large collection. It is valid until the collection changes.</summary>
+/// <param name="packed">The element's bytes.</param>
+/// <param name="place">Identifies the element: see <see cref="ElementContent.OffsetOfPlace"/>.</param>
+/// <param name="rank">Known only in a paged collection.</param>
+internal readonly ref struct FoundElement(ReadOnlySpan<byte> packed, long place, int rank = 0)
+{
+    public ReadOnlySpan<byte> Packed { get; } = packed;
+
+    public long Place { get; } = place;
+
+    public int Rank { get; } = rank;
+}
+
+/// <summary>The elements of a large collection, either all in memory or paged.</summary>
+internal abstract class ElementContent : LargeContent
+{
+    /// <summary>See <see cref="NameOrder"/>.</summary>
+    public abstract bool IsOrderedByName { get; }
+
+    /// <summary>Finds a field or a member.</summary>
+    public abstract bool TryFind(scoped ReadOnlySpan<byte> name, out FoundElement found);
+
+    public abstract FoundElement Find(int rank);
+
+    public abstract long OffsetOfPlace(long place);
+
+    /// <summary>The bytes before the element with a rank, which may be the number of elements.</summary>
+    public long OffsetOf(int rank) => rank == 0 ? 0 : rank == Count ? Length : OffsetOfPlace(Find(rank).Place);
+
+    /// <summary>
+    /// The number and the bytes of the elements before a new one, in a sorted set or in a collection that is ordered by
+    /// name.
+    /// </summary>
+    public abstract (int Rank, long Offset) Before(double score, scoped ReadOnlySpan<byte> name);
+
+    /// <summary>Packs about so many elements from a cursor on, and returns the next cursor, or 0 at the end.</summary>
+    public abstract ulong Scan(ulong cursor, int wanted, ByteWriter packed, out int count);
+}

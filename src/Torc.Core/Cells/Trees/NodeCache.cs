@@ -1,0 +1,160 @@
+using Torc.Core.Cells.Chunks;
+
+namespace Torc.Core.Cells.Trees;
+
+/// <summary>
+/// The clean nodes of all paged values of a shard, with clock eviction. Nodes are immutable and named by their
+/// content, so any of them can be evicted at any time, and none is ever stale. Dirty nodes belong to their trees.
+/// </summary>
+public sealed class NodeCache(TreeShape shape)
+{
+    private const int BufferUnitBytes = 512;
+    private const int PooledOneIn = 32;
+    private const long PooledBytesMax = 4 << 20;
+
+    private readonly Dictionary<ChunkId, TreeNode> _byId = [];
+    private readonly List<TreeNode> _clock = [];
+    private readonly BufferPool<byte> _buffers = new(Math.Min(BufferUnitBytes, shape.LeafBytesMax), 1);
+    private readonly BufferPool<NodeRef> _branches = new(shape.ChildrenMax / 4, TreeNode.ChildBytes / 2);
+    private long _nodeBytes;
+    private int _hand;
+
+    public TreeShape Shape => shape;
+
+    public long Bytes => _nodeBytes + _buffers.Bytes + _branches.Bytes;
+
+    public long BytesMax { get; private set; } = long.MaxValue;
+
+    /// <summary>Dirty nodes have used up their memory, so changes wait in the journal until a checkpoint has run.</summary>
+    public bool DefersChanges { get; set; }
+
+    /// <summary>The most memory that one command may use for its reply, or for the nodes that it changes.</summary>
+    public long CommandBytesMax { get; set; } = long.MaxValue;
+
+    /// <summary>Leaves that were found in memory.</summary>
+    public long Hits { get; internal set; }
+
+    /// <summary>Leaves that had to be read from the log.</summary>
+    public long Misses { get; private set; }
+
+    public long Evictions { get; private set; }
+
+    /// <summary>How the code that is running now wants to meet nodes that are not in memory.</summary>
+    public NodeAccess Access { get; set; }
+
+    /// <summary>Evicts nodes down to a new limit. No span of a node may be in use.</summary>
+    public void EndTurn(long bytesMax)
+    {
+        BytesMax = bytesMax;
+        Trim();
+        _buffers.EndTurn();
+        _branches.EndTurn();
+    }
+
+    /// <summary>Caches a node that has been read.</summary>
+    public void Add(ChunkId id, ReadOnlySpan<byte> stored)
+    {
+        if (!_byId.ContainsKey(id))
+            Decode(id, stored);
+    }
+
+    public void Remove(ChunkId id)
+    {
+        if (_byId.TryGetValue(id, out TreeNode? node))
+            Evict(node);
+    }
+
+    internal TreeNode? Find(ChunkId id) => _byId.GetValueOrDefault(id);
+
+    internal TreeNode Decode(ChunkId id, ReadOnlySpan<byte> stored)
+    {
+        Trim(); // first, so that the new node is there when its reader looks
+        TreeNode node;
+        if (stored[0] == 0)
+        {
+            node = NewLeaf(stored[NodeCodec.HeaderBytes..], spareBytes: 0);
+            Misses++;
+        }
+        else
+        {
+            node = NewBranch(stored[0], NodeCodec.ChildCountOf(stored));
+            NodeCodec.ReadBranch(stored, node.Refs);
+        }
+        Adopt(node, id);
+        return node;
+    }
+
+    /// <summary>Takes a node that has been read or stored.</summary>
+    internal void Adopt(TreeNode node, ChunkId id)
+    {
+        node.Id = id;
+        if (!_byId.TryAdd(id, node))
+        {
+            Release(node);
+            return;
+        }
+        node.Slot = _clock.Count;
+        _clock.Add(node);
+        _nodeBytes += node.MemoryBytes;
+    }
+
+    internal TreeNode NewLeaf(ReadOnlySpan<byte> packed, int spareBytes)
+    {
+        byte[] bytes = RentBytes(packed.Length + spareBytes);
+        packed.CopyTo(bytes.AsSpan(NodeCodec.HeaderBytes));
+        return new TreeNode(level: 0) { Bytes = bytes, Size = packed.Length };
+    }
+
+    internal TreeNode NewBranch(int level, int size) => new(level) { Children = RentChildren(size + 1), Size = size };
+
+    internal byte[] RentBytes(int packedBytes) => _buffers.Rent(NodeCodec.HeaderBytes + packedBytes);
+
+    internal NodeRef[] RentChildren(int size) => _branches.Rent(size);
+
+    /// <summary>Takes back the memory of a node that is not in the cache.</summary>
+    internal void Release(TreeNode node)
+    {
+        long pooledMax = Math.Min(BytesMax / PooledOneIn, PooledBytesMax);
+        if (node.Bytes is not null)
+            _buffers.Return(node.Bytes, pooledMax);
+        else
+            _branches.Return(node.Children!, pooledMax / 2);
+        node.Bytes = null;
+        node.Children = null;
+    }
+
+    private void Trim()
+    {
+        while (_clock.Count > 0 && Bytes > BytesMax)
+        {
+            _hand = _hand + 1 < _clock.Count ? _hand + 1 : 0;
+            TreeNode node = _clock[_hand];
+            if (node.IsReferenced)
+            {
+                node.IsReferenced = false;
+                continue;
+            }
+            Evict(node);
+            Evictions++;
+        }
+    }
+
+    private void Evict(TreeNode node)
+    {
+        TreeNode last = _clock[^1];
+        last.Slot = node.Slot;
+        _clock[node.Slot] = last;
+        _clock.RemoveAt(_clock.Count - 1);
+        _byId.Remove(node.Id);
+        _nodeBytes -= node.MemoryBytes;
+        Release(node);
+    }
+}
+
+/// <summary>What happens when a node is not in memory. By default, the thread waits for the disk.</summary>
+/// <param name="MayFault">A read that would wait throws <see cref="PageFault.Cold"/> instead.</param>
+/// <param name="ReadAhead">The number of following nodes that such a fault asks for.</param>
+/// <param name="Reply">The reply of the running command, if any.</param>
+/// <param name="ReplyStart">Where that reply begins.</param>
+public readonly record struct NodeAccess(
+    bool MayFault, int ReadAhead = 0, ByteWriter? Reply = null, int ReplyStart = 0);

@@ -1,0 +1,42 @@
+using Torc.Core.Cells.Chunks;
+
+namespace Torc.Core.Cells.Trees;
+
+public enum PageFault
+{
+    None,
+
+    /// <summary>A node has to be read from disk.</summary>
+    Cold,
+
+    /// <summary>A node is not on this replica, or is unreadable. Another replica may have it.</summary>
+    Missing,
+
+    /// <summary>No replica has a node, or a patch does not fit the value.</summary>
+    Damaged,
+
+    /// <summary>The command would need more memory than one command may use.</summary>
+    TooLarge,
+}
+
+/// <summary>
+/// Stops code that has touched a node which is not in memory. It is an exception, because any read of an element can
+/// fault, deep inside a handler. Handlers change nothing, so they can run again when the node has been read.
+/// </summary>
+/// <param name="fault">The reason.</param>
+/// <param name="nodes">The node that is needed, followed by those that are worth reading ahead.</param>
+public sealed class PageFaultException(PageFault fault, params ChunkId[] nodes) : Exception($"page fault: {fault}")
+{
+    public PageFault Fault => fault;
+
+    public IReadOnlyList<ChunkId> Nodes => nodes;
+}
+
+/// <summary>The stored nodes of one key.</summary>
+public interface INodeSource
+{
+    /// <param name="id">The node to read.</param>
+    /// <param name="mayBlock">The call may wait for the disk, so it never returns <see cref="PageFault.Cold"/>.</param>
+    /// <param name="bytes">The node, which is valid until the next call.</param>
+    PageFault Read(ChunkId id, bool mayBlock, out ReadOnlySpan<byte> bytes);
+}

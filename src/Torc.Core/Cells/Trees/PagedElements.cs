@@ -1,0 +1,83 @@
+using Torc.Core.Cells.Large;
+
+namespace Torc.Core.Cells.Trees;
+
+/// <summary>Applies patches to a paged hash, set, sorted set, list or series.</summary>
+/// <remarks>
+/// A sorted set has a side tree, which gives a member's score and so its place in the main tree. An entry there is only
+/// a hint, which the main tree has to confirm. That lets a draft skip removals. A large removal also drops its entries
+/// in several steps before the main tree changes; a checkpoint in between is valid, because its journal still begins
+/// with that patch.
+/// </remarks>
+internal sealed class PagedElements : PagedValue
+{
+    private const int UnindexedPerStepMax = 256;
+
+    private long _unindexedUpTo; // of the patch that is being prepared
+
+    public PagedElements(RowKind kind, TreeRoots roots, NodeCache cache, INodeSource source)
+        : base(kind, roots, cache, source) => Content = new TreeElements(Main, Side, Nodes);
+
+    internal override TreeElements Content { get; }
+
+    private bool IsIndexed => Main.Layout.Order == TreeOrder.Score;
+
+    private protected override bool Prepare(ValuePatch patch)
+    {
+        for (ValuePatch splices = patch; splices.MoveNext();)
+        {
+            Main.Touch(splices.Offset, splices.Removed);
+            PackedElement added = default;
+            while (IsIndexed && added.MoveNext(RowKind.SortedSet, splices.Added))
+                TreeElements.TryFindIn(Side, 0, added.Name(splices.Added), out _);
+        }
+        return !IsIndexed || Nodes.IsDraft || TryUnindex(patch);
+    }
+
+    private protected override void Commit(ValuePatch patch)
+    {
+        _unindexedUpTo = 0;
+        for (long moved = 0; patch.MoveNext(); moved += patch.Added.Length - patch.Removed)
+        {
+            Main.Replace(patch.Offset + moved, patch.Removed, patch.Added);
+            PackedElement added = default;
+            while (IsIndexed && added.MoveNext(RowKind.SortedSet, patch.Added))
+                Index(added.Name(patch.Added), patch.Added[added.Start..added.End]);
+        }
+        if (Main.Count != LargeRow.CountOf(Main.Layout.Kind, patch.Header))
+            throw new PageFaultException(PageFault.Damaged);
+    }
+
+    private void Index(ReadOnlySpan<byte> name, ReadOnlySpan<byte> member)
+    {
+        bool isThere = TreeElements.TryFindIn(Side, 0, name, out FoundElement old);
+        Side.Replace(isThere ? old.Place : TreeElements.Before(Side, 0, name).Offset, old.Packed.Length, member);
+    }
+
+    /// <summary>Removes the side entries of the members that a patch removes, and continues where it left off.</summary>
+    private bool TryUnindex(ValuePatch patch)
+    {
+        int count = 0;
+        while (patch.MoveNext())
+        {
+            _unindexedUpTo = Math.Max(_unindexedUpTo, patch.Offset);
+            while (_unindexedUpTo < patch.Offset + patch.Removed)
+            {
+                if (++count > UnindexedPerStepMax)
+                    return false;
+                ReadOnlySpan<byte> rest = Content.From(_unindexedUpTo);
+                PackedElement member = default;
+                if (!member.MoveNext(RowKind.SortedSet, rest))
+                    throw new PageFaultException(PageFault.Damaged);
+                if (TreeElements.TryFindIn(Side, 0, member.Name(rest), out FoundElement entry))
+                {
+                    using Mutation mutation = BeginMutation();
+                    Side.Replace(entry.Place, entry.Packed.Length, default);
+                    mutation.Complete();
+                }
+                _unindexedUpTo += member.End;
+            }
+        }
+        return true;
+    }
+}

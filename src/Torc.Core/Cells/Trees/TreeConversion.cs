@@ -1,0 +1,64 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+
+namespace Torc.Core.Cells.Trees;
+
+/// <summary>Turns a snapshot of a value that is entirely in memory into trees. Any one thread may run it.</summary>
+public sealed class TreeConversion : INodeSequence
+{
+    private readonly Queue<(ChunkId Id, byte[] Bytes)> _built = new();
+    private readonly IEnumerator<int> _steps;
+    private (ChunkId Id, byte[] Bytes) _current;
+
+    /// <param name="kind">The value's type. A hash or a set must be in <see cref="NameOrder"/>.</param>
+    /// <param name="snapshot">The value.</param>
+    /// <param name="shape">The sizes of the nodes.</param>
+    public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape) =>
+        _steps = Build(kind, snapshot.Pieces, shape).GetEnumerator();
+
+    public ChunkId Id => _current.Id;
+
+    public ReadOnlySpan<byte> Bytes => _current.Bytes;
+
+    public TreeRoots Roots { get; private set; } = new(default, default);
+
+    /// <summary>Whether <see cref="MoveNext"/> has a node at hand, or would have to build one.</summary>
+    public bool HasBuilt => _built.Count > 0;
+
+    /// <summary>Builds up to so many nodes in advance. This is the expensive part.</summary>
+    public void BuildAhead(int count)
+    {
+        while (_built.Count < count && _steps.MoveNext())
+        {
+        }
+    }
+
+    public bool MoveNext()
+    {
+        BuildAhead(1);
+        return _built.TryDequeue(out _current);
+    }
+
+    private IEnumerable<int> Build(RowKind kind, List<ReadOnlyMemory<byte>> pieces, TreeShape shape)
+    {
+        var main = new TreeBuilder(TreeLayout.MainOf(kind), shape, (id, bytes) => _built.Enqueue((id, bytes)));
+        var side = new TreeBuilder(TreeLayout.SideOf(kind), shape, (id, bytes) => _built.Enqueue((id, bytes)));
+        foreach (ReadOnlyMemory<byte> piece in kind == RowKind.Stream ? pieces.SkipLast(1) : pieces)
+        {
+            main.Add(piece.Span);
+            yield return _built.Count;
+        }
+        IEnumerable<ReadOnlyMemory<byte>> others = kind switch
+        {
+            RowKind.Stream => [PagedStream.PackGroups(pieces[^1].Span, shape)],
+            RowKind.SortedSet => NameOrder.Sort(kind, pieces),
+            _ => [],
+        };
+        foreach (ReadOnlyMemory<byte> piece in others)
+        {
+            side.Add(piece.Span);
+            yield return _built.Count;
+        }
+        Roots = new TreeRoots(main.End(), side.End());
+    }
+}

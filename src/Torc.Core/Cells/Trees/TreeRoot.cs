@@ -1,0 +1,51 @@
+using Torc.Core.Cells.Chunks;
+
+namespace Torc.Core.Cells.Trees;
+
+/// <summary>A stored node, and its height above the leaves.</summary>
+public readonly record struct NodeAddress(ChunkId Id, int Level);
+
+/// <summary>A stored tree and its totals. The default is the empty tree, which has no nodes.</summary>
+/// <param name="Node">The root node.</param>
+/// <param name="Length">The bytes of all elements.</param>
+/// <param name="Count">The number of elements.</param>
+/// <param name="Sum">The sum of the elements' hashes.</param>
+public readonly record struct TreeRoot(NodeAddress Node, long Length, int Count, ulong Sum)
+{
+    public const int Bytes = 1 + ChunkId.Bytes + sizeof(long) + sizeof(int) + sizeof(ulong);
+
+    public bool IsEmpty => Length == 0;
+
+    internal static TreeRoot Read(ref ByteReader from)
+    {
+        int level = from.ReadByte();
+        ReadOnlySpan<byte> id = from.Take(ChunkId.Bytes);
+        var node = new NodeAddress(from.Failed ? default : ChunkId.Read(id), level);
+        return new TreeRoot(node, from.ReadInt64(), (int)from.ReadUInt32(), from.ReadUInt64());
+    }
+
+    internal void Write(ByteWriter to)
+    {
+        to.WriteByte((byte)Node.Level);
+        Node.Id.Write(to);
+        to.WriteInt64(Length);
+        to.WriteUInt32((uint)Count);
+        to.WriteUInt64(Sum);
+    }
+}
+
+/// <summary>The trees of a paged value.</summary>
+/// <param name="Main">The elements, or a stream's blocks.</param>
+/// <param name="Side">A sorted set's members in the order of their names, or a stream's consumer groups.</param>
+public sealed record TreeRoots(TreeRoot Main, TreeRoot Side)
+{
+    public long Length => Main.Length + Side.Length;
+
+    public IEnumerable<NodeAddress> Nodes =>
+        new[] { Main, Side }.Where(static root => !root.IsEmpty).Select(static root => root.Node);
+}
+
+/// <summary>The sizes at which nodes are split. They are local, and readers accept nodes of any size.</summary>
+/// <param name="LeafBytesMax">For elements that are looked up by name. Other leaves are three times as large.</param>
+/// <param name="ChildrenMax">The children of a branch; at least 4.</param>
+public readonly record struct TreeShape(int LeafBytesMax, int ChildrenMax);

@@ -1,0 +1,31 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>Reads the local branches of a walk, past the cache, and lets other work run in between.</summary>
+internal sealed class BranchReader(PendingIo task, OwnedTrees trees)
+{
+    private const int ReadsPerTurn = 32;
+
+    private int _reads;
+
+    /// <summary>Of the branch that was read last. Empty if it is missing or unreadable.</summary>
+    public NodeAddress[] Children { get; private set; } = [];
+
+    public IEnumerable<PendingIoWait> Read(ChunkId branch)
+    {
+        if (++_reads % ReadsPerTurn == 0)
+            yield return PendingIoWait.ForOthers;
+        while (!TryRead(branch, out PendingIoWait wait))
+            yield return wait;
+    }
+
+    private bool TryRead(ChunkId branch, out PendingIoWait wait)
+    {
+        bool isKnown = trees.TryView(task, branch, out ReadOnlySpan<byte> bytes, out wait);
+        Children = bytes.IsEmpty ? [] : NodeCodec.ChildrenOf(bytes);
+        return isKnown;
+    }
+}

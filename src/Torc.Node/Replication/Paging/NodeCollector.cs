@@ -1,0 +1,76 @@
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Deletes the nodes of trees whose leases have ended, unless a live tree shares them. Finding the live nodes costs in
+/// proportion to the value, so a key is swept only when its garbage does too, or after a minute.
+/// </summary>
+internal sealed class NodeCollector(Shard shard)
+{
+    private const int GarbageOneIn = 8;
+    private const int DeletesPerTurn = 128;
+
+    private readonly HashSet<ChunkOwner> _owners = [];
+    private PendingIo? _running;
+    private long _nextMicros;
+
+    /// <summary>The key has a lease.</summary>
+    public void Add(ChunkOwner owner) => _owners.Add(owner);
+
+    public void OnTick()
+    {
+        if (_owners.Count == 0 || _running is { IsOver: false } || shard.Now.MonotonicMicros < _nextMicros)
+            return;
+        _nextMicros = shard.Deadline(ChunkSweep.IntervalMs);
+        _owners.RemoveWhere(static owner => owner.Trees.Leases.Count == 0);
+        _running = new Sweep(shard, [.. _owners.Where(IsDue)]);
+        _running.Resume(null);
+    }
+
+    private bool IsDue(ChunkOwner owner)
+    {
+        OwnedTrees trees = owner.Trees;
+        long oldest = trees.Leases.Min(static lease => lease.UntilMicros), now = shard.Now.MonotonicMicros;
+        bool pays = trees.GarbageBytes >= trees.Leases[^1].Roots.Length / GarbageOneIn || shard.Chunks.Shortage is not null;
+        return now >= trees.InUseUntilMicros && oldest < (pays ? now : shard.Deadline(-ChunkSweep.UnusedMs(shard)));
+    }
+
+    private sealed class Sweep(Shard shard, ChunkOwner[] owners) : PendingIo(shard)
+    {
+        private int _deletes;
+
+        protected override IEnumerable<PendingIoWait> Run() => owners.SelectMany(SweepKey);
+
+        private IEnumerable<PendingIoWait> SweepKey(ChunkOwner owner)
+        {
+            using var marks = new NodeMarks(owner);
+            foreach (PendingIoWait wait in marks.Walk(this, expiresLeases: true))
+                yield return wait;
+            if (!marks.IsComplete)
+            {
+                if (marks.Expired.Count > 0)
+                    Shard.Paging.Scrub.Request(owner.Key.Partition); // it repairs the row, and finds this garbage
+                yield break;
+            }
+            int leases = owner.Trees.Leases.Count;
+            owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.Expired.Count, 1);
+            var reader = new BranchReader(this, owner.Trees);
+            var doomed = new Stack<NodeAddress>(marks.Expired.SelectMany(static lease => lease.Roots.Nodes));
+            while (doomed.TryPop(out NodeAddress node))
+            {
+                if (marks.Reaches(node.Id))
+                    continue;
+                foreach (PendingIoWait wait in node.Level > 0 ? reader.Read(node.Id) : [])
+                    yield return wait;
+                Array.ForEach(node.Level > 0 ? reader.Children : [], doomed.Push);
+                while (!marks.Keeps(node.Id) && !owner.Trees.TryDelete(this, node.Id, out PendingIoWait wait))
+                    yield return wait;
+                if (++_deletes % DeletesPerTurn == 0)
+                    yield return PendingIoWait.ForOthers;
+            }
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>Reads a node that a command has missed into the cache, from disk or else from another replica.</summary>
+internal sealed class NodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner.Shard)
+{
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        ChunkManifest? manifest = owner.Row?.Parts;
+        var search = new ChunkSearch(this, owner.Trees, [node]);
+        foreach (PendingIoWait wait in search.Run(keeps: true))
+            yield return wait;
+        if (search.Found[0] is { } bytes)
+        {
+            Shard.Paging.Cache.Add(node, bytes);
+        }
+        else
+        {
+            yield return PendingIoWait.ForOthers; // a transaction may be looking at the row
+            if (owner.Row is LargeRow { IsPaged: true } row && row.Parts == manifest)
+                owner.Trees.OnLost(node, row);
+        }
+        owner.Trees.OnLoaded(node);
+        Shard.Paging.Memory.WakeWaiters();
+    }
+}

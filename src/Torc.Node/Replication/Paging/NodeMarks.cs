@@ -1,0 +1,123 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Core.Clocks;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// The nodes of one key that must not be deleted: those that its row or a lease reaches, and those that were stored or
+/// claimed since this object was created. Only branches are read, which are about 2% of a tree.
+/// </summary>
+/// <remarks>
+/// A checkpoint, a fetch or a prepared batch that began earlier may rely on nodes that no root reaches yet, so the walk
+/// first waits for those to end. Later ones report their nodes through <see cref="Claim"/>.
+/// </remarks>
+internal sealed class NodeMarks : IDisposable
+{
+    private readonly ChunkOwner _owner;
+    private readonly NodeSet _reached;
+    private readonly HashSet<ulong> _claimed = [];
+
+    public NodeMarks(ChunkOwner owner)
+    {
+        _owner = owner;
+        _reached = new NodeSet((ulong)Shard.Now.MonotonicMicros);
+        owner.Trees.Marks.Add(this);
+    }
+
+    /// <summary>The walk has ended and has read every branch of the row. Otherwise nothing may be deleted.</summary>
+    public bool IsComplete { get; private set; }
+
+    /// <summary>A branch of the row's own trees is missing.</summary>
+    public bool HasGap { get; private set; }
+
+    /// <summary>The row is covered by a flush, and will soon be removed.</summary>
+    public bool IsFlushed { get; private set; }
+
+    /// <summary>The trees of the row, or null.</summary>
+    public TreeRoots? Current { get; private set; }
+
+    /// <summary>The leases that had ended when the walk began. They have been removed from the owner.</summary>
+    public List<OwnedTrees.Lease> Expired { get; } = [];
+
+    public int ReachedCount => _reached.Count;
+
+    private Shard Shard => _owner.Shard;
+
+    public void Claim(ChunkId node) => _claimed.Add(_reached.HashOf(node));
+
+    public bool Reaches(ChunkId node) => _reached.Contains(node);
+
+    public bool Keeps(ChunkId node) => !IsComplete || Reaches(node) || _claimed.Contains(_reached.HashOf(node));
+
+    public IEnumerable<PendingIoWait> Walk(PendingIo task, bool expiresLeases)
+    {
+        Func<bool> isBlocked = EarlierWork();
+        for (long end = Shard.Deadline(ChunkSweep.FormerMs(Shard)); isBlocked() && Shard.Now.MonotonicMicros < end;)
+            yield return PendingIoWait.Later;
+        FindOutcome found;
+        while ((found = ReadRoots(task, out ColdRead? cold)) == FindOutcome.Cold)
+            yield return new PendingIoWait(cold);
+        if (found == FindOutcome.Damaged || isBlocked() || Shard.Now.MonotonicMicros < _owner.Trees.InUseUntilMicros)
+            yield break;
+        List<OwnedTrees.Lease> leases = _owner.Trees.Leases;
+        Expired.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < Shard.Now.MonotonicMicros));
+        leases.RemoveAll(Expired.Contains);
+        NodeAddress[] leased = [.. leases.SelectMany(static lease => lease.Roots.Nodes)];
+        HashSet<ChunkId> visited = [];
+        foreach (PendingIoWait wait in Mark(task, Current?.Nodes ?? [], visited))
+            yield return wait;
+        bool hasGap = HasGap;
+        foreach (PendingIoWait wait in Mark(task, leased, visited))
+            yield return wait;
+        yield return PendingIoWait.Aside(_reached.Seal);
+        IsComplete = !HasGap;
+        HasGap = hasGap;
+    }
+
+    public void Dispose() => _owner.Trees.Marks.Remove(this);
+
+    private Func<bool> EarlierWork()
+    {
+        ulong gateKey = Promises.GateOf(_owner.Key);
+        PendingIo[] tasks = [.. _owner.Tasks.Where(static task => task is TreeCheckpoint or ChunkFetch)];
+        object? holder = Shard.Locks.HolderOf(gateKey);
+        return () => Array.Exists(tasks, static task => !task.IsOver)
+            || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)
+            || Shard.Batches.BlocksPromise(gateKey, RequestId.None);
+    }
+
+    private FindOutcome ReadRoots(PendingIo task, out ColdRead? cold)
+    {
+        FindOutcome found = Shard.Store.Find(_owner.Key, task.Finished, out RecordView record, out cold);
+        if (found != FindOutcome.Found)
+            return found;
+        if (!LocalRows.TryDecode(record, out RowView row))
+            return FindOutcome.Damaged;
+        Current = row.Large?.Parts?.Trees;
+        Version flushed = Shard.FlushWatermarkOf(_owner.Key.Keyspace, _owner.Key.Partition);
+        IsFlushed = Current is not null && row.MaxVersion <= flushed;
+        return found;
+    }
+
+    private IEnumerable<PendingIoWait> Mark(PendingIo task, IEnumerable<NodeAddress> roots, HashSet<ChunkId> visited)
+    {
+        var reader = new BranchReader(task, _owner.Trees);
+        var unvisited = new Stack<NodeAddress>(roots);
+        while (unvisited.TryPop(out NodeAddress node))
+        {
+            _reached.Add(node.Id);
+            if (node.Level == 0 || !visited.Add(node.Id))
+                continue;
+            foreach (PendingIoWait wait in reader.Read(node.Id))
+                yield return wait;
+            HasGap |= reader.Children.Length == 0;
+            Array.ForEach(reader.Children, unvisited.Push);
+        }
+    }
+}

@@ -1,0 +1,119 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Compares all node records of a partition with the rows, after a start, a flush or an abandoned checkpoint. It
+/// deletes the nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a row lacks. It has to read
+/// every node, so it goes slowly while it finds no garbage.
+/// </summary>
+internal sealed class NodeScrub(Shard shard)
+{
+    private const int NodesPerStep = 16;
+
+    private readonly SortedDictionary<ushort, long> _dueMicros = [];
+    private PendingIo? _running;
+    private bool _hasStarted;
+
+    public bool IsIdle => _hasStarted && _dueMicros.Count == 0 && _running is not { IsOver: false };
+
+    /// <summary>Scrubs a partition after a pause, in which another attempt may still use the orphaned nodes.</summary>
+    public void Request(ushort partition)
+    {
+        if (shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records > 0)
+            _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.FormerMs(shard)));
+    }
+
+    public void OnTick()
+    {
+        for (int partition = 0; !_hasStarted && partition < shard.ClusterPartitionCount; partition++)
+            Request((ushort)partition);
+        _hasStarted = true;
+        if (_dueMicros.Count == 0 || _running is { IsOver: false } || shard.View.Map is null)
+            return;
+        (ushort next, long dueMicros) = _dueMicros.MinBy(static due => due.Value);
+        if (dueMicros > shard.Now.MonotonicMicros)
+            return;
+        _dueMicros.Remove(next);
+        _running = new Pass(shard, next).Start();
+    }
+
+    private sealed class Pass(Shard shard, ushort partition) : PendingIo(shard), IScanVisitor
+    {
+        private readonly List<byte[]> _names = [];
+        private readonly Dictionary<ChunkOwner, (NodeMarks Marks, int Seen)> _keys = [];
+
+        public void Visit(in RecordView record) => _names.Add(record.Key.ToArray());
+
+        protected override IEnumerable<PendingIoWait> Run()
+        {
+            ulong from = 0;
+            do
+            {
+                ulong end;
+                while (Shard.Store.Scan(
+                    KeyspaceSettings.NodesId, partition, from, NodesPerStep, Finished, this, out end, out ColdRead? cold)
+                    == ScanOutcome.Cold)
+                    yield return new PendingIoWait(cold);
+                from = end;
+                long records = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records;
+                foreach (PendingIoWait wait in _names.SelectMany(Check))
+                    yield return wait;
+                _names.Clear();
+                bool hasDeleted = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records < records;
+                long nextMicros = hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
+                yield return PendingIoWait.ForOthers;
+                while (Shard.Now.MonotonicMicros < nextMicros)
+                    yield return PendingIoWait.Later;
+            }
+            while (from != 0);
+            foreach ((ChunkOwner owner, (NodeMarks marks, int seen)) in _keys)
+            {
+                if (!marks.IsComplete || marks.IsFlushed)
+                    Shard.Paging.Scrub.Request(partition);
+                foreach (PendingIoWait wait in marks.HasGap || seen < marks.ReachedCount ? Complete(owner) : [])
+                    yield return wait;
+                marks.Dispose();
+            }
+        }
+
+        private IEnumerable<PendingIoWait> Check(byte[] name)
+        {
+            ChunkId node = ChunkId.Read(name);
+            ChunkOwner owner =
+                Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.NameAt)));
+            if (!_keys.ContainsKey(owner))
+            {
+                _keys.Add(owner, (new NodeMarks(owner), 0));
+                foreach (PendingIoWait wait in _keys[owner].Marks.Walk(this, expiresLeases: false))
+                    yield return wait;
+            }
+            (NodeMarks marks, int seen) = _keys[owner];
+            _keys[owner] = (marks, seen + (marks.IsComplete && marks.Reaches(node) ? 1 : 0));
+            while (!marks.Keeps(node) && !owner.Trees.TryDelete(this, node, out PendingIoWait wait))
+                yield return wait;
+        }
+
+        /// <summary>Not all nodes were seen. Usually a sweep has deleted some meanwhile, but they may also be lost.</summary>
+        private IEnumerable<PendingIoWait> Complete(ChunkOwner owner)
+        {
+            while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
+                yield return new PendingIoWait(cold);
+            if (owner.Row is not LargeRow { Parts.Trees: { } roots } row || owner.IsDamaged)
+                yield break;
+            var fetch = new TreeFetch(this, owner);
+            foreach (PendingIoWait wait in fetch.Run(roots, complete: null))
+            {
+                owner.Trees.AddLease(roots, ChunkSweep.FormerMs(Shard), isComplete: false);
+                yield return wait;
+            }
+            if (fetch.Missing is { } node && Shard.Chunks.Shortage is null && owner.Row == row && row.IsPaged)
+                owner.Trees.OnLost(node, row);
+        }
+    }
+}

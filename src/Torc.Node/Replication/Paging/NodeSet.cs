@@ -1,0 +1,38 @@
+using Torc.Core.Cells.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// A set of node IDs in eight bytes each, which is filled, sealed, and then searched. It keeps a salted hash of each
+/// ID, so that a client cannot choose values whose nodes collide.
+/// </summary>
+internal sealed class NodeSet(ulong salt)
+{
+    private readonly List<ulong> _hashes = [];
+
+    public int Count => _hashes.Count;
+
+    public ulong HashOf(ChunkId node)
+    {
+        Span<byte> bytes = stackalloc byte[ChunkId.Bytes];
+        node.Write(bytes);
+        return StableHash.Hash64(bytes, salt);
+    }
+
+    public void Add(ChunkId node) => _hashes.Add(HashOf(node));
+
+    /// <summary>Sorts the set and drops duplicates. Any thread may run it.</summary>
+    public void Seal()
+    {
+        _hashes.Sort();
+        int kept = 0;
+        for (int index = 0; index < _hashes.Count; index++)
+        {
+            if (kept == 0 || _hashes[index] != _hashes[kept - 1])
+                _hashes[kept++] = _hashes[index];
+        }
+        _hashes.RemoveRange(kept, _hashes.Count - kept);
+    }
+
+    public bool Contains(ChunkId node) => _hashes.BinarySearch(HashOf(node)) >= 0;
+}

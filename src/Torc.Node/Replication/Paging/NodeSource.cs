@@ -1,0 +1,38 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Reads the nodes of one key from the shard's store. A node that the operating system has cached costs one system
+/// call, so it is read in the middle of a command instead of parking the command.
+/// </summary>
+internal sealed class NodeSource(Shard shard, scoped in RecordKey key) : INodeSource
+{
+    private readonly byte[] _name = [.. new byte[ChunkId.Bytes], key.Keyspace, .. key.Key];
+    private readonly ushort _partition = key.Partition;
+
+    /// <summary>The key of a node's record, which is valid until the next call.</summary>
+    public RecordKey KeyOf(ChunkId node)
+    {
+        node.Write(_name);
+        return new RecordKey(KeyspaceSettings.NodesId, _partition, _name);
+    }
+
+    public PageFault Read(ChunkId id, bool mayBlock, out ReadOnlySpan<byte> bytes)
+    {
+        FindOutcome outcome = shard.Store.ReadNow(KeyOf(id), id.Length, mayBlock, out bytes);
+        if (outcome != FindOutcome.NotFound)
+            return outcome == FindOutcome.Found ? PageFault.None : PageFault.Cold;
+        var key = new RecordKey(_name[ChunkId.Bytes], _partition, _name.AsSpan(ChunkOwner.NameAt));
+        OwnedTrees trees = shard.Chunks.OwnerOf(key).Trees;
+        if (trees.IsLost(id))
+            return PageFault.Damaged;
+        trees.Load(id, isLookingAtRecord: true);
+        return PageFault.Missing;
+    }
+}

@@ -1,0 +1,94 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Shards;
+using Torc.Protocols.Resp;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// The internal command <c>torc.order key</c>, which puts a hash or a set into <see cref="NameOrder"/> on all replicas,
+/// so that they can page it. It changes no element, publishes no notification, and does not abort a WATCH.
+/// </summary>
+internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), IRequestOwner
+{
+    public const string Name = "torc.order";
+
+    /// <summary>Replicas usually want the order at the same moment, so each gives those before it this much time.</summary>
+    private const int StaggerMs = 100;
+
+    private bool _isAnswered;
+
+    public static CommandSpec Spec => new()
+    {
+        Name = Name,
+        Arity = 2,
+        Kind = CommandKind.ReadModifyWrite,
+        Flags = CommandFlags.Internal | CommandFlags.Write,
+        Traits = CommandTraits.MetadataOnly,
+        Keys = KeyPositions.One,
+        Summary = "Orders a hash or a set by the hashes of its names.",
+        OnWrite = OnWrite,
+    };
+
+    /// <summary>Returns null if this replica cannot coordinate a write, or the row is about to be chunked.</summary>
+    public static OrderCommand? TryStart(ChunkOwner owner, LargeRow row)
+    {
+        if (!MayCoordinate(owner) || owner.Runs<OrderCommand>()
+            || (row.Parts is null && row.Length >= owner.Shard.Chunks.BytesMin))
+            return null;
+        var command = new OrderCommand(owner);
+        owner.Start(command);
+        return command;
+    }
+
+    public void OnEnded(Request request, ReadOnlySpan<byte> reply)
+    {
+        _isAnswered = true;
+        if (ReplyReader.IsError(reply))
+            owner.Trees.PagesFromMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+        Shard.Paging.Memory.WakeWaiters();
+    }
+
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        int rank = Shard.View.Map!.ReplicasOf(owner.Key.Partition).IndexOf(Shard.View.Self);
+        for (long turn = Shard.Deadline(rank * StaggerMs); Shard.Now.MonotonicMicros < turn;)
+            yield return PendingIoWait.Later;
+        if (owner.Row is not { NeedsNameOrder: true } || !MayCoordinate(owner))
+            yield break;
+        CommandSpec spec = Shard.Commands.Find(Name)!;
+        var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = owner.Key.Keyspace, Protocol = RespProtocol.Resp2 };
+        request.Arguments.Add(spec.NameBytes);
+        request.Arguments.Add(owner.Key.Key);
+        request.RouteByKey(1, Shard.View.Map!);
+        request.Owner = this;
+        Shard.RunHere(request);
+        while (!_isAnswered)
+            yield return PendingIoWait.Later;
+        while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
+            yield return new PendingIoWait(cold); // opening the ordered row starts its conversion
+        if (owner.Row is { NeedsNameOrder: true })
+            owner.Trees.PagesFromMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
+    }
+
+    private static bool MayCoordinate(ChunkOwner owner) => owner.Shard.View.Refusal is null
+        && owner.Shard.IsReplicaOf(owner.Key.Partition) && owner.Shard.IsInSync(owner.Key.Partition);
+
+    private static void OnWrite(ref WriteContext context)
+    {
+        context.Reply.Ok();
+        RowView row = context.Row;
+        if (!context.IsLive || !NameOrder.AppliesTo(row.Kind) || row.HasFieldDeadlines || context.Chunks is null
+            || NameOrder.IsFlagged(row.Kind, row.WithoutElements.Value))
+            return;
+        context.IsBookkeeping = true;
+        if (row.Large is LargeRow { Parts: not null } chunked)
+            context.OrderByName(chunked);
+        else if (row.Length + context.Request.Key.Length + ChunkedRows.HeadBytes <= context.ValueBytesMax)
+            NameOrder.Write(context.UpdateValue(row.Kind), row.Kind, row.Value);
+    }
+}

@@ -1,0 +1,152 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// The tree nodes that this replica stores for one key. Unlike chunks they are not listed in memory, because there can
+/// be millions. Only the roots of trees that the row does not have are remembered, as leases.
+/// </summary>
+internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
+{
+    /// <summary>An only replica looks for a lost node again after this time.</summary>
+    private const int LostMs = 1_000;
+
+    private readonly NodeSource _source = new(owner.Shard, owner.Key);
+    private readonly Dictionary<ChunkId, NodeLoad> _loads = [];
+    private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
+
+    /// <summary>Keeps all nodes of some trees until a time. After that, those that no other tree has are garbage.</summary>
+    /// <param name="Roots">The trees.</param>
+    /// <param name="UntilMicros">The end of the lease.</param>
+    /// <param name="IsComplete">No node is known to be missing.</param>
+    public readonly record struct Lease(TreeRoots Roots, long UntilMicros, bool IsComplete);
+
+    public ChunkOwner Owner => owner;
+
+    public bool HoldsNodes => true;
+
+    public List<Lease> Leases { get; } = [];
+
+    /// <summary>The walks that are under way, which must hear of every node that is stored or claimed.</summary>
+    public List<NodeMarks> Marks { get; } = [];
+
+    /// <summary>An estimate of the garbage, which decides when a sweep pays.</summary>
+    public long GarbageBytes { get; set; }
+
+    /// <summary>Until then nothing is deleted, because another node is reading or writing a tree node by node.</summary>
+    public long InUseUntilMicros { get; set; }
+
+    /// <summary>An attempt to page the row is under way or has failed, so the next one has to wait until then.</summary>
+    public long PagesFromMicros { get; set; }
+
+    /// <summary>The node for which the row counts as damaged.</summary>
+    public ChunkId? Missing { get; set; }
+
+    public bool IsIdle => Leases.Count == 0 && Marks.Count == 0
+        && Shard.Now.MonotonicMicros > Math.Max(InUseUntilMicros, PagesFromMicros);
+
+    private Shard Shard => owner.Shard;
+
+    /// <summary>Protects complete trees for a while, and then has their unshared nodes deleted.</summary>
+    public void AddLease(TreeRoots roots, int ms, bool isComplete = true)
+    {
+        if (Leases.Count == 0)
+            Shard.Paging.Collector.Add(owner);
+        int index = Leases.FindIndex(lease => lease.Roots == roots);
+        if (index < 0)
+            Leases.Add(new Lease(roots, Shard.Deadline(ms), isComplete));
+        else
+            Leases[index] = new Lease(roots, Shard.Deadline(ms), isComplete);
+    }
+
+    /// <summary>The row no longer has these trees.</summary>
+    public void Retire(TreeRoots roots, long garbageBytes)
+    {
+        GarbageBytes += garbageBytes;
+        AddLease(roots, ChunkSweep.FormerMs(Shard), isComplete: !owner.IsDamaged);
+    }
+
+    public bool HasComplete(TreeRoots roots) => Leases.Exists(lease => lease.IsComplete && lease.Roots == roots);
+
+    /// <summary>Protects a node from the sweeps that are under way. Call it before relying on a stored node.</summary>
+    public void Claim(ChunkId node)
+    {
+        foreach (NodeMarks marks in Marks)
+            marks.Claim(node);
+    }
+
+    public bool TryView(PendingIo task, ChunkId node, out ReadOnlySpan<byte> bytes, out PendingIoWait wait)
+    {
+        wait = default;
+        if (Shard.Store.ReadNow(_source.KeyOf(node), node.Length, mayBlock: false, out bytes) == FindOutcome.Found)
+            return true;
+        FindOutcome found = Shard.Store.Find(_source.KeyOf(node), task.Finished, out RecordView record, out ColdRead? cold);
+        bytes = found == FindOutcome.Found ? record.Row : default;
+        wait = new PendingIoWait(cold);
+        return found != FindOutcome.Cold;
+    }
+
+    public bool TryPut(PendingIo task, ChunkId node, ReadOnlySpan<byte> bytes, out PendingIoWait wait)
+    {
+        Claim(node);
+        return TryView(task, node, out ReadOnlySpan<byte> stored, out wait) && (!stored.IsEmpty
+            || Shard.Store.Put(_source.KeyOf(node), RecordFlags.None, Unsigned128.One, bytes) == PutOutcome.Done);
+    }
+
+    /// <summary>Returns false if the task has to wait and ask again.</summary>
+    public bool TryDelete(PendingIo task, ChunkId node, out PendingIoWait wait)
+    {
+        wait = default;
+        Shard.Paging.Cache.Remove(node);
+        if (Shard.Store.TryForgetNow(_source.KeyOf(node), node.Length))
+            return true;
+        FindOutcome found = Shard.Store.Find(_source.KeyOf(node), task.Finished, out _, out ColdRead? cold);
+        wait = new PendingIoWait(cold);
+        return found != FindOutcome.Cold && Shard.Store.Forget(_source.KeyOf(node)) == PutOutcome.Done;
+    }
+
+    /// <summary>Reads a node into the cache, and returns the disk read that it is waiting for, if any.</summary>
+    public ColdRead? Load(ChunkId node, bool isLookingAtRecord)
+    {
+        if (_loads.TryGetValue(node, out NodeLoad? load))
+            return load.Awaited;
+        _loads.Add(node, load = new NodeLoad(owner, node));
+        if (isLookingAtRecord)
+            owner.Start(load);
+        else
+            owner.RunNow(load);
+        return load.IsOver ? null : load.Awaited;
+    }
+
+    public void OnLoaded(ChunkId node) => _loads.Remove(node);
+
+    public bool IsLost(ChunkId node) => Shard.Now.MonotonicMicros < _lostUntilMicros.GetValueOrDefault(node);
+
+    /// <summary>
+    /// No replica that is up has a node of the row. An only replica fails just the commands that need the node. Any
+    /// other treats the row as a corrupt record, so that repair replaces it.
+    /// </summary>
+    public void OnLost(ChunkId node, LargeRow row)
+    {
+        if (Shard.View.Map!.MembersOf(owner.Key.Partition).Length == 1)
+        {
+            _lostUntilMicros[node] = Shard.Deadline(LostMs);
+            return;
+        }
+        Missing = node;
+        row.Suspend();
+        owner.OnUnreadable();
+    }
+
+    /// <summary>Some node is missing, and any of the leased trees may share it.</summary>
+    public void DistrustLeases()
+    {
+        for (int index = 0; index < Leases.Count; index++)
+            Leases[index] = Leases[index] with { IsComplete = false };
+    }
+}

@@ -1,0 +1,76 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// The page faults of one request so far. The default is its first attempt. Each attempt repeats the work of the one
+/// before, so ranges read further ahead each time. A request that still does not get through, or whose nodes are evicted
+/// before it can use them, finally waits for the disk within its turn.
+/// </summary>
+internal struct PageFaults
+{
+    private const int CountMax = 64;
+
+    /// <summary>A search by name or rank takes this many faults, and gains nothing from reading ahead.</summary>
+    private const int FaultsOfSearch = 3;
+    private const int ReadAheadBitsMax = 6;
+
+    private List<ChunkId>? _missed;
+    private bool _blocks;
+
+    /// <summary>For code that cannot be parked.</summary>
+    public static PageFaults Blocking => new() { _blocks = true };
+
+    public void Add(PageFaultException fault)
+    {
+        _missed ??= [];
+        _blocks |= _missed.Count == CountMax || _missed.Contains(fault.Nodes[0]);
+        if (!_blocks)
+            _missed.Add(fault.Nodes[0]);
+    }
+
+    /// <summary>Makes the cache treat misses as this attempt wants, until the scope is disposed.</summary>
+    public readonly Scope Enter(NodeCache cache, ByteWriter? reply)
+    {
+        int bits = Math.Min((_missed?.Count ?? 0) - FaultsOfSearch, ReadAheadBitsMax);
+        return new Scope(cache, new NodeAccess(!_blocks, bits < 0 ? 0 : 1 << bits, reply, reply?.Length ?? 0));
+    }
+
+    public static void WriteRetryError(ByteWriter reply) => reply.Error(ChunkedRows.LoadingError);
+
+    public readonly ref struct Scope
+    {
+        private readonly NodeCache _cache;
+        private readonly NodeAccess _outer;
+
+        public Scope(NodeCache cache, NodeAccess access)
+        {
+            _cache = cache;
+            _outer = cache.Access;
+            cache.Access = access;
+        }
+
+        /// <summary>
+        /// Discards the command's reply. Returns the fault if the command can run again later, and otherwise writes its
+        /// error.
+        /// </summary>
+        public PageFaultException? Abandon(PageFaultException fault)
+        {
+            ByteWriter reply = _cache.Access.Reply!;
+            reply.Truncate(_cache.Access.ReplyStart);
+            if (fault.Fault is PageFault.Cold or PageFault.Missing)
+                return fault;
+            reply.Error(fault.Fault == PageFault.Damaged
+                ? "DAMAGED a part of this value cannot be read from disk, and there is no other replica; run torc "
+                    + "inspect for details, or write the key again to replace it"
+                : $"ERR this command needs more than the {_cache.CommandBytesMax} bytes of memory that one command may "
+                    + "use on a value that is kept on disk; read or change fewer elements at a time, or raise maxmemory");
+            return null;
+        }
+
+        public void Dispose() => _cache.Access = _outer;
+    }
+}

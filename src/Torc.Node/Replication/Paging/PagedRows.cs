@@ -1,0 +1,114 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+// Collections whose checkpoint is a tree of nodes, of which only those in use are in memory
+// (docs/internals/paged-collections.md). A paged row is a chunked row in every other respect: it is stored and sent as
+// its manifest, and its changes are edits that go to its journal.
+//
+// Invariants:
+//
+//   - At a given version, a row has the same bytes on every replica. Its division into nodes is local.
+//   - A manifest is logged only after every node that it reaches (TreeCheckpoint, TreeFetch).
+//   - Only clean nodes are evicted. A checkpoint makes nodes clean.
+//   - A node is deleted only after a complete walk of the row's trees and of all leased trees has not reached it, and
+//     nothing has stored or claimed it since that walk was announced (NodeMarks).
+internal sealed class PagedRows
+{
+    /// <summary>A record must be able to hold this many nodes.</summary>
+    private const int NodesPerRecordMin = 4;
+    private const int ChildBytesMax = 64;
+
+    private readonly Shard _shard;
+
+    public PagedRows(Shard shard, PagingOptions options)
+    {
+        _shard = shard;
+        Options = options;
+        Cache = new NodeCache(options.Shape);
+        Memory = new RowMemory(shard, this);
+        Collector = new NodeCollector(shard);
+        Scrub = new NodeScrub(shard);
+    }
+
+    public PagingOptions Options { get; }
+
+    public NodeCache Cache { get; }
+
+    public RowMemory Memory { get; }
+
+    public NodeCollector Collector { get; }
+
+    public NodeScrub Scrub { get; }
+
+    /// <summary>The bytes of all nodes that checkpoints have written since the start.</summary>
+    public long WrittenBytes { get; set; }
+
+    /// <summary>The bytes of all edits of paged rows since the start.</summary>
+    public long EditedBytes { get; set; }
+
+    /// <summary>The commands and replays that had to wait for the disk.</summary>
+    public long Faults { get; set; }
+
+    /// <summary>Whether a row that is not paged could be.</summary>
+    public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) =>
+        row.Length >= Options.RowBytesMin && PagedValue.Supports(row.Kind) && _shard.IsPersistent
+        && _shard.View.Map?.Level >= ClusterLevel.PagedRows && _shard.Chunks.MayChunk(key)
+        && Math.Max(Options.Shape.LeafBytesMax * 3, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
+            <= _shard.RecordBytesMax;
+
+    /// <summary>
+    /// Whether a row has to be paged although memory is not short: it is too long, or a replica has asked for the order
+    /// that only paging needs.
+    /// </summary>
+    public bool MustPage(ReadOnlySpan<byte> key, LargeRow row) =>
+        (row.IsOrderedByName || (row.Journal is not null
+            && row.Length >= Math.Min(Options.UnpagedBytesMax, _shard.Chunks.BytesMaxOf(key) / 2)))
+        && MayPage(key, row);
+
+    /// <summary>Takes the next step to page a loaded row. Returns the work that it has started, if any.</summary>
+    public PendingIo? Page(ChunkOwner owner, LargeRow row)
+    {
+        if (!row.IsLoaded || owner.IsCheckpointing || _shard.Chunks.Shortage is not null
+            || _shard.Now.MonotonicMicros < owner.Trees.PagesFromMicros)
+            return null;
+        if (row.NeedsNameOrder)
+            return OrderCommand.TryStart(owner, row);
+        var conversion = new TreeCheckpoint(owner, row);
+        owner.Start(conversion);
+        return conversion;
+    }
+
+    public void Open(in RecordKey key, LargeRow row) => row.Open(Cache, new NodeSource(_shard, key));
+
+    /// <summary>
+    /// Starts to read the nodes that a command has missed. Returns the disk read to wait for, or null if the command
+    /// has to try again later.
+    /// </summary>
+    public ColdRead? Load(in RecordKey key, PageFaultException fault)
+    {
+        if (fault.Fault != PageFault.Cold)
+            return null; // the source has already started to look for it
+        Faults++;
+        ChunkOwner owner = _shard.Chunks.OwnerOf(key);
+        ColdRead? first = null;
+        foreach (ChunkId node in fault.Nodes)
+        {
+            ColdRead? read = owner.Trees.Load(node, isLookingAtRecord: false);
+            first = node == fault.Nodes[0] ? read : first;
+        }
+        return first;
+    }
+
+    public void OnTick()
+    {
+        Collector.OnTick();
+        Scrub.OnTick();
+    }
+}

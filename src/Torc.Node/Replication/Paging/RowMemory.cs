@@ -1,0 +1,146 @@
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+using Torc.Storage.Large;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Keeps a shard's large rows and its cache of nodes within their common budget. The cache gets what the rows leave.
+/// When the rows take too much, a clock visits them: it pages those that are wholly in memory, checkpoints those with
+/// changed nodes, and unloads the rest. Writers wait while the budget is exceeded and such work is under way.
+/// </summary>
+internal sealed class RowMemory(Shard shard, PagedRows paging)
+{
+    /// <summary>The cache always gets this part of the budget, and up to half of it while it has to evict.</summary>
+    private const int CacheOneIn = 8;
+    private const int CommandOneIn = 4;
+    private const int VisitsPerTurnMax = 16;
+    private const int ReleasesMax = 32;
+    private const int EvictingMs = 1_000;
+
+    private readonly List<(PendingIo Work, long Bytes)> _releases = [];
+    private long _reservedBytes;
+    private long _evictions;
+    private long _evictingUntilMicros;
+    private long _loadWaitsUntilMicros;
+    private bool _wakesWaiters;
+    private int _hand;
+
+    /// <summary>Writes that add to large rows have to wait.</summary>
+    public bool IsFull => paging.Cache.DefersChanges;
+
+    /// <summary>Rows are leaving memory, so none should be loaded in advance.</summary>
+    public bool IsShort { get; private set; }
+
+    private LargeRowMemory Rows => shard.Store.LargeRows;
+
+    private long BytesMax => Math.Min(Rows.BytesMax, paging.Options.MemoryBytesMax);
+
+    private long UsedBytes => Rows.Bytes + _reservedBytes;
+
+    /// <summary>Resumes the parked operations at the end of this turn, instead of at the next tick.</summary>
+    public void WakeWaiters() => _wakesWaiters = true;
+
+    /// <summary>
+    /// Reserves memory to load a row whole. One load may exceed the budget if nothing else can be released, because
+    /// stored data must stay readable.
+    /// </summary>
+    public bool TryReserve(long bytes, bool hasWaited)
+    {
+        bool fits = UsedBytes + bytes <= BytesMax;
+        if (!fits && shard.IsPersistent && (_reservedBytes > 0 || !hasWaited))
+        {
+            _loadWaitsUntilMicros = shard.Deadline(2 * shard.Options.TickIntervalMs);
+            return false;
+        }
+        _reservedBytes += bytes;
+        return true;
+    }
+
+    public void EndReservation(long bytes)
+    {
+        _reservedBytes -= bytes;
+        WakeWaiters();
+    }
+
+    /// <summary>No code is looking at a row now.</summary>
+    public void OnTurnEnded()
+    {
+        NodeCache cache = paging.Cache;
+        if (Rows.Count == 0 && cache.Bytes == 0 && !_wakesWaiters && _releases.Count == 0)
+            return;
+        long budget = BytesMax;
+        _releases.RemoveAll(static release => release.Work.IsOver);
+        bool wasFull = IsFull;
+        // An order command is a write itself, so it may be queued behind a write that waits for memory.
+        cache.DefersChanges = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
+        if (_wakesWaiters || (wasFull && !IsFull))
+        {
+            _wakesWaiters = false;
+            shard.OnStorageProgress();
+        }
+        if (shard.IsPersistent)
+            Release(budget);
+        cache.CommandBytesMax = Math.Max(budget / CommandOneIn, paging.Options.CommandBytesMin);
+        cache.EndTurn(Math.Max(budget - UsedBytes, budget / CacheOneIn));
+        Rows.CacheBytes = cache.Bytes;
+    }
+
+    private void Release(long budget)
+    {
+        if (_evictions != paging.Cache.Evictions)
+            _evictingUntilMicros = shard.Deadline(EvictingMs);
+        _evictions = paging.Cache.Evictions;
+        bool isLoadWaiting = shard.Now.MonotonicMicros < _loadWaitsUntilMicros;
+        bool wantsHalf = isLoadWaiting || shard.Now.MonotonicMicros < _evictingUntilMicros;
+        long aim = budget - (budget / (wantsHalf ? 2 : CacheOneIn));
+        IsShort = UsedBytes > aim;
+        if (!IsShort || shard.View.Map is null)
+            return;
+        long releasing = _releases.Sum(static release => release.Bytes);
+        for (int visits = Math.Min(VisitsPerTurnMax, Rows.Count); visits > 0 && Rows.Count > 0; visits--)
+        {
+            if (UsedBytes - releasing <= aim || _releases.Count == ReleasesMax)
+                return;
+            _hand = _hand + 1 < Rows.Count ? _hand + 1 : 0;
+            var large = (LargeCollection)Rows.RowAt(_hand, out RecordKey key);
+            long bytes = large.MemoryBytes;
+            if (Visit(key, large, isLoadWaiting || (UsedBytes > budget && bytes <= budget)) is not { } work)
+                continue;
+            _releases.Add((work, bytes));
+            releasing += bytes;
+        }
+    }
+
+    /// <summary>Returns the work that will release the row's memory, if it has started or found any.</summary>
+    private PendingIo? Visit(in RecordKey key, LargeCollection large, bool isUrgent)
+    {
+        LargeRow row = large.Row;
+        if (row.IsPaged && row.Paged is { DirtyBytes: > 0 })
+            return shard.Chunks.Checkpoint(shard.Chunks.OwnerOf(key), row) ?? Adopt(shard.Chunks.OwnerOf(key));
+        if (!row.IsPaged && row.IsLoaded && paging.MayPage(key.Key, row))
+        {
+            ChunkOwner owner = shard.Chunks.OwnerOf(key);
+            if (Rows.TakeUse(_hand) && !isUrgent)
+                return null;
+            if ((paging.Page(owner, row) ?? Adopt(owner)) is { } work)
+                return work;
+        }
+        bool mayGo = large.IsStub && !large.IsPinned && (row.IsPaged || isUrgent || !large.Stays);
+        if (mayGo && !IsInUse(key) && !Rows.TakeUse(_hand))
+            Rows.TryUnload(_hand);
+        return null;
+    }
+
+    /// <summary>An operation or a transaction that is under way would have to load the row again.</summary>
+    private bool IsInUse(in RecordKey key) => shard.Chunks.IsBusy(key)
+        || shard.Gate.HolderOf(Promises.GateOf(key)) is not null || shard.Locks.HolderOf(Promises.GateOf(key)) is not null;
+
+    /// <summary>A checkpoint that is already running releases memory too.</summary>
+    private PendingIo? Adopt(ChunkOwner owner) => owner.Tasks.FirstOrDefault(task =>
+        task is TreeCheckpoint or RowCheckpoint or OrderCommand && !_releases.Exists(release => release.Work == task));
+}

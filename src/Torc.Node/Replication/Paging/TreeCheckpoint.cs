@@ -1,0 +1,136 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Stores a snapshot of a row as trees while the row keeps changing, and then logs a manifest with their roots. Of a
+/// paged row it writes only the changed nodes. Any other row is converted, and leaves memory.
+/// </summary>
+internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
+{
+    private const int BytesPerTurn = 512 << 10;
+    private const int BuiltTogether = 64;
+
+    /// <summary>Changed nodes may take this many times the bytes of their edits, unless memory is short.</summary>
+    private const int AmplificationMax = 2;
+
+    private JournalReplay? _replay;
+    private long _writtenBytes;
+    private bool _isStored;
+
+    private bool MayGoOn => Shard.Chunks.Shortage is null && owner.Row == row && row.Replay == _replay;
+
+    /// <param name="row">A paged row that is open.</param>
+    /// <param name="journalBytesMin">Shorter journals are not worth a checkpoint.</param>
+    /// <param name="options">They say when the row becomes one record again.</param>
+    public static bool IsDue(LargeRow row, int journalBytesMin, PagingOptions options) =>
+        AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax) || IsShort(row, options);
+
+    public static long AppliedBytes(LargeRow row) =>
+        row.Parts!.JournalBytes - row.Parts.Skipped - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
+
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        _replay = row.Replay;
+        if (!MayGoOn || _replay is { IsBroken: true } || (_replay is null && !row.IsLoaded) || TryUnpage())
+            yield break;
+        TreeRoots? before = row.Parts?.Trees;
+        foreach (PendingIoWait wait in _replay is null ? Convert() : Update())
+            yield return wait;
+        if (_isStored && before is not null)
+            owner.Trees.Retire(before, _writtenBytes);
+        if (!_isStored)
+            Abandon();
+        owner.DueMicros = 0;
+        owner.Recount();
+        if (owner.Row == row && row is { IsPaged: true, IsLoaded: false })
+            Shard.Chunks.Load(owner.Key);
+        Shard.Paging.Memory.WakeWaiters();
+    }
+
+    private static bool IsShort(LargeRow row, PagingOptions options) =>
+        row.IsLoaded && row.Length < options.RowBytesMin / 2;
+
+    private IEnumerable<PendingIoWait> Update()
+    {
+        (INodeSequence nodes, byte[] header, long journalBytes) = _replay!.Freeze(row.Parts!);
+        return Store(nodes, header, journalBytes);
+    }
+
+    private IEnumerable<PendingIoWait> Convert()
+    {
+        using ContentSnapshot snapshot = row.Freeze();
+        var nodes = new TreeConversion(row.Kind, snapshot, Shard.Paging.Options.Shape);
+        foreach (PendingIoWait wait in Store(nodes, row.Header.ToArray(), row.Journal!.JournalBytes))
+            yield return wait;
+        if (_isStored)
+            Shard.Paging.Open(owner.Key, row);
+    }
+
+    private IEnumerable<PendingIoWait> Store(INodeSequence nodes, byte[] header, long journalBytes)
+    {
+        for (long turnEnd = BytesPerTurn; ; _writtenBytes += nodes.Id.Length)
+        {
+            bool builds = nodes is TreeConversion { HasBuilt: false };
+            if (builds || _writtenBytes >= turnEnd)
+            {
+                turnEnd = _writtenBytes + BytesPerTurn;
+                owner.Recount();
+                yield return PendingIoWait.Aside(() => (nodes as TreeConversion)?.BuildAhead(BuiltTogether));
+                if (!MayGoOn)
+                    yield break;
+            }
+            if (!nodes.MoveNext())
+                break;
+            if (nodes.Id.Length + owner.Key.Key.Length + ChunkedRows.HeadBytes / 2 > Shard.RecordBytesMax)
+                yield break;
+            while (!owner.Trees.TryPut(this, nodes.Id, nodes.Bytes, out PendingIoWait wait))
+            {
+                yield return wait;
+                if (!MayGoOn)
+                    yield break;
+            }
+            Shard.Paging.WrittenBytes += nodes.Id.Length;
+        }
+        while (!row.TryStoreIn(row.Journal!.With(header, nodes.Roots, journalBytes), owner.TryRewrite))
+        {
+            yield return PendingIoWait.Later;
+            if (!MayGoOn)
+                yield break;
+        }
+        _isStored = true;
+    }
+
+    /// <summary>No manifest reaches the nodes that were written, so the open row must not rely on them either.</summary>
+    private void Abandon()
+    {
+        if (_replay is not null && row.Replay == _replay)
+            row.Reopen();
+        if (_replay is null)
+            owner.Trees.PagesFromMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
+        if (_writtenBytes > 0)
+            Shard.Paging.Scrub.Request(owner.Key.Partition);
+    }
+
+    private bool TryUnpage()
+    {
+        if (_replay is null || !IsShort(row, Shard.Paging.Options))
+            return false;
+        TreeRoots roots = row.Parts!.Trees!;
+        try
+        {
+            if (!row.TryUnpage(owner.TryRewrite))
+                return false;
+        }
+        catch (PageFaultException)
+        {
+            return false;
+        }
+        owner.Trees.Retire(roots, roots.Length);
+        owner.DueMicros = 0;
+        return true;
+    }
+}

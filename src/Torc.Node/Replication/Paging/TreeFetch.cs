@@ -1,0 +1,101 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Makes sure that this replica has every node of some trees, and fetches those that it lacks. It descends level by
+/// level beside the trees that the row has now, and skips the subtrees that they share, so catching up costs in
+/// proportion to the difference.
+/// </summary>
+/// <remarks>A stored branch alone proves nothing, because the nodes below it may have been deleted.</remarks>
+internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
+{
+    private const int AskedTogether = 64;
+    private const int AskedBytesMax = 1 << 20;
+
+    /// <summary>A node that no replica had.</summary>
+    public ChunkId? Missing { get; private set; }
+
+    private Shard Shard => owner.Shard;
+
+    /// <param name="wanted">The trees to complete.</param>
+    /// <param name="complete">Trees that are known to be complete, if any.</param>
+    public IEnumerable<PendingIoWait> Run(TreeRoots wanted, TreeRoots? complete)
+    {
+        List<NodeAddress> fresh = [.. wanted.Nodes], known = [.. complete?.Nodes ?? []];
+        var knownLeaves = new NodeSet((ulong)Shard.Now.MonotonicMicros);
+        for (int level = fresh.Concat(known).Select(static node => node.Level).DefaultIfEmpty().Max(); level > 0; level--)
+        {
+            HashSet<ChunkId> ours = TakeLevel(known, level), theirs = TakeLevel(fresh, level);
+            ChunkId[] replaced = [.. ours.Except(theirs)], added = [.. theirs.Except(ours)];
+            Action<NodeAddress> onKnown = level > 1 ? known.Add : leaf => knownLeaves.Add(leaf.Id);
+            foreach (PendingIoWait wait in added.Length == 0 && fresh.Count == 0 ? [] : ReadKnown(replaced, onKnown))
+                yield return wait;
+            if (level == 1)
+                yield return PendingIoWait.Aside(knownLeaves.Seal);
+            foreach (PendingIoWait wait in FetchBranches(added, fresh, level == 1 ? knownLeaves : null))
+                yield return wait;
+        }
+        foreach (PendingIoWait wait in Fetch([.. fresh.Except(known).Select(static leaf => leaf.Id)], null))
+            yield return wait;
+    }
+
+    private static HashSet<ChunkId> TakeLevel(List<NodeAddress> nodes, int level)
+    {
+        HashSet<ChunkId> taken = [.. nodes.Where(node => node.Level == level).Select(static node => node.Id)];
+        nodes.RemoveAll(node => node.Level == level);
+        return taken;
+    }
+
+    private IEnumerable<PendingIoWait> ReadKnown(ChunkId[] branches, Action<NodeAddress> onChild)
+    {
+        var reader = new BranchReader(task, owner.Trees);
+        foreach (ChunkId branch in branches)
+        {
+            foreach (PendingIoWait wait in reader.Read(branch))
+                yield return wait;
+            Array.ForEach(reader.Children, onChild);
+        }
+    }
+
+    /// <summary>Fetches branches, and lists their children. Given the known leaves, it fetches the others at once.</summary>
+    private IEnumerable<PendingIoWait> FetchBranches(ChunkId[] branches, List<NodeAddress> next, NodeSet? knownLeaves)
+    {
+        foreach (ChunkId[] some in branches.Chunk(AskedTogether))
+        {
+            List<NodeAddress> children = knownLeaves is null ? next : [];
+            foreach (PendingIoWait wait in Fetch([.. some], children))
+                yield return wait;
+            List<ChunkId> leaves = knownLeaves is null ? []
+                : [.. children.Select(static leaf => leaf.Id).Where(leaf => !knownLeaves.Contains(leaf)).Distinct()];
+            foreach (PendingIoWait wait in Fetch(leaves, null))
+                yield return wait;
+        }
+    }
+
+    private IEnumerable<PendingIoWait> Fetch(List<ChunkId> nodes, List<NodeAddress>? children)
+    {
+        for (int start = 0, end; start < nodes.Count && Missing is null; start = end)
+        {
+            long bytes = 0;
+            for (end = start; end < nodes.Count && end - start < AskedTogether && bytes < AskedBytesMax; end++)
+                bytes += nodes[end].Length;
+            ChunkId[] asked = [.. nodes[start..end]];
+            Array.ForEach(asked, owner.Trees.Claim);
+            while (!Shard.RepairBudget.HasRoom)
+                yield return PendingIoWait.Later;
+            var search = new ChunkSearch(task, owner.Trees, asked);
+            foreach (PendingIoWait wait in search.Run(keeps: true))
+                yield return wait;
+            Shard.RepairBudget.Take(search.FetchedBytes);
+            if (search.HasFailedToKeep || Array.IndexOf(search.Found, null) >= 0)
+                Missing = asked[Math.Max(Array.IndexOf(search.Found, null), 0)];
+            else
+                children?.AddRange(search.Found.SelectMany(static node => NodeCodec.ChildrenOf(node)));
+            yield return PendingIoWait.ForOthers;
+        }
+    }
+}

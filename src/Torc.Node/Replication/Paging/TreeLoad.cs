@@ -1,0 +1,89 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Replays the backlog of a paged row's journal, reading only the nodes that it changes. If those do not fit into
+/// memory, checkpoints store the progress in between.
+/// </summary>
+internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
+{
+    private PageFaults _faults;
+    private byte[]? _found;
+
+    public bool HasFailed { get; private set; }
+
+    private PagedRows Paging => owner.Shard.Paging;
+
+    private bool IsWanted => !HasFailed && owner.Row == row && row is { IsPaged: true, IsLoaded: false };
+
+    public IEnumerable<PendingIoWait> Run()
+    {
+        foreach (PendingIoWait wait in owner.Trees.Missing is { } missing ? LoadNode(missing) : [])
+            yield return wait;
+        while (IsWanted)
+        {
+            foreach (PendingIoWait wait in Paging.Cache.DefersChanges ? [PendingIoWait.Later] : Step())
+                yield return wait;
+        }
+    }
+
+    private IEnumerable<PendingIoWait> Step()
+    {
+        long backlog = row.Replay!.BacklogBytes;
+        try
+        {
+            using PageFaults.Scope scope = _faults.Enter(Paging.Cache, reply: null);
+            ReplayStep step = row.StepReplay();
+            _faults = default;
+            return step == ReplayStep.NeedsChunk ? LoadChunk() : step == ReplayStep.Done ? [] : [PendingIoWait.ForOthers];
+        }
+        catch (PageFaultException fault)
+        {
+            HasFailed = fault.Fault is not (PageFault.Cold or PageFault.Missing);
+            if (HasFailed)
+                return [];
+            Paging.Faults++;
+            _faults = row.Replay.BacklogBytes < backlog ? default : _faults;
+            _faults.Add(fault);
+            return LoadNode(fault.Nodes[0]).Append(PendingIoWait.ForOthers);
+        }
+        finally
+        {
+            owner.Recount();
+        }
+    }
+
+    private IEnumerable<PendingIoWait> LoadChunk()
+    {
+        JournalReplay replay = row.Replay!;
+        (ChunkId chunk, int offset) = replay.NextChunk(row.Parts!);
+        foreach (PendingIoWait wait in Search(owner, chunk))
+            yield return wait;
+        if (_found is not null)
+            replay.Take(_found.AsSpan(offset));
+    }
+
+    private IEnumerable<PendingIoWait> LoadNode(ChunkId node)
+    {
+        foreach (PendingIoWait wait in Search(owner.Trees, node))
+            yield return wait;
+        if (_found is null)
+            yield break;
+        Paging.Cache.Add(node, _found);
+        if (owner.Trees.Missing == node)
+            owner.Trees.Missing = null;
+    }
+
+    private IEnumerable<PendingIoWait> Search(IChunkStore store, ChunkId id)
+    {
+        var search = new ChunkSearch(task, store, [id]);
+        foreach (PendingIoWait wait in search.Run(keeps: true))
+            yield return wait;
+        _found = search.Found[0];
+        HasFailed = _found is null;
+    }
+}

@@ -1,0 +1,62 @@
+using Torc.Storage.Disk;
+using Torc.Storage.Partitions;
+using Torc.Storage.Records;
+using Torc.Storage.Segments;
+
+namespace Torc.Storage.Log;
+
+/// <summary>
+/// Reads a record of a known length within a turn, with one system call and no allocation. It is for immutable records,
+/// and only for the usual case: anything that it does not find intact is left to <see cref="ShardStore.Find"/>.
+/// </summary>
+internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
+{
+    private const int KeptBytesMax = 64 << 10;
+
+    private byte[] _buffer = [];
+
+    /// <summary>The record's bytes are valid until the next call. The outcome is never Damaged.</summary>
+    public FindOutcome Find(PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out Located located)
+    {
+        int size = (int)RecordCodec.SizeOf(key.Key.Length, rowLength);
+        FindOutcome outcome = FindOutcome.NotFound;
+        located = default;
+        foreach (long address in partition.Directory.Candidates(key.Hash))
+        {
+            Segment segment = segments.At(address, out int offset);
+            bool isHeld = segment.Holds(offset);
+            if (size > segment.End - offset)
+                continue;
+            ReadOnlySpan<byte> record = isHeld ? segment.Bytes(offset, size) : Read(segment, offset, size, mayBlock);
+            if (record.IsEmpty && !mayBlock)
+                outcome = FindOutcome.Cold;
+            if (!RecordCodec.TryReadHeader(record, size, out RecordHeader header) || header.Size != size
+                || !RecordCodec.Key(record).SequenceEqual(key.Key)
+                || (!isHeld && !RecordCodec.IsIntact(record, RecordCodec.Seed(logId, segment.Sequence, offset))))
+                continue;
+            located = new Located { Address = address, Segment = segment, Offset = offset, Record = record, Header = header };
+            return FindOutcome.Found;
+        }
+        return outcome;
+    }
+
+    private ReadOnlySpan<byte> Read(Segment segment, int offset, int size, bool mayBlock)
+    {
+        if (!segment.TryEnterRead())
+            return default;
+        try
+        {
+            if (_buffer.Length < size && size <= KeptBytesMax)
+                _buffer = new byte[Math.Min(2 * size, KeptBytesMax)];
+            Span<byte> bytes = size <= _buffer.Length ? _buffer.AsSpan(0, size) : new byte[size];
+            IDiskFile file = segment.File!;
+            return (mayBlock ? file.Read(offset, bytes) == DiskOutcome.Done : file.TryReadAtOnce(offset, bytes))
+                ? bytes
+                : default;
+        }
+        finally
+        {
+            segment.ExitRead();
+        }
+    }
+}

@@ -1,0 +1,120 @@
+using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Tests.Core.Cells.Trees;
+
+/// <summary>Offsets above 4 GB, on a list whose leaves are all the same node, so that it takes no room.</summary>
+public sealed class WideValueTests
+{
+    private const int ElementBytes = 60_000, Children = 50, Count = Children * Children * Children;
+
+    private readonly MemorySource _source = new();
+
+    [Fact]
+    public void Edits_beyond_4_gb_reach_a_replica_and_are_replayed_from_the_journal()
+    {
+        byte[] stub = StubOfLongList();
+        LargeRow coordinator = Open(stub), replica = Open(stub);
+        coordinator.Length.ShouldBeGreaterThan(1L << 32);
+
+        Replicate(coordinator.Push(new Version(2, 1), 0, atHead: false, "last"u8), new Version(2, 1), replica);
+        Replicate(coordinator.Replace(new Version(3, 1), 0, Count - 9, 1, [3, .. "mid"u8], 1), new Version(3, 1), replica);
+        Replicate(coordinator.Keep(new Version(4, 1), 0, Count - 10, 11), new Version(4, 1), replica);
+
+        foreach (LargeRow row in (LargeRow[])[coordinator, replica, Open(replica.Encoded.ToArray())])
+        {
+            row.Count.ShouldBe(11);
+            row.ElementAt(0).Length.ShouldBe(ElementBytes);
+            row.ElementAt(1).ToArray().ShouldBe("mid"u8.ToArray());
+            row.ElementAt(10).ToArray().ShouldBe("last"u8.ToArray());
+            row.Checksum.ShouldBe(coordinator.Checksum);
+        }
+        _source.Reads.ShouldBeLessThan(30, "three rows each read a few paths of four nodes");
+    }
+
+    [Fact]
+    public void A_draft_beyond_4_gb_becomes_a_patch_and_leaves_the_row_alone()
+    {
+        LargeRow row = Open(StubOfLongList());
+        uint before = row.Checksum;
+        var draft = new LargeDraft(row);
+        for (int push = 0; push < 3; push++)
+        {
+            draft.View(new Version(1, 1), out _);
+            draft.Take(row.Push(new Version(1, 1), 0, atHead: false, [(byte)push]));
+        }
+        using var patch = new ByteWriter();
+        draft.WritePatch(patch);
+        draft.End();
+        row.Checksum.ShouldBe(before);
+
+        row.Apply(row.Patch(new Version(2, 1), 0, patch.Written).Difference);
+        row.Count.ShouldBe(Count + 3);
+        row.ElementAt(Count + 2).ToArray().ShouldBe([2]);
+    }
+
+    private static void Replicate(LargeEdit edit, Version version, LargeRow replica)
+    {
+        byte[] difference = edit.Difference.ToArray();
+        long length = edit.Length;
+        edit.Row.Apply(difference);
+        replica.TryEdit(version, difference, out RowView made).ShouldBeTrue();
+        made.Large!.Length.ShouldBe(length);
+        replica.Apply(difference);
+    }
+
+    private LargeRow Open(byte[] stub)
+    {
+        RowView.TryDecode(new Version(1, 1), stub, out RowView view).ShouldBeTrue();
+        var row = (LargeRow)view.Large!;
+        row.Open(new NodeCache(new TreeShape(LeafBytesMax: 6 << 10, ChildrenMax: 64)), _source);
+        while (!row.IsLoaded)
+            row.StepReplay();
+        return row;
+    }
+
+    private byte[] StubOfLongList()
+    {
+        using var bytes = new ByteWriter();
+        ElementWriter.Bytes(bytes, new byte[ElementBytes]);
+        NodeRef node = TreeLayout.MainOf(RowKind.List).Summarize(bytes.Written);
+        node.UnreadId = _source.Add([0, .. bytes.Written]);
+        for (int level = 1; level <= 3; level++)
+        {
+            NodeRef[] children = [.. Enumerable.Repeat(node, Children)];
+            bytes.Clear();
+            NodeCodec.WriteBranch(bytes, level, children);
+            node = NodeCodec.Summarize(children) with { UnreadId = _source.Add(bytes.Written.ToArray()) };
+        }
+        using ByteWriter header = new(), summary = new(), stub = new();
+        ElementWriter.Header(header, Count);
+        RowWriter.Value(summary, new Version(1, 1), RowKind.List, header.Written, 0);
+        var roots = new TreeRoots(new TreeRoot(new NodeAddress(node.Id, 3), node.Length, node.Count, node.Sum), default);
+        new ChunkManifest().With(header.Written.ToArray(), roots, 0).WriteStub(stub, summary.Written, node.Length);
+        return stub.Written.ToArray();
+    }
+
+    private sealed class MemorySource : INodeSource
+    {
+        private readonly Dictionary<ChunkId, byte[]> _nodes = [];
+
+        public int Reads { get; private set; }
+
+        public ChunkId Add(byte[] node)
+        {
+            _nodes[ChunkId.Of(node)] = node;
+            return ChunkId.Of(node);
+        }
+
+        public PageFault Read(ChunkId id, bool mayBlock, out ReadOnlySpan<byte> bytes)
+        {
+            Reads++;
+            bytes = _nodes[id];
+            return PageFault.None;
+        }
+    }
+}

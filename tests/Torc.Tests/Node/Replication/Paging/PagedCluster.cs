@@ -1,0 +1,75 @@
+using Torc.Base;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Simulator.Disks;
+using Torc.Storage;
+
+namespace Torc.Tests.Node.Replication.Paging;
+
+/// <summary>Clusters that page every collection of a few hundred bytes, in tiny nodes, with almost no memory for them.</summary>
+internal static class PagedCluster
+{
+    public static PagingOptions Tiny { get; } = new()
+    {
+        RowBytesMin = 600,
+        UnpagedBytesMax = 1_500,
+        Shape = new TreeShape(LeafBytesMax: 96, ChildrenMax: 4),
+        MemoryBytesMax = 96 << 10,
+    };
+
+    public static LoopCluster Of(int nodes, PagingOptions? paging = null, byte levelMax = ClusterLevel.Newest) => new(
+        nodes, partitions: 2, shards: 1, levelMax: levelMax,
+        options: new NodeOptions { ChunkedRowBytesMin = 1_200, ChunkBytes = 512, Paging = paging ?? Tiny },
+        storage: new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections(rowBytesMin: 300) });
+
+    public static Shard ShardOf(this LoopCluster cluster, int node) => cluster[node].Node.Shards[0];
+
+    /// <summary>Keeps records on disk only, and lets so many of the reads miss the system's cache.</summary>
+    public static void MakeCold(this LoopCluster cluster, int node, SeededRandom random, double missChance)
+    {
+        cluster.ShardOf(node).Eviction.BytesMax = 256 << 10;
+        cluster[node].Disks[0].IsCached = () => !random.Chance(missChance);
+    }
+
+    public static void Crash(this LoopCluster cluster, int node, SeededRandom random)
+    {
+        cluster.Elapse(40); // lets the log reach the disk
+        cluster.Kill(node);
+        cluster.StartOn(node, cluster[node].Disks[0].CrashClone(random, CrashOptions.Draw(random)));
+        cluster.RestartLinks(node);
+        cluster.Elapse(15_000);
+    }
+
+    /// <summary>The row of a key in database 0 as a node stores it, if it is a large one.</summary>
+    public static LargeRow? RowOf(this LoopCluster cluster, int node, string key)
+    {
+        Shard shard = cluster.ShardOf(node);
+        var name = new RecordKey(0, (ushort)cluster[node].PartitionOf(key), System.Text.Encoding.UTF8.GetBytes(key));
+        ShardRecovery.Find(shard.Store, cluster[node].Disks[0], name, out RecordView record, out _);
+        return LocalRows.TryDecode(record, out Torc.Core.Cells.RowView row) ? row.Large as LargeRow : null;
+    }
+
+    public static long StoredNodes(this LoopCluster cluster, int node) => Enumerable.Range(0, cluster.Partitions)
+        .Sum(partition => cluster.ShardOf(node).Store.Counts(KeyspaceSettings.NodesId, (ushort)partition).Records);
+
+    /// <summary>Walks the trees of some keys, and fails if a node is missing.</summary>
+    public static int ReachableNodes(this LoopCluster cluster, int node, params string[] keys) => keys.Sum(key =>
+    {
+        var name = new RecordKey(0, (ushort)cluster[node].PartitionOf(key), System.Text.Encoding.UTF8.GetBytes(key));
+        var source = new NodeSource(cluster.ShardOf(node), name);
+        var unvisited = new Stack<NodeAddress>(cluster.RowOf(node, key)?.Parts?.Trees?.Nodes ?? []);
+        HashSet<NodeAddress> reached = [];
+        while (unvisited.TryPop(out NodeAddress next))
+        {
+            source.Read(next.Id, mayBlock: true, out ReadOnlySpan<byte> bytes).ShouldBe(PageFault.None, key);
+            if (reached.Add(next))
+                Array.ForEach(NodeCodec.ChildrenOf(bytes), unvisited.Push);
+        }
+        return reached.Count;
+    });
+}

@@ -1,0 +1,88 @@
+using Torc.Base;
+using Torc.Storage;
+using Torc.Tests.Commands;
+using Torc.Tests.Node.Replication.Chunks;
+
+namespace Torc.Tests.Node.Replication.Paging;
+
+/// <summary>Random commands on paged collections, beside a cluster that keeps every value in one piece.</summary>
+public sealed class PagedCommandTests
+{
+    private static readonly string[] Keys = ["h", "s", "z", "l", "x", "t", "s2", "{copy}"];
+
+    [Theory]
+    [InlineData(1, "collections", 1)]
+    [InlineData(1, "collections", 2)]
+    [InlineData(3, "collections", 3)]
+    [InlineData(1, "streams", 4)]
+    [InlineData(3, "streams", 5)]
+    [InlineData(1, "series", 6)]
+    [InlineData(3, "series", 7)]
+    public void Replies_are_the_same_under_faults_and_crashes_and_no_node_leaks(int nodes, string types, int seed)
+    {
+        var random = new SeededRandom((ulong)seed);
+        LoopCluster paged = PagedCluster.Of(nodes), model = LargeCollectionTests.Make(1, StorageMode.Memory, null);
+        long faults = 0;
+        for (int step = 0; step < 3_000; step++)
+        {
+            if (step % 500 == 0)
+            {
+                int crashed = random.Below(nodes);
+                faults += paged.ShardOf(crashed).Paging.Faults;
+                paged.Crash(crashed, random);
+                paged.MakeCold(crashed, random.Fork("disk"), missChance: 0.3);
+            }
+            string[] commands = [.. Enumerable.Range(0, random.Chance(0.1) ? 4 : 1).Select(_ => Draw(types, random, step))];
+            Run(paged, random.Below(nodes), commands)
+                .ShouldBe(Run(model, 0, commands), $"step {step}: {string.Join(" | ", commands)}");
+            if (step % 10 == 0)
+                paged.Elapse(100);
+        }
+        faults.ShouldBeGreaterThan(0);
+
+        paged.Elapse(150_000);
+        for (int node = 0; node < nodes; node++)
+            paged.StoredNodes(node).ShouldBe(paged.ReachableNodes(node, Keys), $"node {node}");
+    }
+
+    private static string Run(LoopCluster cluster, int node, string[] commands)
+    {
+        if (commands is [string only])
+            return Normalize(only, cluster.Ask(node, only.Split(' ')));
+        cluster.Ask(node, "MULTI");
+        foreach (string command in commands.Where(static command => !DependsOnOrder(command) && !command.StartsWith("COPY")))
+            cluster.Ask(node, command.Split(' '));
+        return cluster.Ask(node, "EXEC");
+    }
+
+    /// <summary>A paged hash or set has another order.</summary>
+    private static bool DependsOnOrder(string command) =>
+        command is "HGETALL h" or "SMEMBERS s" or "SINTER s s" or "DUMP h" or "DUMP s";
+
+    private static string Normalize(string command, string reply) => !DependsOnOrder(command) ? reply
+        : command.StartsWith("DUMP") ? reply.Split(' ')[0]
+        : string.Join(' ', reply.Split(' ').Order(StringComparer.Ordinal));
+
+    private static string Draw(string types, SeededRandom random, int step) => types switch
+    {
+        "streams" => LargeCollectionTests.DrawOfStream(random, step),
+        "series" => DrawOfSeries(random, step),
+        _ => LargeCollectionTests.Draw(random, grows: step / 600 % 3 < 2),
+    };
+
+    private static string DrawOfSeries(SeededRandom random, int step)
+    {
+        int time = random.Below((step + 1) * 10);
+        return random.Below(12) switch
+        {
+            < 5 => "TS.MADD" + string.Concat(Enumerable.Range(0, 5).Select(i => $" t {(step * 10) + i} {random.Below(9_999)}")),
+            5 => $"TS.ADD t {time} {random.Below(99)} ON_DUPLICATE LAST",
+            6 => $"TS.RANGE t {time} {time + 300}",
+            7 => $"TS.REVRANGE t - {time} COUNT 5",
+            8 => $"TS.RANGE t {time} {time + 5_000} AGGREGATION sum 1000",
+            9 => $"TS.DEL t {time} {time + random.Below(random.Chance(0.05) ? 3_000 : 20)}",
+            10 => "TS.CREATE t",
+            _ => "TS.GET t",
+        };
+    }
+}

@@ -1,0 +1,220 @@
+using Torc.Base;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Paging;
+using Torc.Simulator.Disks;
+using Torc.Storage;
+using Torc.Storage.Disk;
+using Torc.Tests.Node.Replication.Chunks;
+
+namespace Torc.Tests.Node.Replication.Paging;
+
+public sealed class PagedRowTests
+{
+    private static readonly PagingOptions Paging = new() { UnpagedBytesMax = 128 << 10 };
+
+    [Fact]
+    public void Collections_stay_in_one_piece_while_they_fit_and_are_paged_when_they_do_not()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: new PagingOptions { MemoryBytesMax = 2 << 20 });
+        cluster.FillHash("h0", 10, "value0.");
+        cluster.Elapse(1_000);
+        cluster.RowOf(0, "h0")!.IsPaged.ShouldBeFalse();
+
+        long peak = 0;
+        for (int key = 1; key < 30; key++)
+        {
+            cluster.FillHash($"h{key}", 10, $"value{key}.");
+            peak = Math.Max(peak, cluster.StoreOf(0).Cache.LargeBytes);
+        }
+        for (int read = 0; read < 3_000; read++)
+        {
+            int field = read * 7 % 10_000;
+            cluster.Ask(0, "HGET", $"h{read % 30}", $"field{field}").ShouldEndWith($" value{read % 30}.{field}");
+            peak = Math.Max(peak, cluster.StoreOf(0).Cache.LargeBytes);
+        }
+
+        peak.ShouldBeLessThan(3 << 20, "the hashes have 6 MB, and twice as much in memory");
+        cluster.ShardOf(0).Paging.Cache.Misses.ShouldBeGreaterThan(1_000);
+    }
+
+    [Fact]
+    public void A_value_can_outgrow_the_limit_of_values_that_are_not_paged()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
+        int pushes = (2 * cluster.ShardOf(0).Chunks.BytesMaxOf("l"u8) / 20_000) + 1;
+        for (int push = 0; push < pushes; push++)
+            cluster.Ask(0, "RPUSH", "l", ChunkedCluster.Text(20_000, (ulong)push)).ShouldBe($":{push + 1}");
+        cluster.Restart();
+
+        cluster.Ask(0, "LINDEX", "l", "100").ShouldBe($"$20000 {ChunkedCluster.Text(20_000, 100)}");
+        cluster.Ask(0, "RENAME", "l", "other").ShouldBe("+OK");
+        cluster.Elapse(150_000);
+        cluster.Ask(0, "LINDEX", "other", "-1").ShouldBe($"$20000 {ChunkedCluster.Text(20_000, (ulong)pushes - 1)}");
+        cluster.StoredNodes(0).ShouldBe(cluster.ReachableNodes(0, "other"));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_replica_that_was_away_fetches_only_the_nodes_that_differ(int place)
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        int away = cluster[0].ReplicasOf("h")[place], other = (away + 1) % 3;
+        cluster.FillHash("h", 100);
+        cluster.Elapse(4_000);
+        cluster.Kill(away);
+        for (int write = 0; write < 400; write++)
+            cluster.Ask(other, "HSET", "h", $"field{write % 10}", $"changed{write}").ShouldBe(":0");
+        cluster.Elapse(4_000);
+        long sent = cluster.BytesSent;
+
+        cluster.RestartLinks(away);
+        cluster.Ask(away, "HINCRBY", "h", "count", "1").ShouldBe(":1");
+        cluster.Elapse(1_000);
+
+        (cluster.BytesSent - sent).ShouldBeLessThan(300_000, "the hash has 2,200,000 bytes");
+        cluster.Ask(away, "TORC.CONSISTENCY", "READ", "ONE").ShouldBe("+OK");
+        cluster.Ask(away, "HMGET", "h", "field9", "count").ShouldBe("*2 $10 changed399 $1 1");
+    }
+
+    [Fact]
+    public void A_wiped_replica_gets_a_collection_that_keeps_changing()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        cluster.FillHash("h", 40);
+        cluster.Kill(2);
+        cluster.RestartEmpty(2, wiped: false, starts: 2);
+        for (int write = 1; write <= 300; write++)
+        {
+            cluster.Ask(0, "HINCRBY", "h", "count", "1").ShouldBe($":{write}");
+            cluster.Elapse(20);
+        }
+        cluster.Kill(0);
+
+        cluster.Ask(2, "HMGET", "h", "field39999", "count").ShouldBe("*2 $10 value39999 $3 300");
+        cluster.ReachableNodes(2, "h").ShouldBeGreaterThan(100);
+    }
+
+    [Fact]
+    public void Unreadable_nodes_fail_only_the_commands_that_need_them_on_an_only_replica()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
+        cluster.FillHash("h", 40);
+        cluster.Elapse(15_000);
+        cluster.Ask(0, "HLEN", "h").ShouldBe(":40000");
+        FailAllReads(cluster[0].Disks[0]);
+
+        string[] replies = [.. Enumerable.Range(0, 50).Select(field => cluster.Ask(0, "HGET", "h", $"field{field}"))];
+        replies.ShouldContain(static reply => reply.StartsWith("-DAMAGED"));
+        replies.ShouldAllBe(static reply => reply.StartsWith("-DAMAGED") || reply.Contains(" value"));
+        cluster.Ask(0, "HLEN", "h").ShouldBe(":40000");
+
+        cluster[0].Disks[0].HealReads();
+        cluster.Elapse(3_000);
+        cluster.Ask(0, "HKEYS", "h").ShouldStartWith("*40000");
+    }
+
+    [Fact]
+    public void A_lost_node_is_fetched_from_another_replica_before_any_command_needs_it()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        cluster.FillHash("h", 40);
+        cluster.Elapse(150_000);
+        int nodes = cluster.ReachableNodes(1, "h");
+        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(1, "h")!.Parts!.Trees!.Main.Node.Id;
+        var source = new NodeSource(cluster.ShardOf(1), new RecordKey(0, 0, "h"u8));
+        cluster.StoreOf(1).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
+
+        cluster.Crash(1, new SeededRandom(1));
+        cluster.Elapse(60_000);
+
+        cluster.ReachableNodes(1, "h").ShouldBe(nodes);
+    }
+
+    [Theory]
+    [InlineData("DEL h")]
+    [InlineData("SET h text")]
+    [InlineData("PEXPIRE h 1")]
+    [InlineData("FLUSHDB")]
+    public void The_nodes_of_a_value_that_is_gone_are_deleted(string command)
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        cluster.FillHash("h", 20);
+        cluster.Elapse(1_000);
+        cluster.StoredNodes(1).ShouldBeGreaterThan(50);
+
+        cluster.Ask(0, command.Split(' ')).ShouldBeOneOf(":1", "+OK");
+        cluster.Elapse(30_000);
+
+        Enumerable.Range(0, 3).Select(cluster.StoredNodes).ShouldBe([0, 0, 0]);
+    }
+
+    [Fact]
+    public void A_command_that_would_not_fit_is_refused_and_changes_nothing()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: Paging with { MemoryBytesMax = 1 << 20, CommandBytesMin = 1 });
+        for (int field = 0; field < 20_000; field += 20)
+            cluster.Ask(0, ["HSET", "h", .. Pairs(field, 20, "old")]).ShouldBe(":20");
+
+        foreach (string[] command in (string[][])[["HGETALL", "h"], ["DUMP", "h"], ["HSET", "h", .. Pairs(0, 2_000, "new")]])
+            cluster.Ask(0, command).ShouldStartWith("-ERR this command needs more than the 262144 bytes of memory");
+        cluster.Ask(0, "HGET", "h", "field0").ShouldBe("$3 old");
+
+        static IEnumerable<string> Pairs(int first, int count, string value) =>
+            Enumerable.Range(first, count).SelectMany(field => (string[])[$"field{field}", value]);
+    }
+
+    [Fact]
+    public void A_scan_returns_every_field_although_the_hash_is_paged_in_the_middle()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: Paging);
+        cluster.FillHash("h", 4);
+        HashSet<string> seen = [];
+        string cursor = "0";
+        for (int step = 0; step == 0 || cursor != "0"; step++)
+        {
+            if (step == 10)
+                cluster.Ask(0, "HSET", "h", "long", ChunkedCluster.Text(60_000)).ShouldBe(":1");
+            cluster.Elapse(20);
+            string[] reply = cluster.Ask(0, "HSCAN", "h", cursor, "COUNT", "100", "NOVALUES").Split(' ');
+            cursor = reply[2];
+            seen.UnionWith(reply.Where(static word => word.StartsWith("field")));
+        }
+
+        cluster.RowOf(0, "h")!.IsPaged.ShouldBeTrue();
+        seen.Count.ShouldBe(4_000);
+    }
+
+    [Fact]
+    public void Ordering_a_hash_does_not_abort_a_watch()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: new PagingOptions());
+        cluster.FillHash("h", 20);
+        cluster.Ask(0, "WATCH", "h").ShouldBe("+OK");
+
+        cluster.ShardOf(1).Eviction.BytesMax = 512 << 10;
+        cluster.Elapse(2_000);
+
+        cluster.RowOf(0, "h")!.NeedsNameOrder.ShouldBeFalse();
+        cluster.Ask(0, "MULTI");
+        cluster.Ask(0, "HGET", "h", "field7");
+        cluster.Ask(0, "EXEC").ShouldBe("*1 $6 value7");
+    }
+
+    [Fact]
+    public void Nothing_is_paged_or_reordered_below_the_cluster_level()
+    {
+        LoopCluster cluster = PagedCluster.Of(3, levelMax: ClusterLevel.PagedRows - 1);
+        cluster.FillHash("h", 1);
+        cluster.Elapse(1_000);
+
+        cluster.StoredNodes(0).ShouldBe(0);
+        cluster.Ask(0, "HKEYS", "h").ShouldStartWith("*1000 $6 field0 $6 field1 $6 field2 ");
+    }
+
+    private static void FailAllReads(CrashableDisk disk)
+    {
+        foreach (DiskFileInfo file in disk.List())
+            disk.FailReads(file.Name, 0, file.Length);
+    }
+}
