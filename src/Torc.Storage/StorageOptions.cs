@@ -40,6 +40,12 @@ public sealed record StorageOptions
     /// <summary>Memory for the key directories, in bytes, at about 12 a key.</summary>
     public long DirectoryBytesMax { get; init; } = 256L << 30;
 
+    /// <summary>
+    /// Memory for the indexes and sort buffers of recovery, in addition to the index of one segment. With less than the
+    /// log needs, recovery reads the hint files several times.
+    /// </summary>
+    public long RecoveryBytesMax { get; init; } = 4L << 30;
+
     public Durability Durability { get; init; } = Durability.Always;
 
     public StorageMode Mode { get; init; } = StorageMode.Log;

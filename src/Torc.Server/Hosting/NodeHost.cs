@@ -140,7 +140,7 @@ internal sealed class NodeHost : IDisposable
     /// <summary>The process is about to end.</summary>
     internal bool IsStopping { get; private set; }
 
-    /// <summary>Opens every shard's log, all at once; what they appended in doing so is durable when it returns.</summary>
+    /// <summary>Opens the logs, as many at once as memory allows. What that appends is durable on return.</summary>
     internal void Recover()
     {
         int count = _home.Identity.ShardCount;
@@ -148,7 +148,10 @@ internal sealed class NodeHost : IDisposable
         for (int shard = 0; shard < count; shard++)
             disks[shard] = _home.ShardDisk(shard);
         var opened = new (ShardStore Store, RecoveryReport Report)[count];
-        Parallel.For(0, count, shard => opened[shard] = OpenStore(shard, disks[shard]));
+        var limits = new MemoryLimits(_settings, ProcessLimits.MemoryBytes);
+        (int atOnce, long bytesEach) = limits.Recovery(count, _home.Identity.SegmentBytes);
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = atOnce };
+        Parallel.For(0, count, parallel, shard => opened[shard] = OpenStore(shard, disks[shard], bytesEach));
         _home.Encryption.RenewSpares();
         _home.Encryption.Tell(_log);
         var hosts = new ShardHost[count];
@@ -320,10 +323,11 @@ internal sealed class NodeHost : IDisposable
             HasEdits = (_home.Map?.Level ?? _settings.Get(SettingTable.LevelMax)) >= ClusterLevel.Collections,
         };
 
-    private (ShardStore Store, RecoveryReport Report) OpenStore(int shard, IDisk disk)
+    private (ShardStore Store, RecoveryReport Report) OpenStore(int shard, IDisk disk, long recoveryBytesMax)
     {
         long began = Stopwatch.GetTimestamp();
-        OpenOutcome outcome = ShardStore.Open(disk, StorageOptions(shard), HostClock.Now, out ShardStore? store, out RecoveryReport report);
+        StorageOptions options = StorageOptions(shard) with { RecoveryBytesMax = recoveryBytesMax };
+        OpenOutcome outcome = ShardStore.Open(disk, options, HostClock.Now, out ShardStore? store, out RecoveryReport report);
         if (outcome != OpenOutcome.Opened)
             throw new DataDirectoryException($"shard {shard} in {_home.Name}: {report.Refusal} Nothing was changed. {WhatToDo(outcome)}");
         _log.ShardOpened(shard, (long)Stopwatch.GetElapsedTime(began).TotalMilliseconds, report.Records, report.LogBytes, report.Segments);

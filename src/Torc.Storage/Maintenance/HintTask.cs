@@ -1,6 +1,5 @@
 using Torc.Base;
 using Torc.Storage.Disk;
-using Torc.Storage.Memory;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
 
@@ -12,68 +11,40 @@ namespace Torc.Storage.Maintenance;
 /// </summary>
 internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
 {
-    /// <summary>Memory that it takes for each record, about.</summary>
-    private const int BytesPerRecord = 128;
+    private readonly bool _isResident = segment.IsWholeInMemory;
+    private HintOutcome _outcome;
 
-    private bool _isWritten, _foundDamage;
-
-    internal override Segment Reads => segment;
-
-    /// <summary>About how much memory it takes while it runs.</summary>
-    public static long BytesFor(Segment segment) =>
-        (segment.IsWholeInMemory ? 0 : segment.End) + (BytesPerRecord * segment.LiveRecords * segment.End / Math.Max(1, segment.LiveBytes));
+    internal override Segment? Reads => _isResident ? segment : null;
 
     public override void Run(IDisk disk)
     {
-        using NativeBuffer? read = segment.IsWholeInMemory ? null : new NativeBuffer(segment.End);
-        bool isRead = read == null || segment.File!.Read(0, read.Span) == DiskOutcome.Done;
-        ReadOnlySpan<byte> bytes = read == null ? segment.Bytes(0, segment.End) : read.Span;
-        Count(isRead ? bytes : default, out int entries, out int keyBytes);
-        using var builder = new SegmentIndexBuilder(entries, keyBytes);
-        if (!isRead || !TryCollect(builder, bytes, isResident: read == null))
-        {
-            _foundDamage = true;
-            return;
-        }
-        string name = FileNames.Hint(segment.Sequence);
-        using SegmentIndex index = builder.Build(logId, segment.Sequence, segment.SegmentBytes, segment.End);
-        if (disk.Create(name, 0, out IDiskFile? file) != DiskOutcome.Done)
-            return;
-        using (file)
-            _isWritten = file!.Write(0, index.File) == DiskOutcome.Done;
-        if (!_isWritten)
-            disk.Delete(name);
+        using var writer = new HintWriter(_isResident ? TryWalkMemory : TryWalkFile);
+        _outcome = writer.Write(disk, logId, segment.Sequence, segment.End);
     }
 
     internal override void End(Instant now)
     {
         segment.IsHintTried = true;
-        segment.HasHint = _isWritten;
-        segment.IsDamaged |= _foundDamage;
+        segment.HasHint = _outcome == HintOutcome.Written;
+        segment.IsDamaged |= _outcome == HintOutcome.SegmentDamaged;
     }
 
-    /// <summary>A quick look ahead, so that memory is taken once. Of a damaged segment it may be wrong.</summary>
-    private static void Count(ReadOnlySpan<byte> bytes, out int entries, out int keyBytes)
+    private bool TryWalkMemory(RecordVisitor visit)
     {
-        entries = keyBytes = 0;
-        int offset = SegmentHeader.Bytes;
-        while (offset < bytes.Length && RecordCodec.TryReadHeader(bytes[offset..], bytes.Length - offset, out RecordHeader header))
-        {
-            entries++;
-            keyBytes += header.KeyLength;
-            offset += header.Size;
-        }
+        var walker = new RecordWalker(
+            segment.Bytes(0, segment.End), SegmentHeader.Bytes, logId, segment.Sequence, isResident: true);
+        WalkStep step = walker.Next();
+        for (; step == WalkStep.Record; step = walker.Next())
+            visit(walker.Offset, walker.Record, walker.Header);
+        return step == WalkStep.End;
     }
 
-    private bool TryCollect(SegmentIndexBuilder builder, ReadOnlySpan<byte> bytes, bool isResident)
+    private bool TryWalkFile(RecordVisitor visit)
     {
-        var walker = new RecordWalker(bytes, SegmentHeader.Bytes, logId, segment.Sequence, isResident);
-        for (WalkStep step = walker.Next(); step != WalkStep.End; step = walker.Next())
-        {
-            if (step == WalkStep.Bad)
-                return false;
-            builder.Add(walker.Offset, walker.Record, walker.Header);
-        }
-        return true;
+        using var walker = new FileWalker(segment.File!, segment.End, logId, segment.Sequence);
+        WalkStep step = walker.Next();
+        for (; step == WalkStep.Record; step = walker.Next())
+            visit(walker.Offset, walker.Record, walker.Header);
+        return step == WalkStep.End;
     }
 }

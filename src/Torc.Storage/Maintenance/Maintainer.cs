@@ -33,9 +33,6 @@ internal sealed class Maintainer : IDisposable
     /// <summary>Under a limit of bytes a segment is read into memory when this part of the limit, one in so many, stays free.</summary>
     private const int FreeOneIn = 16;
 
-    /// <summary>Under such a limit a segment gets no hint if to make that takes more than this part of it. The next start reads the segment instead.</summary>
-    private const int HintOneIn = 32;
-
     private readonly StorageOptions _options;
     private readonly SegmentTable _segments;
     private readonly SegmentSupply _supply;
@@ -259,8 +256,6 @@ internal sealed class Maintainer : IDisposable
         foreach (Segment segment in _segments.Ordered)
         {
             if (!segment.IsSealed || segment.IsHintTried || segment.IsDamaged || segment.IsReplaced || segment.WrittenEnd != segment.End)
-                continue;
-            if (_limit.IsGiven && HintTask.BytesFor(segment) > _limit.BytesMax / HintOneIn)
                 continue;
             segment.SealedSince ??= now;
             long restMs = segment.LiveBytes > segment.End * _options.CompactionLiveRatioMax ? RestMs : HalfDeadRestMs;

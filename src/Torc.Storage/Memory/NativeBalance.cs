@@ -9,8 +9,23 @@ public static class NativeBalance
     [ThreadStatic]
     private static long _bytes;
 
+    [ThreadStatic]
+    private static long _peakBytes;
+
     /// <summary>Bytes that the current thread allocated, minus the bytes that it freed.</summary>
     public static long BytesOfThread => _bytes;
 
-    internal static void Add(long bytes) => _bytes += bytes;
+    /// <summary>Returns the highest <see cref="BytesOfThread"/> since the last call on this thread.</summary>
+    internal static long TakePeak()
+    {
+        long peak = _peakBytes;
+        _peakBytes = _bytes;
+        return peak;
+    }
+
+    internal static void Add(long bytes)
+    {
+        _bytes += bytes;
+        _peakBytes = Math.Max(_peakBytes, _bytes);
+    }
 }

@@ -19,7 +19,7 @@ internal enum WalkStep
 internal ref struct RecordWalker(ReadOnlySpan<byte> segment, int offset, ulong logId, long sequence, bool isResident = false)
 {
     /// <summary>Bytes checksummed while looking for the next record, in multiples of the segment; beyond, the rest counts as bad.</summary>
-    private const int SearchFactorMax = 16;
+    public const int SearchFactorMax = 16;
 
     private readonly ReadOnlySpan<byte> _segment = segment;
     private long _searchBytesLeft = (long)segment.Length * SearchFactorMax;

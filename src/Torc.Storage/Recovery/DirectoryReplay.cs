@@ -17,64 +17,108 @@ namespace Torc.Storage.Recovery;
 /// keys are looked at only where a hash occurs twice. Why not insert record by record: each is a random access to the
 /// directory, a second to the older entry's key, and makes regions grow step by step.
 /// </para>
-/// The indexes stay in memory meanwhile; of the entries so many at a time that the indexes are walked a few times at most.
+/// The entries are collected in batches that fit into <c>bytesMax</c>, with one pass over the indexes for each batch.
+/// Indexes that do not fit into memory together are read from disk in every pass.
 /// </summary>
-internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTable partitions) : IDisposable
+internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTable partitions, long bytesMax)
+    : IDisposable
 {
-    /// <summary>Entries that are sorted together, 64 bytes each with their scratch, unless that took more than <see cref="BatchesMax"/> batches.</summary>
-    private const int BatchEntriesMin = 4 << 20;
+    /// <summary>While the indexes are in memory, passes are cheap, so batches stay smaller than they could be.</summary>
+    private const long PreferredBatchBytes = 128L << 20;
 
-    private const int BatchesMax = 8;
+    private const int PreferredBatches = 8;
+
+    /// <summary>Keeps the number of entries in a batch within an <c>int</c>.</summary>
+    private const long BatchBytesMax = 32L << 30;
+
     private const int PrefetchAhead = 12;
 
-    private readonly List<(Segment Segment, SegmentIndex Index)> _sources = [];
+    private readonly List<(Segment Segment, SegmentIndex? Kept, Func<SegmentIndex>? Read)> _sources = [];
     private readonly PartitionRun?[]?[] _runs = new PartitionRun?[byte.MaxValue + 1][];
     private readonly List<PartitionRun> _ordered = [];
     private readonly List<ReplayEntry> _alive = []; // of one hash
     private readonly List<long> _lastEdits = []; // of each of them, or -1
     private readonly ReplaySort _sort = new(segments);
-    private long _records;
+    private long _keptBytes;
+    private bool _copiesKeys;
 
     /// <summary>Keys that the directory has at a put although edits follow it.</summary>
     public List<EditedKey> Edited { get; } = [];
 
     /// <summary>Takes over the index of the next segment, in order of the log.</summary>
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery is over before a tier above the first is reached.
     public void Add(Segment segment, SegmentIndex index)
     {
-        _sources.Add((segment, index));
-        foreach (ref readonly IndexRecord record in index.Records)
-        {
-            PartitionRun run = RunOf(record.Keyspace, record.Partition);
-            if (record.Kind is RecordKind.Forget or RecordKind.Drop)
-                segment.AddControl(record.Size);
-            if (record.Kind == RecordKind.Drop)
-                run.DropOffset = Math.Max(run.DropOffset, (long)record.Version.Low);
-            else
-                run.Records++;
-        }
-        _records += index.Count;
+        _sources.Add((segment, index, null));
+        _keptBytes += index.File.Length;
+        Count(segment, index);
+    }
+
+    /// <summary>Adds the next segment without keeping its index. Every call must read the same records.</summary>
+    public void Add(Segment segment, Func<SegmentIndex> read)
+    {
+        _sources.Add((segment, null, read));
+        _copiesKeys = true;
+        using SegmentIndex index = read();
+        Count(segment, index);
     }
 
     public void Run()
     {
         _ordered.Sort(static (left, right) => (left.Keyspace, left.Partition).CompareTo((right.Keyspace, right.Partition)));
-        long batchMax = Math.Min(Math.Max(BatchEntriesMin, _records / BatchesMax), int.MaxValue);
+        long roomBytes = Math.Clamp(bytesMax - _keptBytes, 1, BatchBytesMax);
+        long preferredBytes = _copiesKeys
+            ? roomBytes
+            : Math.Min(roomBytes, Math.Max(PreferredBatchBytes, _ordered.Sum(BatchBytesOf) / PreferredBatches));
         for (int from = 0; from < _ordered.Count;)
         {
-            int to = from, entries = 0; // a run of its own may be longer than a batch
-            while (to < _ordered.Count && (to == from || entries + (long)_ordered[to].Records <= batchMax))
-                entries += _ordered[to++].Records;
-            Replay(_ordered.GetRange(from, to - from), entries);
+            long batchBytes = BatchBytesOf(_ordered[from]);
+            long sortBytes = SortBytesOf(_ordered[from]);
+            long slices = (batchBytes + sortBytes + roomBytes - 1) / roomBytes;
+            int to = from + 1;
+            for (; slices <= 1 && to < _ordered.Count; to++)
+            {
+                batchBytes += BatchBytesOf(_ordered[to]);
+                sortBytes = Math.Max(sortBytes, SortBytesOf(_ordered[to]));
+                if (batchBytes + sortBytes > preferredBytes)
+                    break;
+            }
+            if (slices > 1)
+                ReplayInSlices(_ordered[from], (ulong)slices);
+            else
+                Replay(_ordered.GetRange(from, to - from));
             from = to;
         }
     }
 
     public void Dispose()
     {
-        foreach ((_, SegmentIndex index) in _sources)
-            index.Dispose();
+        foreach ((_, SegmentIndex? kept, _) in _sources)
+            kept?.Dispose();
         _sources.Clear();
+    }
+
+    private long BatchBytesOf(PartitionRun run) => ReplayBatch.BytesFor(run, _copiesKeys);
+
+    private static long SortBytesOf(PartitionRun run) =>
+        (long)run.Records * (sizeof(ReplayEntry) + sizeof(DirectoryEntry));
+
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)] // Recovery is over before a tier above the first is reached.
+    private void Count(Segment segment, SegmentIndex index)
+    {
+        foreach (ref readonly IndexRecord record in index.Records)
+        {
+            PartitionRun run = RunOf(record.Keyspace, record.Partition);
+            if (record.Kind is RecordKind.Forget or RecordKind.Drop)
+                segment.AddControl(record.Size);
+            if (record.Kind == RecordKind.Drop)
+            {
+                run.DropOffset = Math.Max(run.DropOffset, (long)record.Version.Low);
+                continue;
+            }
+            run.Records++;
+            run.KeyBytes += record.KeyLength;
+            run.Forgets += record.Kind == RecordKind.Forget ? 1 : 0;
+        }
     }
 
     private PartitionRun RunOf(byte keyspace, ushort partition)
@@ -93,39 +137,51 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         return runs[partition] = run;
     }
 
-    private void Replay(List<PartitionRun> batch, int entriesMax)
+    private void Replay(List<PartitionRun> runs)
     {
-        int start = 0, longest = 0;
-        foreach (PartitionRun run in batch)
+        int longest = runs.Max(static run => run.Records);
+        using var batch = new ReplayBatch(runs, _copiesKeys);
+        using var sorted = new NativeBuffer((long)longest * sizeof(ReplayEntry));
+        using var memory = new NativeBuffer((long)longest * sizeof(DirectoryEntry));
+        var survivors = new Span<DirectoryEntry>(memory.Pointer, longest);
+        Collect(batch, 0, ulong.MaxValue);
+        foreach (PartitionRun run in runs)
+            Fill(run, survivors[..Sift(run, batch, sorted, survivors)]);
+    }
+
+    /// <summary>Replays a partition that is too large for one batch, in ascending ranges of hashes.</summary>
+    private void ReplayInSlices(PartitionRun run, ulong slices)
+    {
+        using var memory = new NativeBuffer((long)run.Records * sizeof(DirectoryEntry));
+        var survivors = new Span<DirectoryEntry>(memory.Pointer, run.Records);
+        int count = 0;
+        ulong width = ulong.MaxValue / slices;
+        for (ulong slice = 0; slice < slices; slice++)
         {
-            run.Start = run.Next = start;
-            start += run.Records;
-            longest = Math.Max(longest, run.Records);
+            using var batch = new ReplayBatch([run], _copiesKeys);
+            Collect(batch, slice * width, slice == slices - 1 ? ulong.MaxValue : ((slice + 1) * width) - 1);
+            using var sorted = new NativeBuffer((long)(run.Next - run.Start) * sizeof(ReplayEntry));
+            count += Sift(run, batch, sorted, survivors[count..]);
         }
-        using var memory = new NativeBuffer((long)entriesMax * sizeof(ReplayEntry));
-        using var scratch = new NativeBuffer((long)longest * (sizeof(ReplayEntry) + sizeof(DirectoryEntry)));
-        var entries = new Span<ReplayEntry>(memory.Pointer, entriesMax);
-        foreach ((Segment segment, SegmentIndex index) in _sources)
-            Collect(segment, index, entries);
-        foreach (PartitionRun run in batch)
+        Fill(run, survivors[..count]);
+    }
+
+    private void Collect(ReplayBatch batch, ulong firstHash, ulong lastHash)
+    {
+        foreach ((Segment segment, SegmentIndex? kept, Func<SegmentIndex>? read) in _sources)
         {
-            int count = run.Next - run.Start;
-            run.Next = -1;
-            if (count == 0)
-                continue;
-            var sorted = new Span<ReplayEntry>(scratch.Pointer, count);
-            _sort.Sort(entries.Slice(run.Start, count), sorted);
-            Fill(run, sorted, new Span<DirectoryEntry>(scratch.Pointer + ((long)longest * sizeof(ReplayEntry)), count));
+            using SegmentIndex? loaded = read?.Invoke();
+            Collect(segment, kept ?? loaded!, batch, firstHash, lastHash);
         }
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Collect(Segment segment, SegmentIndex index, Span<ReplayEntry> entries)
+    private void Collect(Segment segment, SegmentIndex index, ReplayBatch batch, ulong firstHash, ulong lastHash)
     {
         foreach (ref readonly IndexRecord record in index.Records)
         {
             PartitionRun run = RunOf(record.Keyspace, record.Partition);
-            if (run.Next < 0 || record.Kind == RecordKind.Drop)
+            if (run.Next < 0 || record.Kind == RecordKind.Drop || record.Hash < firstHash || record.Hash > lastHash)
                 continue;
             if (record.Kind != RecordKind.Forget)
             {
@@ -134,14 +190,29 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
                 if (record.Version > run.VersionMax)
                     run.VersionMax = record.Version;
             }
-            entries[run.Next++] = new ReplayEntry(
-                record.Hash, segments.AddressOf(segment, record.Offset), record.Kind, record.Flags, index.KeyPointer(record), record.KeyLength, record.Size);
+            batch.Add(run, segments.AddressOf(segment, record.Offset), record, index.KeyPointer(record));
         }
     }
 
-    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private void Fill(PartitionRun run, ReadOnlySpan<ReplayEntry> sorted, Span<DirectoryEntry> survivors)
+    private void Fill(PartitionRun run, ReadOnlySpan<DirectoryEntry> survivors)
     {
+        if (!run.HasEntries)
+            return;
+        PartitionState partition = partitions.GetOrAdd(run.Keyspace, run.Partition);
+        partition.Directory.Fill(survivors);
+        partition.NoteVersion(run.VersionMax);
+    }
+
+    /// <summary>Writes the partition's surviving entries in order of hash, and returns their number.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
+    private int Sift(PartitionRun run, ReplayBatch batch, NativeBuffer scratch, Span<DirectoryEntry> survivors)
+    {
+        ReadOnlySpan<ReplayEntry> entries = batch.Take(run);
+        if (entries.IsEmpty)
+            return 0;
+        run.HasEntries = true;
+        var sorted = new Span<ReplayEntry>(scratch.Pointer, entries.Length);
+        _sort.Sort(entries, sorted);
         PartitionState partition = partitions.GetOrAdd(run.Keyspace, run.Partition);
         int count = 0;
         for (int from = 0; from < sorted.Length;)
@@ -157,7 +228,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
             }
             else
             {
-                Resolve(sorted[from..to]);
+                Resolve(sorted[from..to], batch);
                 for (int index = 0; index < _alive.Count; index++)
                 {
                     survivors[count++] = Keep(partition, _alive[index]);
@@ -167,8 +238,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
             }
             from = to;
         }
-        partition.Directory.Fill(survivors[..count]);
-        partition.NoteVersion(run.VersionMax);
+        return count;
     }
 
     /// <summary>The keys of entries that share their hash will be compared.</summary>
@@ -181,7 +251,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
     }
 
     /// <summary>What is left of records with one hash, in order of the log: nearly always the last of one key.</summary>
-    private void Resolve(ReadOnlySpan<ReplayEntry> group)
+    private void Resolve(ReadOnlySpan<ReplayEntry> group, ReplayBatch batch)
     {
         _alive.Clear();
         _lastEdits.Clear();
@@ -192,7 +262,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
                 known--;
             if (entry.Kind == RecordKind.Forget)
             {
-                if (known < 0 || !Covers(entry, _alive[known]))
+                if (known < 0 || LogOffsetOf(_alive[known]) >= batch.CoveredBy(entry))
                     continue;
                 _alive.RemoveAt(known);
                 _lastEdits.RemoveAt(known);
@@ -211,13 +281,7 @@ internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTab
         }
     }
 
-    private bool Covers(in ReplayEntry forget, in ReplayEntry put)
-    {
-        Segment forgetSegment = segments.At(forget.Address, out int forgetOffset), putSegment = segments.At(put.Address, out int putOffset);
-        SegmentIndex index = _sources.Find(source => source.Segment == forgetSegment).Index;
-        var coversUpTo = (long)index[index.Find(forgetOffset)].Version.Low;
-        return putSegment.Base + putOffset < coversUpTo;
-    }
+    private long LogOffsetOf(in ReplayEntry entry) => segments.At(entry.Address, out int offset).Base + offset;
 
     private DirectoryEntry Keep(PartitionState partition, in ReplayEntry entry)
     {

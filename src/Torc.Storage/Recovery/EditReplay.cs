@@ -1,7 +1,6 @@
 using Torc.Base;
 using Torc.Storage.Edits;
 using Torc.Storage.Large;
-using Torc.Storage.Memory;
 using Torc.Storage.Partitions;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
@@ -53,10 +52,8 @@ internal sealed class EditReplay(SegmentTable segments, PartitionTable partition
 
     private void Walk(Segment segment)
     {
-        using var memory = new NativeBuffer(segment.End);
-        SegmentFile.ReadLeniently(segment.File!, memory.Span);
         report.ReadBytes += segment.End;
-        var walker = new RecordWalker(memory.Span, SegmentHeader.Bytes, logId, segment.Sequence);
+        using var walker = new FileWalker(segment.File!, segment.End, logId, segment.Sequence);
         for (WalkStep step = walker.Next(); step != WalkStep.End; step = walker.Next())
         {
             if (step != WalkStep.Record || walker.Header.Kind is not (RecordKind.Put or RecordKind.Edit))

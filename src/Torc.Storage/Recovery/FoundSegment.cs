@@ -28,6 +28,10 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
 
     public long HintLength { get; set; } = -1;
 
+    /// <summary>Whether its records are known, from its hint or from a scan.</summary>
+    public bool IsRead { get; set; }
+
+    /// <summary>Null if the segment was not read, or if the indexes of the log do not fit into memory.</summary>
     public SegmentIndex? Index { get; set; }
 
     public bool IsFromHint { get; set; }
@@ -48,10 +52,15 @@ internal sealed class FoundSegment(string name, long sequence, IDiskFile file)
 
     public bool IsDamaged { get; set; }
 
-    public void ForgetScan()
+    public void ReleaseIndex()
     {
         Index?.Dispose();
         Index = null;
+    }
+
+    public void ForgetScan()
+    {
+        ReleaseIndex();
         Bad.Clear();
         Records = 0;
         LastKind = default;

@@ -12,6 +12,12 @@ internal sealed class PartitionRun(byte keyspace, ushort partition)
     /// <summary>Put and forget records in the whole log.</summary>
     public int Records { get; set; }
 
+    /// <summary>The forget records among them.</summary>
+    public int Forgets { get; set; }
+
+    /// <summary>The length of all their keys.</summary>
+    public long KeyBytes { get; set; }
+
     /// <summary>Puts before this log offset were dropped.</summary>
     public long DropOffset { get; set; }
 
@@ -20,6 +26,9 @@ internal sealed class PartitionRun(byte keyspace, ushort partition)
 
     /// <summary>Where the next one goes; negative while the run is not in the batch.</summary>
     public int Next { get; set; } = -1;
+
+    /// <summary>Whether a batch has had a record of it that no drop record covers.</summary>
+    public bool HasEntries { get; set; }
 
     public Unsigned128 VersionMax { get; set; }
 }

@@ -15,6 +15,8 @@ internal readonly unsafe struct ReplayEntry(ulong hash, long address, RecordKind
     private readonly int _keyLength = keyLength;
 
     public readonly ulong Hash = hash;
+
+    /// <summary>For a forget record, this is its number among those of its <see cref="ReplayBatch"/> instead.</summary>
     public readonly int Size = size;
 
     public long Address => (long)(_word & ((1UL << AddressBits) - 1));
@@ -23,7 +25,7 @@ internal readonly unsafe struct ReplayEntry(ulong hash, long address, RecordKind
 
     public RecordKind Kind => (RecordKind)(byte)(_word >> KindShift);
 
-    /// <summary>Points into the segment's index; valid while that is.</summary>
+    /// <summary>Points into the segment's index or into the batch, and is valid as long as the batch.</summary>
     public ReadOnlySpan<byte> Key => new(_key, _keyLength);
 
     public byte* KeyPointer => _key;

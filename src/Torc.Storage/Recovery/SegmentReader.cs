@@ -1,5 +1,4 @@
 using Torc.Storage.Disk;
-using Torc.Storage.Memory;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
 
@@ -8,8 +7,10 @@ namespace Torc.Storage.Recovery;
 /// <summary>
 /// Learns what each segment holds, newest first, and with it the highest durable offset that any header, mark or <see cref="ReachedFile"/> names. A
 /// hint is believed only for a segment that lies wholly below that offset (newer segments have named it by then).
+/// It keeps the indexes of all segments if they fit into <c>indexBytesMax</c>, and otherwise none.
 /// </summary>
-internal sealed class SegmentReader(IDisk disk, ulong logId, int segmentBytes, long reachedOffset, RecoveryReport report)
+internal sealed class SegmentReader(
+    IDisk disk, ulong logId, int segmentBytes, long reachedOffset, long indexBytesMax, RecoveryReport report)
 {
     /// <summary>Everything below it was durable: what is missing there was lost by the disk.</summary>
     public long NamedOffset { get; private set; } = reachedOffset;
@@ -23,8 +24,17 @@ internal sealed class SegmentReader(IDisk disk, ulong logId, int segmentBytes, l
             if (survey.Hints.TryGetValue(segment.Sequence, out DiskFileInfo hint))
                 segment.HintLength = hint.Length;
         }
+        long indexBytes = 0;
+        int releasedFrom = survey.Segments.Count;
         for (int index = survey.Segments.Count - 1; index >= 0; index--)
-            Read(survey.Segments[index]);
+        {
+            FoundSegment segment = survey.Segments[index];
+            Read(segment);
+            segment.IsRead = segment.Index is not null;
+            indexBytes += segment.Index?.File.Length ?? 0;
+            while (indexBytes > indexBytesMax && releasedFrom > index)
+                survey.Segments[--releasedFrom].ReleaseIndex();
+        }
     }
 
     private void Read(FoundSegment segment)
@@ -81,12 +91,9 @@ internal sealed class SegmentReader(IDisk disk, ulong logId, int segmentBytes, l
     private void Scan(FoundSegment segment)
     {
         int length = (int)Math.Min(segment.File.Length, segmentBytes);
-        using var memory = new NativeBuffer(length);
-        Span<byte> bytes = memory.Span;
-        SegmentFile.ReadLeniently(segment.File, bytes);
         report.ReadBytes += length;
         using var builder = new SegmentIndexBuilder();
-        var walker = new RecordWalker(bytes, SegmentHeader.Bytes, logId, segment.Sequence);
+        using var walker = new FileWalker(segment.File, length, logId, segment.Sequence);
         for (WalkStep step = walker.Next(); step != WalkStep.End; step = walker.Next())
         {
             if (step == WalkStep.Bad)

@@ -49,7 +49,8 @@ internal static class StoreOpener
         ulong logId = survey.AnyHeader?.LogId ?? NewLogId(options, now);
         options = options with { SegmentBytes = survey.AnyHeader?.SegmentBytes ?? options.SegmentBytes };
         long reachedOffset = ReachedFile.Read(disk, logId);
-        var reader = new SegmentReader(disk, logId, options.SegmentBytes, reachedOffset, report);
+        var reader = new SegmentReader(
+            disk, logId, options.SegmentBytes, reachedOffset, options.RecoveryBytesMax / 2, report);
         reader.ReadAll(survey);
         var cut = new TailCut(options.SegmentBytes, reader.NamedOffset, reachedOffset, report);
         cut.Judge(survey.Segments);
@@ -59,7 +60,11 @@ internal static class StoreOpener
         if (cut.Dropped.Count > 0)
             SegmentManifest.Write(disk, logId, [.. missing, .. cut.Kept.Select(static segment => segment.Sequence)]);
         Repair(disk, survey, cut, options, supply);
-        ShardStore store = Assemble(options, ReachedFile.Open(disk, logId), logId, survey.SequenceMax + 1, now, (segments, partitions, edited) => Fill(options, segments, partitions, edited, cut.Kept, missing, logId, report), supply,
+        ShardStore store = Assemble(
+            options, ReachedFile.Open(disk, logId), logId, survey.SequenceMax + 1, now,
+            (segments, partitions, edited) =>
+                Fill(disk, options, segments, partitions, edited, cut.Kept, missing, logId, report),
+            supply,
             (segments, log) => StartRun(disk, options, segments, supply, log));
         report.Records = store.Statistics.Records;
         try
@@ -176,10 +181,12 @@ internal static class StoreOpener
     }
 
     private static void Fill(
-        StorageOptions options, SegmentTable segments, PartitionTable partitions, EditedRows edited, List<FoundSegment> kept, List<long> missing, ulong logId, RecoveryReport report)
+        IDisk disk, StorageOptions options, SegmentTable segments, PartitionTable partitions, EditedRows edited,
+        List<FoundSegment> kept, List<long> missing, ulong logId, RecoveryReport report)
     {
         segments.Missing.AddRange(missing);
-        using var replay = new DirectoryReplay(segments, partitions);
+        var reload = new IndexReload(disk, logId, options.SegmentBytes, report);
+        using var replay = new DirectoryReplay(segments, partitions, options.RecoveryBytesMax);
         foreach (FoundSegment found in kept)
         {
             Segment segment = segments.Add(found.Sequence);
@@ -191,6 +198,8 @@ internal static class StoreOpener
             segment.IsDamaged = found.IsDamaged;
             if (found.Index != null)
                 replay.Add(segment, found.Index);
+            else if (found.IsRead)
+                replay.Add(segment, () => reload.Read(found));
         }
         replay.Run();
         using var edits = new EditReplay(segments, partitions, edited, options.LargeRows, logId, report);

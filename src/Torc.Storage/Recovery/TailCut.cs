@@ -62,7 +62,7 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
         if (segment.HasOwnHeader || isPrepared)
             return;
         Report(segment, 0, segment.IsMisnamed ? "the header belongs to another segment" : "the header is damaged");
-        if (segment.Index == null)
+        if (!segment.IsRead)
             Report(segment, SegmentHeader.Bytes, "no part of the segment can be read");
     }
 
@@ -75,12 +75,12 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
             {
                 report.TornBytes += Math.Max(0, segment.End - bad.From);
                 segment.End = Math.Min(segment.End, bad.From);
-                segment.Index!.CutAt(bad.From);
+                segment.Index?.CutAt(bad.From);
                 return true;
             }
             Report(segment, bad.From, $"{bad.To - bad.From} bytes are not a valid record");
         }
-        return segment.Index == null && baseOffset + SegmentHeader.Bytes > namedOffset;
+        return !segment.IsRead && baseOffset + SegmentHeader.Bytes > namedOffset;
     }
 
     /// <summary>
@@ -89,7 +89,7 @@ internal sealed class TailCut(int segmentBytes, long namedOffset, long reachedOf
     /// </summary>
     private void JudgeEnd(FoundSegment segment, long baseOffset, IReadOnlyList<FoundSegment> segments)
     {
-        if (segment.Index == null)
+        if (!segment.IsRead)
             return; // Told with its header, or prepared only.
         long least = Math.Max(segment.LeastEnd, Math.Max(Within(baseOffset, namedOffset), Within(baseOffset, reachedOffset)));
         int seen = segment.Bad.Count == 0 ? segment.End : Math.Max(segment.End, segment.Bad[^1].To);

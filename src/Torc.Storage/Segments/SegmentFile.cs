@@ -42,17 +42,22 @@ internal static class SegmentFile
     public static DiskOutcome Make(IDisk disk, string name, long length, Durability durability, out IDiskFile? file) =>
         durability == Durability.Always ? disk.Create(name, length, out file) : disk.Allocate(name, length, out file);
 
-    /// <summary>Fills the span from the file's start as far as it can be read; sectors that cannot be read become 0xFF, which no checksum accepts.</summary>
-    public static void ReadLeniently(IDiskFile file, Span<byte> into)
+    /// <summary>
+    /// Fills the span from an offset as far as the file can be read. Sectors that cannot be read become 0xFF, which no
+    /// checksum accepts.
+    /// </summary>
+    public static void ReadLeniently(IDiskFile file, Span<byte> into, int offset = 0)
     {
         const int SectorBytes = 4096;
-        if (file.Read(0, into) == DiskOutcome.Done)
+        if (file.Read(offset, into) == DiskOutcome.Done)
             return;
-        for (int offset = 0; offset < into.Length; offset += SectorBytes)
+        while (!into.IsEmpty)
         {
-            Span<byte> sector = into.Slice(offset, Math.Min(SectorBytes, into.Length - offset));
+            Span<byte> sector = into[..Math.Min(SectorBytes - (offset % SectorBytes), into.Length)];
             if (file.Read(offset, sector) != DiskOutcome.Done)
                 sector.Fill(0xFF);
+            into = into[sector.Length..];
+            offset += sector.Length;
         }
     }
 }

@@ -33,7 +33,6 @@ internal sealed unsafe class SegmentIndex : IDisposable
     public const int HeaderBytes = 64;
     public const int EntryBytes = 44;
     public const uint Format = 1;
-    private const int GuessesMax = 4;
     private const ulong Magic = 0x544E_4948_4352_4F54; // "TORCHINT"
 
     private readonly NativeBuffer _file;
@@ -121,24 +120,6 @@ internal sealed unsafe class SegmentIndex : IDisposable
 
     public ReadOnlySpan<byte> Key(in IndexEntry entry) => _file.Span.Slice(_keysStart + entry.KeyStart, entry.KeyLength);
 
-    /// <summary>The index of the record at an offset, or negative.</summary>
-    public int Find(int offset)
-    {
-        int low = 0, high = Count - 1;
-        for (int step = 0; low <= high; step++)
-        {
-            int middle = step < GuessesMax ? Guess(low, high, offset) : (low + high) >>> 1;
-            int there = OffsetOf(middle);
-            if (there == offset)
-                return middle;
-            if (there < offset)
-                low = middle + 1;
-            else
-                high = middle - 1;
-        }
-        return -1;
-    }
-
     /// <summary>Forgets the records at or after an offset: the torn tail.</summary>
     public void CutAt(int offset)
     {
@@ -149,7 +130,9 @@ internal sealed unsafe class SegmentIndex : IDisposable
     internal static uint HeaderChecksum(ReadOnlySpan<byte> file) =>
         Crc32C.Compute(file[16..HeaderBytes], Crc32C.Compute(file[..12]));
 
-    internal static void WriteHeader(Span<byte> file, ulong logId, long sequence, int end, int entries, int keyBytes, int controlRecords, long namedOffset)
+    internal static void WriteHeader(
+        Span<byte> file, ulong logId, long sequence, int end, int entries, int keyBytes, int controlRecords,
+        long namedOffset, uint bodyChecksum)
     {
         file[..HeaderBytes].Clear();
         BinaryPrimitives.WriteUInt64LittleEndian(file, Magic);
@@ -161,17 +144,8 @@ internal sealed unsafe class SegmentIndex : IDisposable
         BinaryPrimitives.WriteInt32LittleEndian(file[40..], keyBytes);
         BinaryPrimitives.WriteInt32LittleEndian(file[44..], controlRecords);
         BinaryPrimitives.WriteInt64LittleEndian(file[48..], namedOffset);
-        BinaryPrimitives.WriteUInt32LittleEndian(file[56..], Crc32C.Compute(file[HeaderBytes..]));
+        BinaryPrimitives.WriteUInt32LittleEndian(file[56..], bodyChecksum);
         BinaryPrimitives.WriteUInt32LittleEndian(file[12..], HeaderChecksum(file));
-    }
-
-    /// <summary>Records are of similar sizes more often than not, so the place tells the index nearly: fewer cache misses than halving.</summary>
-    private int Guess(int low, int high, int offset)
-    {
-        long first = OffsetOf(low), last = OffsetOf(high);
-        if (offset <= first || last <= first)
-            return low;
-        return offset >= last ? high : low + (int)((offset - first) * (high - low) / (last - first));
     }
 
     private int OffsetOf(int index) =>

@@ -6,12 +6,12 @@ using Torc.Storage.Records;
 namespace Torc.Storage.Segments;
 
 /// <summary>Collects a <see cref="SegmentIndex"/> from the records of a segment, in order of place.</summary>
-/// <param name="entries">How many there will be about; more are taken too.</param>
-/// <param name="keyBytes">Bytes of their keys, in the same way.</param>
-internal sealed class SegmentIndexBuilder(int entries = 1 << 10, int keyBytes = 64 << 10) : IDisposable
+internal sealed class SegmentIndexBuilder : IDisposable
 {
-    private readonly NativeWriter _entries = new(checked(entries * SegmentIndex.EntryBytes));
-    private readonly NativeWriter _keys = new(keyBytes);
+    private const int FirstBytes = 64 << 10;
+
+    private readonly NativeWriter _entries = new(FirstBytes);
+    private readonly NativeWriter _keys = new(FirstBytes);
     private int _count, _controlRecords;
     private long _namedOffset;
 
@@ -23,7 +23,16 @@ internal sealed class SegmentIndexBuilder(int entries = 1 << 10, int keyBytes = 
             return;
         }
         ReadOnlySpan<byte> key = RecordCodec.Key(record);
-        Span<byte> entry = _entries.Append(SegmentIndex.EntryBytes);
+        WriteEntry(_entries.Append(SegmentIndex.EntryBytes), offset, key, header, _keys.Length);
+        key.CopyTo(_keys.Append(key.Length));
+        _count++;
+        if (header.Kind is RecordKind.Forget or RecordKind.Drop)
+            _controlRecords++;
+    }
+
+    public static void WriteEntry(
+        Span<byte> entry, int offset, ReadOnlySpan<byte> key, in RecordHeader header, int keyStart)
+    {
         BinaryPrimitives.WriteUInt64LittleEndian(entry, StableHash.Hash64(key));
         header.Version.WriteLittleEndian(entry[8..]);
         BinaryPrimitives.WriteInt32LittleEndian(entry[24..], offset / RecordCodec.AlignmentBytes);
@@ -32,11 +41,7 @@ internal sealed class SegmentIndexBuilder(int entries = 1 << 10, int keyBytes = 
         entry[36] = (byte)header.Flags;
         entry[37] = header.Keyspace;
         BinaryPrimitives.WriteUInt16LittleEndian(entry[38..], header.Partition);
-        BinaryPrimitives.WriteInt32LittleEndian(entry[40..], _keys.Length);
-        key.CopyTo(_keys.Append(key.Length));
-        _count++;
-        if (header.Kind is RecordKind.Forget or RecordKind.Drop)
-            _controlRecords++;
+        BinaryPrimitives.WriteInt32LittleEndian(entry[40..], keyStart);
     }
 
     public SegmentIndex Build(ulong logId, long sequence, int segmentBytes, int end)
@@ -44,7 +49,9 @@ internal sealed class SegmentIndexBuilder(int entries = 1 << 10, int keyBytes = 
         var file = new NativeBuffer(SegmentIndex.HeaderBytes + _entries.Length + _keys.Length);
         _entries.Written.CopyTo(file.Span[SegmentIndex.HeaderBytes..]);
         _keys.Written.CopyTo(file.Span[(SegmentIndex.HeaderBytes + _entries.Length)..]);
-        SegmentIndex.WriteHeader(file.Span, logId, sequence, end, _count, _keys.Length, _controlRecords, _namedOffset);
+        uint checksum = Crc32C.Compute(file.Span[SegmentIndex.HeaderBytes..]);
+        SegmentIndex.WriteHeader(
+            file.Span, logId, sequence, end, _count, _keys.Length, _controlRecords, _namedOffset, checksum);
         SegmentIndex? index = SegmentIndex.TryDecode(file, logId, sequence, segmentBytes);
         Check.That(index != null);
         return index;

@@ -70,7 +70,7 @@ public class SalvageTests
     {
         Fill();
         using var harness = new StoreHarness(_disk, Options);
-        _disk.FailNextReads(1); // the first segment that is loaded into memory
+        _disk.FailNextReads(2); // the first segment that maintenance reads, and the retry of its first sector
         harness.Maintain();
         harness.Store.Statistics.SegmentsDamaged.ShouldBe(1);
         harness.Store.MaySalvage = true;

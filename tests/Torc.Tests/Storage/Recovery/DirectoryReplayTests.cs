@@ -24,21 +24,35 @@ public sealed class DirectoryReplayTests
     public void The_last_record_of_each_key_survives(int records, int keys, int hashBits)
     {
         for (ulong seed = 1; seed <= 5; seed++)
-            Run(records, keys, hashBits, seed);
+        {
+            Run(records, keys, hashBits, seed, bytesMax: long.MaxValue);
+            Run(records, keys, hashBits, seed, bytesMax: 150_000); // a few partitions in each batch
+            Run(records, keys, hashBits, seed, bytesMax: 5_000); // many batches for each partition
+        }
     }
 
-    private static void Run(int records, int keys, int hashBits, ulong seed)
+    private static void Run(int records, int keys, int hashBits, ulong seed, long bytesMax)
     {
         var random = new SeededRandom(seed);
         using var segments = new SegmentTable(SegmentBytes, memorySlotsMax: 4);
         using var partitions = new PartitionTable(new BucketArena(64 << 20), segments);
         var expected = new Dictionary<(ushort Partition, string Key), (long Address, int Size)>();
-        using (var replay = new DirectoryReplay(segments, partitions))
+        var indexes = new List<SegmentIndex>();
+        using (var replay = new DirectoryReplay(segments, partitions, bytesMax))
         {
             for (int left = records, sequence = 1; left > 0; left -= 500, sequence++)
-                AddSegment(replay, segments, segments.Add(sequence), Math.Min(500, left), keys, hashBits, random, expected);
+            {
+                Segment segment = segments.Add(sequence);
+                SegmentIndex index = MakeIndex(segments, segment, Math.Min(500, left), keys, random, expected);
+                indexes.Add(index);
+                if (bytesMax == long.MaxValue)
+                    replay.Add(segment, WithHashes(index, segment.Sequence, hashBits));
+                else
+                    replay.Add(segment, () => WithHashes(index, segment.Sequence, hashBits));
+            }
             replay.Run();
         }
+        indexes.ForEach(static index => index.Dispose());
         for (ushort partition = 0; partition < 3; partition++)
         {
             PartitionCounts counts = partitions.Get(0, partition)?.Counts ?? default;
@@ -51,7 +65,7 @@ public sealed class DirectoryReplayTests
         segments.Ordered.Sum(static segment => segment.LiveRecords).ShouldBe(expected.Count, $"seed {seed}");
     }
 
-    private static void AddSegment(DirectoryReplay replay, SegmentTable segments, Segment segment, int records, int keys, int hashBits,
+    private static SegmentIndex MakeIndex(SegmentTable segments, Segment segment, int records, int keys,
         SeededRandom random, Dictionary<(ushort Partition, string Key), (long Address, int Size)> expected)
     {
         using var builder = new SegmentIndexBuilder();
@@ -75,12 +89,11 @@ public sealed class DirectoryReplayTests
                 expected[(partition, key)] = (segments.AddressOf(segment, offset), header.Size);
             offset += header.Size;
         }
-        using SegmentIndex index = builder.Build(LogId, segment.Sequence, SegmentBytes, offset);
-        replay.Add(segment, WithHashes(index, segment.Sequence, offset, hashBits));
+        return builder.Build(LogId, segment.Sequence, SegmentBytes, offset);
     }
 
     /// <summary>The same index as if the hash function were a bad one.</summary>
-    private static SegmentIndex WithHashes(SegmentIndex index, long sequence, int end, int hashBits)
+    private static SegmentIndex WithHashes(SegmentIndex index, long sequence, int hashBits)
     {
         var file = new NativeBuffer(index.File.Length);
         index.File.CopyTo(file.Span);
@@ -91,7 +104,9 @@ public sealed class DirectoryReplayTests
                 HashOf(StoreHarness.Text(index.Key(index[entry])), hashBits));
             keyBytes += index[entry].KeyLength;
         }
-        SegmentIndex.WriteHeader(file.Span, LogId, sequence, end, index.Count, keyBytes, index.ControlRecords, index.NamedOffset);
+        SegmentIndex.WriteHeader(
+            file.Span, LogId, sequence, index.End, index.Count, keyBytes, index.ControlRecords, index.NamedOffset,
+            Crc32C.Compute(file.Span[SegmentIndex.HeaderBytes..]));
         return SegmentIndex.TryDecode(file, LogId, sequence, SegmentBytes)!;
     }
 

@@ -1,0 +1,81 @@
+using System.Runtime.CompilerServices;
+using Torc.Base;
+using Torc.Storage.Memory;
+using Torc.Storage.Records;
+using Torc.Storage.Segments;
+
+namespace Torc.Storage.Recovery;
+
+/// <summary>
+/// The entries that <see cref="DirectoryReplay"/> collects in one pass over the indexes: those of some partitions, or
+/// those in one range of hashes of a single partition. The buffers have room for all records of the partitions, but the
+/// system backs only the pages that are written.
+/// </summary>
+internal sealed unsafe class ReplayBatch : IDisposable
+{
+    private readonly NativeBuffer _entries;
+    private readonly NativeBuffer? _keys;
+    private readonly List<long> _coveredOffsets = [];
+    private long _keyBytes;
+
+    /// <param name="runs">The partitions.</param>
+    /// <param name="copiesKeys">Whether the indexes are released before the entries are used.</param>
+    public ReplayBatch(List<PartitionRun> runs, bool copiesKeys)
+    {
+        int entries = 0;
+        foreach (PartitionRun run in runs)
+        {
+            run.Start = entries;
+            run.Next = entries;
+            entries += run.Records;
+        }
+        _entries = new NativeBuffer((long)entries * sizeof(ReplayEntry));
+        _keys = copiesKeys ? new NativeBuffer(runs.Sum(static run => run.KeyBytes)) : null;
+    }
+
+    /// <summary>The memory that a batch needs for all records of a partition.</summary>
+    public static long BytesFor(PartitionRun run, bool copiesKeys) =>
+        ((long)run.Records * sizeof(ReplayEntry)) + (2L * run.Forgets * sizeof(long)) + (copiesKeys ? run.KeyBytes : 0);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Add(PartitionRun run, long address, in IndexRecord record, byte* key)
+    {
+        Check.That(run.Next - run.Start < run.Records);
+        if (_keys is not null)
+            key = Copy(key, record.KeyLength);
+        int size = record.Size;
+        if (record.Kind == RecordKind.Forget)
+        {
+            size = _coveredOffsets.Count;
+            _coveredOffsets.Add((long)record.Version.Low);
+        }
+        ((ReplayEntry*)_entries.Pointer)[run.Next++] =
+            new ReplayEntry(record.Hash, address, record.Kind, record.Flags, key, record.KeyLength, size);
+    }
+
+    /// <summary>Returns the entries of a partition in the order of the log, and ends its part in the batch.</summary>
+    public ReadOnlySpan<ReplayEntry> Take(PartitionRun run)
+    {
+        var entries = new ReadOnlySpan<ReplayEntry>((ReplayEntry*)_entries.Pointer + run.Start, run.Next - run.Start);
+        run.Next = -1;
+        return entries;
+    }
+
+    /// <summary>The log offset before which a forget record removes its key.</summary>
+    public long CoveredBy(in ReplayEntry forget) => _coveredOffsets[forget.Size];
+
+    public void Dispose()
+    {
+        _entries.Dispose();
+        _keys?.Dispose();
+    }
+
+    private byte* Copy(byte* key, int length)
+    {
+        Check.That(_keyBytes + length <= _keys!.Length);
+        byte* copy = _keys.Pointer + _keyBytes;
+        new ReadOnlySpan<byte>(key, length).CopyTo(new Span<byte>(copy, length));
+        _keyBytes += length;
+        return copy;
+    }
+}
