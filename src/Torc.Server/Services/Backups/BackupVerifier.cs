@@ -52,7 +52,8 @@ internal sealed class BackupVerifier(KeyRing keys)
             foreach (StoredSegment segment in part.Segments)
             {
                 // What the node found itself is in the manifest, and its copies count for nothing there.
-                if (await Try(problems, () => check.FindDamage(node.Folder, segment, part.SegmentBytes)) is { } damage && node.Damage.Length == 0)
+                if (await Try(problems, () => check.FindDamage(node.Folder, segment)) is { } damage
+                    && node.Damage.Length == 0)
                     problems.Add($"node {node.Id}: {damage}");
                 bytes += segment.Bytes;
             }

@@ -161,12 +161,16 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
     internal async Task CopySegment(string node, StoredSegment segment, Stream into)
     {
         using var buffer = new MemoryStream();
-        await CopySegment(node, segment, into, buffer, static _ => Task.CompletedTask);
+        await CopySegment(
+            node, segment, part => into.WriteAsync(part, Cancelled), buffer, static _ => Task.CompletedTask);
     }
 
+    /// <param name="take">Gets the parts in order, and may change their bytes.</param>
     /// <param name="buffer">For one piece.</param>
     /// <param name="pace">Awaited before so many bytes are read.</param>
-    internal async Task CopySegment(string node, StoredSegment segment, Stream into, MemoryStream buffer, Func<int, Task> pace)
+    internal async Task CopySegment(
+        string node, StoredSegment segment, Func<Memory<byte>, ValueTask> take, MemoryStream buffer,
+        Func<int, Task> pace)
     {
         if (LogFiles.SequenceOf(StoredName.Parse(segment.Name).Name) == 0)
             throw new CorruptFileException($"{node} lists '{segment.Name}', which is not a segment");
@@ -177,7 +181,7 @@ internal sealed record BackupFolder(IBackupDestination Place, string Cluster, Ca
             if (piece.Offset > done || end <= done)
                 continue;
             await pace(piece.Bytes);
-            await into.WriteAsync((await ReadPiece(node, piece, buffer)).AsMemory()[(done - piece.Offset)..(end - piece.Offset)], Cancelled);
+            await take((await ReadPiece(node, piece, buffer)).AsMemory()[(done - piece.Offset)..(end - piece.Offset)]);
             done = end;
         }
         if (done < segment.Bytes)

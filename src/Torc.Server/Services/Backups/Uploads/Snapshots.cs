@@ -143,13 +143,13 @@ internal sealed class Snapshots(NodeInfo self, NodeLogs logs, UploadLedger ledge
         string? damage;
         try
         {
-            damage = await check.FindDamage(Node, segment, logs.SegmentBytes);
+            damage = await check.FindDamage(Node, segment);
         }
         catch (CorruptFileException)
         {
             entry.CutAt(0);
             segment = await Sender.Send(folder, entry.Shard, extent);
-            damage = await check.FindDamage(Node, segment, logs.SegmentBytes);
+            damage = await check.FindDamage(Node, segment);
         }
         (entry.VerifiedBytes, entry.VerifiedMs) = (damage is null ? segment.Bytes : 0, HostClock.Now.WallMs);
         return (segment, damage);

@@ -52,7 +52,7 @@ public sealed class UploadTests : IDisposable
         using var check = new SegmentCheck(_folder, keys, Unpaced);
         foreach (StoredSegment segment in await Send(NewSender(), snapshot))
         {
-            (await check.FindDamage(Node, segment, SegmentBytes)).ShouldBeNull();
+            (await check.FindDamage(Node, segment)).ShouldBeNull();
             using var bytes = new MemoryStream();
             await _folder.CopySegment(Node, segment, bytes);
             (bytes.ToArray().AsSpan().IndexOf("vvvvvvvv"u8) >= 0).ShouldBe(keys.IsEmpty);
@@ -117,8 +117,8 @@ public sealed class UploadTests : IDisposable
         Turn(Path.Combine(_folder.Place.Address, _folder.PathOf(BackupFolder.PiecesOf(Node)), sent[1].Pieces[0].Name));
 
         using var check = new SegmentCheck(_folder, KeyRing.Empty, Unpaced);
-        (await check.FindDamage(Node, sent[0], SegmentBytes)).ShouldBe("segment-0000000000000001.torc is damaged at offset 64");
-        await Should.ThrowAsync<CorruptFileException>(() => check.FindDamage(Node, sent[1], SegmentBytes));
+        (await check.FindDamage(Node, sent[0])).ShouldBe("segment-0000000000000001.torc is damaged at offset 64");
+        await Should.ThrowAsync<CorruptFileException>(() => check.FindDamage(Node, sent[1]));
     }
 
     private static void Turn(string path)
