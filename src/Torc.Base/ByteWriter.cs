@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 namespace Torc.Base;
 
 /// <summary>
-/// A growable byte buffer over the shared array pool with one owner. Little-endian helpers serve the codecs.
+/// A growable byte buffer over the <see cref="BytePool"/> with one owner. Little-endian helpers serve the codecs.
 /// <see cref="Dispose"/> returns the array; in Debug builds it is overwritten first, so that a late reader is seen.
 /// </summary>
 public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
@@ -15,7 +15,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 
     private byte[] _bytes;
 
-    public ByteWriter(int capacity = 256) => _bytes = ArrayPool<byte>.Shared.Rent(Math.Max(capacity, 16));
+    public ByteWriter(int capacity = 256) => _bytes = BytePool.Rent(Math.Max(capacity, 16));
 
     private ByteWriter(byte[] bytes) => _bytes = bytes;
 
@@ -136,7 +136,7 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
 #if DEBUG
         bytes.AsSpan().Fill(0xDD);
 #endif
-        ArrayPool<byte>.Shared.Return(bytes);
+        BytePool.Return(bytes);
     }
 
     private static bool IsPooled(byte[] bytes) => bytes.Length is not (0 or UnpooledBytes);
@@ -153,10 +153,10 @@ public sealed class ByteWriter : IBufferWriter<byte>, IDisposable
     {
         int wanted = checked(Length + count);
         int doubled = (int)Math.Min(Math.Max((long)_bytes.Length * 2, 16), Array.MaxLength);
-        byte[] larger = ArrayPool<byte>.Shared.Rent(Math.Max(wanted, doubled));
+        byte[] larger = BytePool.Rent(Math.Max(wanted, doubled));
         _bytes.AsSpan(0, Length).CopyTo(larger);
         if (IsPooled(_bytes))
-            ArrayPool<byte>.Shared.Return(_bytes);
+            BytePool.Return(_bytes);
         _bytes = larger;
     }
 }

@@ -65,6 +65,9 @@ public sealed class RespCommandReader
     /// <summary>Why the command under way will be refused at its end; null when it will not.</summary>
     public RespError? Refusal => _refusal;
 
+    /// <summary>The announced bytes of the current argument that have not arrived yet, if they will be kept.</summary>
+    public int BytesToCome => _stage == Stage.BulkBytes && _refusal is null ? _bytesLeft : 0;
+
     /// <summary>Forgets a command under way and any error, for use with another connection.</summary>
     public void Reset()
     {

@@ -8,6 +8,7 @@ using Torc.Node;
 using Torc.Node.Replication.Rows;
 using Torc.Protocols.Resp;
 using Torc.Scripts;
+using Torc.Server.Hosting.Shards;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Settings;
 using Torc.Storage;
@@ -110,7 +111,7 @@ internal static class NodeConfiguration
     internal static StorageOptions Storage(SettingValues settings, long segmentBytes, int shard, int shards) => new()
     {
         SegmentBytes = (int)segmentBytes,
-        ResidentBytesMax = ResidentBytes(settings) / shards,
+        ResidentBytesMax = new MemoryLimits(settings, ProcessLimits.MemoryBytes).RecordBytes / shards,
         Durability = Durability(settings),
         Mode = settings.Get(SettingTable.Storage) == StorageChoice.Log ? StorageMode.Log : StorageMode.Memory,
         CompactionLiveRatioMax = settings.Get(SettingTable.CompactionLivePercentMax) / 100.0,
@@ -166,8 +167,4 @@ internal static class NodeConfiguration
         ConsistencyChoice.EachQuorum => ConsistencyLevel.EachQuorum,
         _ => ConsistencyLevel.Quorum,
     };
-
-    private static long ResidentBytes(SettingValues settings) => settings.Get(SettingTable.ResidentBytesMax) is > 0 and long given
-        ? given
-        : ProcessLimits.MemoryBytes / 2;
 }

@@ -34,6 +34,8 @@ internal sealed class NodeHost : IDisposable
     /// <summary>A peer is silent for this many times the down limit before its connection is given up.</summary>
     private const int SilenceFactor = 2;
 
+    private const long EditedBytesMin = 1 << 20;
+
     private readonly LiveSettings _live;
     private readonly SettingValues _settings;
     private readonly NodeStorage _home;
@@ -42,6 +44,8 @@ internal sealed class NodeHost : IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly LoopTransport _transport;
     private readonly ColdReaders _coldReaders;
+    private readonly MemoryBrake _brake = new(ResidentMemory.ReadBytes);
+    private readonly ClientBudget _clientBudget;
     private readonly HostParts _parts;
     private readonly ControlHost _control;
     private readonly BrokerHost _broker;
@@ -67,7 +71,8 @@ internal sealed class NodeHost : IDisposable
         _fate = fate;
         _log = loggers.CreateLogger<NodeHost>();
         _transport = transport;
-        _coldReaders = new ColdReaders(fate);
+        _coldReaders = new ColdReaders(fate, _brake);
+        _clientBudget = new ClientBudget(_brake);
         ProcessEnvironment = new ProcessEnvironment(live, clusterPort, clients, Totals) { Encryption = home.Encryption };
         Identity identity = home.Identity;
         NodeInfo self = NodeConfiguration.Member(settings, NodeConfiguration.Self(settings, home.NodeId, identity.Birth), home.Map);
@@ -140,6 +145,8 @@ internal sealed class NodeHost : IDisposable
     /// <summary>The process is about to end.</summary>
     internal bool IsStopping { get; private set; }
 
+    private MemoryLimits MemoryLimits => new(_live.Now, ProcessLimits.MemoryBytes);
+
     /// <summary>Opens the logs, as many at once as memory allows. What that appends is durable on return.</summary>
     internal void Recover()
     {
@@ -148,8 +155,7 @@ internal sealed class NodeHost : IDisposable
         for (int shard = 0; shard < count; shard++)
             disks[shard] = _home.ShardDisk(shard);
         var opened = new (ShardStore Store, RecoveryReport Report)[count];
-        var limits = new MemoryLimits(_settings, ProcessLimits.MemoryBytes);
-        (int atOnce, long bytesEach) = limits.Recovery(count, _home.Identity.SegmentBytes);
+        (int atOnce, long bytesEach) = MemoryLimits.Recovery(count, _home.Identity.SegmentBytes);
         var parallel = new ParallelOptions { MaxDegreeOfParallelism = atOnce };
         Parallel.For(0, count, parallel, shard => opened[shard] = OpenStore(shard, disks[shard], bytesEach));
         _home.Encryption.RenewSpares();
@@ -164,8 +170,9 @@ internal sealed class NodeHost : IDisposable
         foreach (IEnumerable<ShardHost> ofLoop in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
             ShardCommitter.FormTeam([.. ofLoop.Select(static host => host.Committer)]);
         _parts.Node.ShardLocks = new ShardLocks(hosts);
-        _governor = new MemoryGovernor(_parts.Node.Shards, _live, _log);
+        _governor = new MemoryGovernor(_parts.Node.Shards, _live, _home.Identity.SegmentBytes, _brake, _log);
         _governor.Look();
+        _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
         _heapGovernor = new HeapGovernor(_parts.Node.Shards, _log);
         _heapGovernor.Tick();
         foreach (ShardHost host in hosts)
@@ -178,7 +185,12 @@ internal sealed class NodeHost : IDisposable
         foreach (ShardHost shard in _shards)
             shard.Start();
         _control.Start(_shards);
-        _door = new PeerListener(_parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Now.ClusterSecrets), UnauthenticatedPeersMax, _log, _stopping.Token);
+        _door = new PeerListener(
+            _parts.Node, _parts.Links, _control, _broker, _shards, new LinkSecrets(() => _live.Now.ClusterSecrets),
+            UnauthenticatedPeersMax, _log, _stopping.Token)
+        {
+            MemoryBytes = () => MemoryLimits.ProcessBytes,
+        };
         _parts.Links.Loopback = _door.OnLoopback;
         _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _door.OnDialled, _log, _stopping.Token);
         _control.Dial(_dialers);
@@ -223,8 +235,10 @@ internal sealed class NodeHost : IDisposable
         connection.Features.Get<SentinelService>()?.Attach(session);
         if (connection.Features.Get<CertificateIdentity>() is { User: { } user })
             session.Login.TryLogInAs(user);
+        if (_governor is { IsEnforcing: true })
+            session.ReadCautiously();
         OutputLimits limits = _live.Now.Get(SettingTable.OutputBufferLimit);
-        return new ClientConnection(connection, session, _shards, _broker, limits)
+        return new ClientConnection(connection, session, _shards, _broker, limits, _clientBudget)
         {
             Pause = new PauseCheck(PauseBarrier, connection.Features),
         };
@@ -309,7 +323,6 @@ internal sealed class NodeHost : IDisposable
     public void Dispose()
     {
         _timer?.Dispose();
-        _governor?.Dispose();
         _coldReaders.Dispose();
         _parts.Alarms.Dispose();
         foreach (ShardHost shard in _shards)
@@ -321,13 +334,17 @@ internal sealed class NodeHost : IDisposable
         NodeConfiguration.Storage(_settings, _home.Identity.SegmentBytes, shard, _home.Identity.ShardCount) with
         {
             HasEdits = (_home.Map?.Level ?? _settings.Get(SettingTable.LevelMax)) >= ClusterLevel.Collections,
+            EditedBytesMax = Math.Clamp(
+                MemoryLimits.EditedBytes / _home.Identity.ShardCount, EditedBytesMin,
+                new StorageOptions().EditedBytesMax),
         };
 
     private (ShardStore Store, RecoveryReport Report) OpenStore(int shard, IDisk disk, long recoveryBytesMax)
     {
         long began = Stopwatch.GetTimestamp();
         StorageOptions options = StorageOptions(shard) with { RecoveryBytesMax = recoveryBytesMax };
-        OpenOutcome outcome = ShardStore.Open(disk, options, HostClock.Now, out ShardStore? store, out RecoveryReport report);
+        OpenOutcome outcome =
+            ShardStore.Open(disk, options, HostClock.Now, out ShardStore? store, out RecoveryReport report);
         if (outcome != OpenOutcome.Opened)
             throw new DataDirectoryException($"shard {shard} in {_home.Name}: {report.Refusal} Nothing was changed. {WhatToDo(outcome)}");
         _log.ShardOpened(shard, (long)Stopwatch.GetElapsedTime(began).TotalMilliseconds, report.Records, report.LogBytes, report.Segments);
@@ -376,6 +393,7 @@ internal sealed class NodeHost : IDisposable
     private void Tick()
     {
         _governor!.Look();
+        _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
         _heapGovernor!.Tick();
         foreach (ShardHost shard in _shards)
             shard.Tick();

@@ -24,6 +24,9 @@ internal sealed class PeerListener(
     private readonly CrossedLinks _crossed = new(peer => links.Of(peer) is not null);
     private int _strangers;
 
+    /// <summary>The memory limit of the process, which sizes the buffers of new links.</summary>
+    internal Func<long> MemoryBytes { get; init; } = static () => long.MaxValue;
+
     /// <summary>A connection that a peer opened.</summary>
     internal async Task OnAccepted(ConnectionContext connection)
     {
@@ -90,7 +93,7 @@ internal sealed class PeerListener(
             if (!isOpen && opening is { } failed)
                 _crossed.End(failed, dialled);
         }
-        using var link = new PeerLink(greeting, connection.Transport, isGuest);
+        using var link = new PeerLink(greeting, connection.Transport, isGuest, MemoryBytes());
         Task<string> serving = links.Serve(link, OnFrame); // it has its place when this returns
         if (opening is { } opened)
             _crossed.End(opened, dialled);

@@ -120,6 +120,9 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
         get
         {
             StorageTotals totals = storage();
+            // With files, a limit that the user has not set must not appear as maxmemory, because it refuses nothing.
+            bool showsLimit = settings.Now.Get(SettingTable.Storage) != StorageChoice.Log
+                || settings.Now.Get(CacheSettings.MaxMemory) > 0;
             return new StorageDescription(
                 SettingTable.Storage.Show(settings.Now.Get(SettingTable.Storage)), SettingTable.Durability.Show(settings.Now.Get(SettingTable.Durability)),
                 totals.LiveKeys, totals.Sum(static shard => shard.Records), totals.Sum(static shard => shard.LiveBytes),
@@ -130,7 +133,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
                 totals.Tombstones, totals.TombstonesCollected)
             {
                 UnflushedBytes = totals.Sum(static shard => shard.UnflushedBytes),
-                MemoryBytesMax = totals.Sum(static shard => shard.MemoryBytesMax),
+                MemoryBytesMax = showsLimit ? totals.Sum(static shard => shard.MemoryBytesMax) : 0,
                 Encryption = Encryption?.Lines ?? [],
                 RemoteDataCentres = View is { } view ? totals.LagsIn(view()) : [],
             };

@@ -53,6 +53,16 @@ public sealed class StoreCache : IDisposable
     /// <summary>Keys go when memory is short. With files they do only under a limit that was given.</summary>
     public bool Evicts => _limit.Evicts;
 
+    /// <summary>
+    /// The limit is the host's own precaution and not the user's setting, so a store with files keeps all its keys
+    /// whatever the rule says. Any thread may set it.
+    /// </summary>
+    public bool IsLimitImplied
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <summary>It has no limit but that of its options, and evicts nothing.</summary>
     public bool IsOff => !_limit.HasHand;
 
@@ -78,8 +88,10 @@ public sealed class StoreCache : IDisposable
     /// <param name="bytesMax">Memory for the store; 0: that of its options.</param>
     /// <param name="rule">What may be evicted.</param>
     /// <param name="now">The instant.</param>
-    public void Configure(long bytesMax, in EvictionRule rule, Instant now)
+    public void Configure(long bytesMax, EvictionRule rule, Instant now)
     {
+        if (_hasFiles && bytesMax > 0 && IsLimitImplied)
+            rule = rule with { Order = EvictionOrder.Never };
         _now = now;
         _limit.Set(bytesMax, rule.Order != EvictionOrder.Never);
         _segments.PopulatesLittle = _limit.IsGiven;
@@ -96,6 +108,12 @@ public sealed class StoreCache : IDisposable
 
     /// <summary>Sets the room for large rows on the runtime's heap (see <see cref="HeapLimit"/>).</summary>
     public void LimitHeap(long bytesMax) => _limit.Heap.BytesMax = bytesMax;
+
+    /// <summary>
+    /// Limits how far the store fills its memory with segments that nobody has asked for. The limit of a store includes
+    /// what the others do not use, so after a start all of them would take that at once. Any thread may call this.
+    /// </summary>
+    public void LimitLoading(long bytesMax) => _limit.LoadedBytesMax = bytesMax;
 
     /// <summary>A client has read or written a key.</summary>
     public void CountUse(ulong hash) => _history?.CountUse(hash);

@@ -275,11 +275,13 @@ internal sealed class Maintainer : IDisposable
     {
         if (IsMemoryOnly || (!_limit.IsGiven && _segments.MemorySlotsInUse + MemorySlotsExtra >= _memorySlots))
             return null;
+        long loadedBytesMax = _limit.LoadedBytesMax - (_limit.LoadedBytesMax / FreeOneIn);
         for (int index = _segments.Ordered.Count - 1; index >= 0; index--)
         {
             Segment segment = _segments.Ordered[index];
             if (!segment.IsResident && segment.HasLive && !segment.IsSeldomRead && segment.IsSealed && !segment.IsDamaged && !segment.IsReplaced
-                && (!_limit.IsGiven || _limit.UsedBytes + segment.End <= _limit.BytesMax - (_limit.BytesMax / FreeOneIn)) && _segments.TryRentMemory(out int memorySlot))
+                && (!_limit.IsGiven || _limit.UsedBytes + segment.End <= loadedBytesMax)
+                && _segments.TryRentMemory(out int memorySlot))
                 return new LoadTask(_segments, _suspects, _log.LogId, segment, memorySlot).Counted();
         }
         return null;

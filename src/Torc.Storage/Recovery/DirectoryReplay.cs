@@ -23,7 +23,9 @@ namespace Torc.Storage.Recovery;
 internal sealed unsafe class DirectoryReplay(SegmentTable segments, PartitionTable partitions, long bytesMax)
     : IDisposable
 {
-    /// <summary>While the indexes are in memory, passes are cheap, so batches stay smaller than they could be.</summary>
+    /// <summary>
+    /// While the indexes are in memory, passes are cheap, so batches stay smaller than they could be.
+    /// </summary>
     private const long PreferredBatchBytes = 128L << 20;
 
     private const int PreferredBatches = 8;

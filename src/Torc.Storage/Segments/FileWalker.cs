@@ -97,7 +97,9 @@ internal sealed class FileWalker(
         return checksum == expected;
     }
 
-    /// <summary>Returns a range of the file that is no longer than the window, and moves the window if needed.</summary>
+    /// <summary>
+    /// Returns a range of the file that is no longer than the window, and moves the window if needed.
+    /// </summary>
     private ReadOnlySpan<byte> Load(int offset, int count)
     {
         Span<byte> window = _window.Span;

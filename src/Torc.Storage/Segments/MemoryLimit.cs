@@ -40,6 +40,13 @@ internal sealed class MemoryLimit(StorageOptions options, SegmentTable segments,
     /// <summary>It evicts keys. With files it does so only under a limit of the host.</summary>
     public bool Evicts { get; private set; }
 
+    /// <summary>Up to here, a store with a given limit reads segments into memory. Any thread may set it.</summary>
+    public long LoadedBytesMax
+    {
+        get => Math.Min(BytesMax, Volatile.Read(ref field));
+        set => Volatile.Write(ref field, value);
+    } = long.MaxValue;
+
     /// <summary>The hand may find something to free.</summary>
     public bool CanFree { get; set; }
 

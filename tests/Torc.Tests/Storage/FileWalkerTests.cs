@@ -30,7 +30,8 @@ public sealed class FileWalkerTests
             for (WalkStep step = WalkStep.Record; step != WalkStep.End;)
             {
                 step = expected.Next();
-                (walker.Next(), walker.Offset, walker.End).ShouldBe((step, expected.Offset, expected.End), $"seed {seed}");
+                (walker.Next(), walker.Offset, walker.End)
+                    .ShouldBe((step, expected.Offset, expected.End), $"seed {seed}");
                 if (step == WalkStep.Record)
                     walker.Record.SequenceEqual(expected.Record).ShouldBeTrue($"seed {seed}");
             }

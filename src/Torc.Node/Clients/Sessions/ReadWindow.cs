@@ -14,9 +14,43 @@ internal struct ReadWindow()
 
     private const int First = 64;
 
+    /// <summary><see cref="RecentBytes"/> falls by this part with every smaller reply.</summary>
+    private const int DecayOneIn = 4;
+
+    private bool _isProbing;
+
     public int Reads { get; private set; } = First;
 
-    public void OnDelivery() => Reads = Math.Min(2 * Reads, Session.CommandsOutstandingMax);
+    /// <summary>The size of the larger replies among those to recent reads, or null before the first.</summary>
+    public int? RecentBytes { get; private set; }
+
+    /// <summary>The window also covers the reads that run as transactions.</summary>
+    public bool IsCautious { get; private set; }
+
+    /// <summary>Also allows only one read until that has been answered.</summary>
+    public void BeCautious()
+    {
+        IsCautious = true;
+        _isProbing = true;
+        Reads = 1;
+    }
+
+    public void OnDelivery()
+    {
+        if (!_isProbing)
+            Reads = Math.Min(2 * Reads, Session.CommandsOutstandingMax);
+    }
+
+    /// <summary>Call it before <see cref="OnReply"/> if the command was a read.</summary>
+    public void OnReadReply(int bytes)
+    {
+        int recentBytes = RecentBytes.GetValueOrDefault();
+        RecentBytes = Math.Max(bytes, recentBytes - (recentBytes / DecayOneIn));
+        if (!_isProbing)
+            return;
+        _isProbing = false;
+        Reads = First;
+    }
 
     public void OnReply(int bytes)
     {

@@ -47,6 +47,7 @@ public sealed class Session
     private ReadWindow _window = new();
     private readonly CommandScheduler _scheduler;
     private long _tickets;
+    private int _readsInFlight; // too high after a read was refused late, until the session is idle
     private ulong _lockIds;
     private readonly CommandLookup _search;
     private Instant _now;
@@ -165,6 +166,20 @@ public sealed class Session
     /// <summary>The bytes of a partly received command, and the free space in its buffer. Thread-safe.</summary>
     public (long Held, long Free) Input => _next?.Arguments is { } coming ? (coming.ArgumentBytes, Math.Max(coming.CapacityBytes - coming.HeldBytes, 0)) : (0, 0);
 
+    /// <summary>The bytes that a partly received command has announced and not sent yet.</summary>
+    public int InputBytesToCome => _reader.BytesToCome;
+
+    /// <summary>The number of commands received completely. They leave <see cref="Outstanding"/> in order.</summary>
+    public long CommandsAccepted => _tickets;
+
+    /// <summary>The read-only commands that have started and have no reply yet, by whatever route they run.</summary>
+    public int ReadsInFlight => Math.Min(_readsInFlight, _queue.Count);
+
+    private int ReadsInWindow => _window.IsCautious ? Math.Max(_keyOrder.Reads, ReadsInFlight) : _keyOrder.Reads;
+
+    /// <summary>The size of the larger replies among those to recent reads, or null before the first.</summary>
+    public int? ReadReplyBytes => _window.RecentBytes;
+
     /// <summary>The size of the connection's permanent buffers. Thread-safe.</summary>
     public long BufferBytes => Output.Capacity + _scratch.Capacity;
 
@@ -189,11 +204,13 @@ public sealed class Session
     /// Whether <see cref="Receive"/> would accept a command. When this becomes true again, the host offers the
     /// remaining input.
     /// </summary>
-    public bool TakesCommands => !CloseAfterOutput && _queue.Count < CommandsOutstandingMax && !_scheduler.IsStalled && _keyOrder.Reads < _window.Reads
+    public bool TakesCommands => !CloseAfterOutput && _queue.Count < CommandsOutstandingMax
+        && !_scheduler.IsStalled && ReadsInWindow < _window.Reads
         && Output.Length < OutputBatchBytes && BufferedReplyBytes < ReadWindow.RepliesBytesMax;
 
     /// <summary>Whether there is room for many commands, which a host that has stopped reading can wait for.</summary>
-    public bool TakesManyCommands => TakesCommands && _queue.Count <= CommandsOutstandingMax / 2 && _keyOrder.Reads <= _window.Reads / 2;
+    public bool TakesManyCommands => TakesCommands && _queue.Count <= CommandsOutstandingMax / 2
+        && ReadsInWindow <= _window.Reads / 2;
 
     /// <summary>Whether an oversized command is arriving. It is rejected when its end has been read.</summary>
     public bool IsSkippingOversizedCommand => _reader.Refusal is not null;
@@ -212,6 +229,12 @@ public sealed class Session
         get => _now;
         set => _now = value;
     }
+
+    /// <summary>
+    /// Makes the connection's first read run alone, and limits the reads of ordered pipelines too, because a pipeline
+    /// of large reads could otherwise take hundreds of megabytes. Call it before any input.
+    /// </summary>
+    public void ReadCautiously() => _window.BeCautious();
 
     /// <summary>
     /// Consumes commands from the front of <paramref name="input"/> until it is empty or <see cref="TakesCommands"/> is
@@ -566,6 +589,8 @@ public sealed class Session
     {
         bool muted = request.IsMuted;
         CommandsReceived++;
+        if (request.Spec.Has(CommandFlags.ReadOnly))
+            _readsInFlight++;
         if (!ReferenceEquals(LastCommand, request.Spec.Name)) // saves a write barrier
             LastCommand = request.Spec.Name;
         Broker.OnRun(request);
@@ -657,6 +682,7 @@ public sealed class Session
         if (_queue.Count > 0)
             return;
         _meter.Flush();
+        _readsInFlight = 0;
         _window.OnIdle();
         _scheduler.OnIdle();
     }
@@ -676,6 +702,11 @@ public sealed class Session
 
     private void Measure(Request request, ReadOnlySpan<byte> reply)
     {
+        if (_readsInFlight > 0 && request.Spec.Has(CommandFlags.ReadOnly))
+        {
+            _readsInFlight--;
+            _window.OnReadReply(reply.Length);
+        }
         _window.OnReply(reply.Length);
         _meter.Answered(request, reply, _now);
         if (reply is [(byte)'-', ..] && reply.StartsWith("-TIMEOUT"u8))

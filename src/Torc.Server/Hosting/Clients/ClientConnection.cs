@@ -51,6 +51,7 @@ internal sealed class ClientConnection : IRequestSource
     private readonly MemcachedSession? _memcached; // in front of the session
     private readonly RequestDispatch _dispatch;
     private readonly PipeSender _sender;
+    private readonly ClientAccount _account;
     private OutputLimits _limits;
     private SubscriberOutputLimit _patience;
     private readonly Lock _gate = new();
@@ -66,9 +67,12 @@ internal sealed class ClientConnection : IRequestSource
     private readonly CancellationTokenSource _ending = new();
     private volatile bool _closed;
     private volatile bool _isFinishing;
+    private volatile bool _waitsForMemory;
     private string _endReason = "";
 
-    internal ClientConnection(ConnectionContext connection, Session session, ShardHost[] shards, BrokerHost broker, OutputLimits limits)
+    internal ClientConnection(
+        ConnectionContext connection, Session session, ShardHost[] shards, BrokerHost broker, OutputLimits limits,
+        ClientBudget budget)
     {
         _connection = connection;
         _session = session;
@@ -78,6 +82,7 @@ internal sealed class ClientConnection : IRequestSource
         _limits = limits;
         Loop = (connection.Features.Get<IConnectionSocketFeature>() as LoopSocket)?.Loop;
         _sender = new PipeSender(connection.Transport.Output, Math.Max(limits.ReplyBytes, WaitingBytesMax), End, OnCaughtUp);
+        _account = new ClientAccount(budget, session, _sender, UpdateAccount);
     }
 
     internal long Id => _session.Id;
@@ -132,7 +137,8 @@ internal sealed class ClientConnection : IRequestSource
     internal long CommandsReceived => _session.CommandsReceived;
 
     /// <summary>When the client last sent something, or 0 while it waits for replies or messages: then it is not idle.</summary>
-    internal long IdleSinceMicros => _session.Outstanding > 0 || IsSubscriber ? 0 : Interlocked.Read(ref _activeMicros);
+    internal long IdleSinceMicros =>
+        _session.Outstanding > 0 || IsSubscriber || _waitsForMemory ? 0 : Interlocked.Read(ref _activeMicros);
 
     /// <summary>Reads and runs commands until the client leaves, asked to, or broke the protocol or a limit.</summary>
     internal async Task Run()
@@ -161,7 +167,12 @@ internal sealed class ClientConnection : IRequestSource
                     End("it disconnected while this node was paused, so its waiting commands were dropped");
                     return;
                 }
-                Take(ref bytes, out bool full, out close);
+                if (Take(ref bytes, out bool full, out close) is { } admission)
+                {
+                    input.AdvanceTo(bytes.Start);
+                    await admission;
+                    continue;
+                }
                 input.AdvanceTo(bytes.Start, full || close ? bytes.Start : bytes.End);
                 if (close || _isFinishing || IsClosed || (read.IsCompleted && bytes.IsEmpty))
                     break;
@@ -261,6 +272,7 @@ internal sealed class ClientConnection : IRequestSource
             }
             dispatched = _dispatch.Queue();
             SendOutput();
+            _account.Update();
             reader = TakeReaderIfRested();
         }
         GoOn(dispatched, reader);
@@ -328,7 +340,7 @@ internal sealed class ClientConnection : IRequestSource
         else if (stalled > OverLimitSecondsMax * MicrosPerSecond && WaitingBytes > _limits.ReplyBytes)
             End("it stopped reading, and its pending replies exceeded client-output-buffer-limit");
         else if (stalled > WritesFirstMicros)
-            _sender.BehindBytes = _limits.ReplyBytes;
+            _sender.BehindBytes = Math.Min(_limits.ReplyBytes, _account.OutputBytesMax);
         long refusingSince = Interlocked.Read(ref _refusingSinceMicros);
         if (refusingSince > 0 && (nowMicros - refusingSince > RefusedSecondsMax * MicrosPerSecond || nowMicros - Interlocked.Read(ref _activeMicros) > RefusedPauseSecondsMax * MicrosPerSecond))
             GiveUpRefused();
@@ -381,14 +393,21 @@ internal sealed class ClientConnection : IRequestSource
 
     private bool TakesCommands => _memcached?.TakesCommands ?? _session.TakesCommands;
 
-    private void Take(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
+    /// <summary>
+    /// Returns null, or takes nothing and returns a task that completes when there is memory for input.
+    /// </summary>
+    private Task? Take(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
     {
+        full = false;
+        close = false;
         long length = bytes.Length;
         int dispatched = 0;
         lock (_gate)
         {
             Instant now = EventLoop.RoundNow;
             Interlocked.Exchange(ref _activeMicros, now.MonotonicMicros);
+            if (length > 0 && !_sender.IsBehind && !_account.TryAdmit())
+                return WhenAdmitted();
             // Again when it stopped for its output alone. Of a client that does not read its replies nothing more is taken.
             do
             {
@@ -407,6 +426,7 @@ internal sealed class ClientConnection : IRequestSource
             while (!bytes.IsEmpty && TakesCommands);
             if (_session.IsSkippingOversizedCommand != (_refusingSinceMicros > 0))
                 Interlocked.Exchange(ref _refusingSinceMicros, _session.IsSkippingOversizedCommand ? now.MonotonicMicros : 0);
+            _account.OnInput(length - bytes.Length);
             full = !TakesCommands || _sender.IsBehind;
             close = _session.CloseAfterOutput;
         }
@@ -415,6 +435,42 @@ internal sealed class ClientConnection : IRequestSource
         Volatile.Write(ref _reads, _reads + 1); // nobody else writes it
         if (dispatched > 0)
             _dispatch.Pump(dispatched);
+        return null;
+    }
+
+    /// <summary>
+    /// Under the lock. The budget wakes the reader under the locks of others, so the reader continues later.
+    /// </summary>
+    private Task WhenAdmitted()
+    {
+        var admitted = new TaskCompletionSource();
+        _waitsForMemory = true;
+        _account.Wait(() =>
+        {
+            Interlocked.Exchange(ref _activeMicros, HostClock.MonotonicMicros);
+            _waitsForMemory = false;
+            if (Loop is { } loop)
+                loop.Post(admitted.SetResult);
+            else
+                ThreadPool.UnsafeQueueUserWorkItem(static waiting => waiting.SetResult(), admitted, preferLocal: false);
+        });
+        return admitted.Task.WaitAsync(_ending.Token);
+    }
+
+    /// <summary>For the timer thread, which must not wait for a busy connection.</summary>
+    private void UpdateAccount()
+    {
+        if (!_gate.TryEnter())
+            return;
+        try
+        {
+            if (!_closed)
+                _account.Update();
+        }
+        finally
+        {
+            _gate.Exit();
+        }
     }
 
     /// <summary>Under the lock, so that output keeps its order. A large buffer goes back to the pool; it grows again when needed.</summary>
@@ -507,6 +563,7 @@ internal sealed class ClientConnection : IRequestSource
         lock (_gate)
         {
             _closed = true;
+            _account.Close();
             _session.Close();
             dispatched = _dispatch.Queue();
             _session.Dispose();

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Torc.Base;
 using Torc.Node.Cluster.Links;
+using Torc.Node.Cluster.Messages;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Sockets;
 
@@ -19,6 +20,13 @@ internal sealed class PeerLink : IDisposable
     /// <summary>Bytes of received frames that the shards have not finished; reading pauses above.</summary>
     internal const long UnfinishedBytesMax = 64L << 20;
 
+    /// <summary>Under a low memory limit, the two are these parts of the limit instead.</summary>
+    private const int WaitingOneIn = 5, UnfinishedOneIn = 64;
+
+    /// <summary>The longest frame has to fit behind some others.</summary>
+    private const long WaitingBytesMin = PeerFrame.LengthMax + (8L << 20);
+
+    private readonly long _unfinishedBytesMax;
     private readonly IDuplexPipe _pipe;
     private readonly PipeSender _sender;
     private readonly FrameAssembler _assembler = new();
@@ -31,13 +39,15 @@ internal sealed class PeerLink : IDisposable
     private long _inputBytes;
     private long _outputBytes;
 
-    internal PeerLink(PeerGreeting greeting, IDuplexPipe pipe, bool isGuest = false)
+    internal PeerLink(PeerGreeting greeting, IDuplexPipe pipe, bool isGuest = false, long memoryBytes = long.MaxValue)
     {
+        _unfinishedBytesMax = Math.Min(memoryBytes / UnfinishedOneIn, UnfinishedBytesMax);
         Greeting = greeting;
         Node = greeting.Node;
         IsGuest = isGuest;
         _pipe = pipe;
-        _sender = new PipeSender(pipe.Output, WaitingBytesMax, End);
+        long waitingBytesMax = Math.Clamp(memoryBytes / WaitingOneIn, WaitingBytesMin, WaitingBytesMax);
+        _sender = new PipeSender(pipe.Output, waitingBytesMax, End);
     }
 
     internal PeerGreeting Greeting { get; }
@@ -116,7 +126,7 @@ internal sealed class PeerLink : IDisposable
         lock (_gate)
         {
             _unfinishedBytes -= bytes;
-            if (_unfinishedBytes > UnfinishedBytesMax / 2)
+            if (_unfinishedBytes > _unfinishedBytesMax / 2)
                 return;
             _whenFinished?.TrySetResult();
             _whenFinished = null;
@@ -160,7 +170,7 @@ internal sealed class PeerLink : IDisposable
     {
         lock (_gate)
         {
-            if (_unfinishedBytes <= UnfinishedBytesMax)
+            if (_unfinishedBytes <= _unfinishedBytesMax)
                 return Task.CompletedTask;
             _whenFinished = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             return _whenFinished.Task.WaitAsync(_ending.Token);

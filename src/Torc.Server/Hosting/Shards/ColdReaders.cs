@@ -11,14 +11,21 @@ namespace Torc.Server.Hosting.Shards;
 internal sealed class ColdReaders : IDisposable
 {
     private const int Threads = 4;
+
+    /// <summary>After a read of this size, the thread waits while the process is above its memory limit.</summary>
+    private const int BrakedFromBytes = 256 << 10;
+    private const int BrakedMsMax = 100;
+
+    private readonly MemoryBrake _brake;
     private readonly Queue<(ShardHost Host, ColdRead Read)> _reads = new(); // its own lock: those who wait for it sleep, where the framework's queues spin first
     private readonly Thread[] _threads;
     private readonly IFatalErrorHandler _fate;
     private readonly PromotionPacer _pacer = new();
     private bool _isClosed;
 
-    internal ColdReaders(IFatalErrorHandler fate)
+    internal ColdReaders(IFatalErrorHandler fate, MemoryBrake brake)
     {
+        _brake = brake;
         _fate = fate;
         _threads = new Thread[Threads];
         for (int i = 0; i < Threads; i++)
@@ -75,15 +82,24 @@ internal sealed class ColdReaders : IDisposable
             {
                 long allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
                 read.Run(host.Disk);
+                long allocatedBytes = GC.GetAllocatedBytesForCurrentThread() - allocatedBefore;
                 if (read.BuildsValue)
-                    _pacer.OnAllocated(GC.GetAllocatedBytesForCurrentThread() - allocatedBefore);
+                    _pacer.OnAllocated(allocatedBytes);
                 host.OnColdRead(read);
+                if (allocatedBytes >= BrakedFromBytes)
+                    WaitForMemory(allocatedBytes);
             }
         }
         catch (Exception error)
         {
             _fate.Fail(error);
         }
+    }
+
+    private void WaitForMemory(long bytes)
+    {
+        for (int waitedMs = 0; waitedMs < BrakedMsMax && _brake.IsOn(bytes); waitedMs++)
+            Thread.Sleep(1);
     }
 
     /// <summary>Waits for a read; false: none will come.</summary>

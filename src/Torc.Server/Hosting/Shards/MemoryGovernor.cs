@@ -1,5 +1,4 @@
-using System.Buffers.Text;
-using Microsoft.Win32.SafeHandles;
+using Torc.Base;
 using Torc.Node.Replication.Shards;
 using Torc.Server.Platform.Logging;
 using Torc.Server.Platform.Runtime;
@@ -10,13 +9,12 @@ namespace Torc.Server.Hosting.Shards;
 /// <summary>
 /// Enforces <c>maxmemory</c>. If the limit covers the whole process, the governor measures its resident memory on every
 /// tick, and gives the shards what is left (<see cref="MemoryShares"/>). Otherwise they get the entire limit.
+/// When the memory of the container or machine gets short, it enforces that limit in the same way.
 /// Evicted collections are garbage of the runtime's heap, which the runtime would collect only when that has doubled: so the governor has it collected sooner.
 /// </summary>
-internal sealed class MemoryGovernor(IReadOnlyList<Shard> shards, LiveSettings settings, ILogger log) : IDisposable
+internal sealed class MemoryGovernor(
+    IReadOnlyList<Shard> shards, LiveSettings settings, long segmentBytes, MemoryBrake brake, ILogger log)
 {
-    private const string PagesFile = "/proc/self/statm";
-    private const int PagesFileBytesMax = 128;
-
     /// <summary>The heap is collected when it has grown by this part of the limit, one in so many, and not more often than so.</summary>
     private const int GarbageOneIn = 32;
     private const long GarbageBytesMin = 4L << 20;
@@ -27,43 +25,86 @@ internal sealed class MemoryGovernor(IReadOnlyList<Shard> shards, LiveSettings s
     /// <summary>The log suggests <c>maxmemory-scope</c> if the overhead exceeds this fraction of the limit.</summary>
     private const int OverheadOneIn = 3;
 
+    /// <summary>Below this limit, the arrays that the shared pool keeps would take too much of it.</summary>
+    private const long FrugalBelowBytes = 2L << 30;
+
+    private const long CompactedAfterBytes = 32L << 20;
+
     private readonly MemoryShares _shares = new();
+    private readonly HeapCompactor _compactor = new();
     private readonly long[] _usedBytes = new long[shards.Count];
-    private readonly SafeFileHandle? _pages = File.Exists(PagesFile) ? File.OpenHandle(PagesFile) : null; // now, while there are descriptors
     private long _leastHeapBytes = long.MaxValue;
     private long _collectsFromMicros, _warnsFromMicros;
     private long _warnedLimitBytes;
+    private long _allocatedBytes;
+    private bool _isMemoryShort; // it stays set, because enforcing the limit is what ends the shortage
+
+    /// <summary>Whether the stores have a limit in bytes. Read from anywhere.</summary>
+    internal bool IsEnforcing { get; private set; }
 
     /// <summary>Before each tick of the shards, from one thread.</summary>
     internal void Look()
     {
-        long limitBytes = settings.Now.Get(CacheSettings.MaxMemory);
-        long share = limitBytes == 0 ? 0 : ShareOf(limitBytes);
+        var limits = new MemoryLimits(settings.Now, ProcessLimits.MemoryBytes);
+        long resident = ResidentMemory.ReadBytes();
+        long now = HostClock.MonotonicMicros;
+        brake.Tick(limits.ProcessBytes, resident, now);
+        _isMemoryShort |= limits.IsShort(resident, shards.Count, segmentBytes);
+        bool hasMaxMemory = limits.Settings.Get(CacheSettings.MaxMemory) > 0;
+        IsEnforcing = hasMaxMemory || _isMemoryShort;
+        BytePool.IsFrugal = limits.ProcessBytes < FrugalBelowBytes;
+        (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident, now) : (0, long.MaxValue);
         for (int index = 0; index < shards.Count; index++)
+        {
+            shards[index].Store.Cache.IsLimitImplied = !hasMaxMemory; // first, or a tick could evict for the new share
+            shards[index].Store.Cache.LimitLoading(storesBytes / shards.Count);
             shards[index].Eviction.BytesMax = share;
+        }
     }
 
-    public void Dispose() => _pages?.Dispose();
-
-    private long ShareOf(long limitBytes)
+    private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)
     {
-        long resident = ResidentBytes(), now = HostClock.MonotonicMicros, largeBytes = 0;
+        long largeBytes = 0;
         for (int index = 0; index < shards.Count; index++)
         {
             _usedBytes[index] = shards[index].Eviction.UsedBytes;
             largeBytes += shards[index].Eviction.LargeBytes;
         }
-        bool countsDataOnly = settings.Now.Get(CacheSettings.Scope) == MemoryScope.Data;
-        if ((countsDataOnly ? _usedBytes.Sum() : resident) > limitBytes - (limitBytes / MemoryShares.KeptOneIn))
-            CollectGarbage(limitBytes, largeBytes, now);
-        long storesBytesMax =
-            settings.Now.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given : long.MaxValue;
+        long givenBytes = limits.Settings.Get(CacheSettings.MaxMemory);
+        long dataBytes = CacheSettings.LimitOf(limits.Settings, MemoryScope.Data);
+        long storesBytesMax = givenBytes == 0 ? limits.ImpliedStoresBytes
+            : limits.Settings.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given
+            : long.MaxValue;
+        if (dataBytes > 0)
+            storesBytesMax = Math.Min(storesBytesMax, dataBytes);
+        bool countsDataOnly = dataBytes > 0 && !_isMemoryShort;
+        long limitBytes = countsDataOnly ? dataBytes : limits.ProcessBytes;
+        if (IsNear(resident, limits.ProcessBytes) || (dataBytes > 0 && IsNear(_usedBytes.Sum(), dataBytes)))
+            CollectGarbage(dataBytes > 0 ? dataBytes : limitBytes, largeBytes, now);
         if (countsDataOnly)
-            return Math.Max(1, MemoryShares.Level(Math.Min(limitBytes, storesBytesMax), _usedBytes));
+            return (Math.Max(1, MemoryShares.Level(storesBytesMax, _usedBytes)), storesBytesMax);
         long share = _shares.Look(limitBytes, storesBytesMax, resident, _usedBytes, largeBytes);
-        WarnOfOverhead(limitBytes, now);
-        return share;
+        if (_shares.IsTooLow && resident > limitBytes && HasAllocatedMuch())
+            _compactor.Request(now);
+        if (givenBytes > 0 && dataBytes == 0)
+            WarnOfOverhead(limitBytes, now);
+        return (share, _shares.StoresBytes);
     }
+
+    /// <summary>
+    /// Whether large buffers come and go. A node whose limit is simply too low gains nothing from compactions.
+    /// </summary>
+    private bool HasAllocatedMuch()
+    {
+        long allocatedBytes = GC.GetTotalAllocatedBytes();
+        if (allocatedBytes - _allocatedBytes < CompactedAfterBytes)
+            return false;
+        _allocatedBytes = allocatedBytes;
+        return true;
+    }
+
+    private static bool IsNear(long bytes, long limitBytes) =>
+        bytes > limitBytes - (limitBytes / MemoryShares.KeptOneIn);
 
     private void WarnOfOverhead(long limitBytes, long now)
     {
@@ -88,15 +129,5 @@ internal sealed class MemoryGovernor(IReadOnlyList<Shard> shards, LiveSettings s
             return;
         (_leastHeapBytes, _collectsFromMicros) = (long.MaxValue, now + CollectedApartMicros);
         ThreadPool.UnsafeQueueUserWorkItem(static _ => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false), null);
-    }
-
-    /// <summary>The second number of the file, in pages.</summary>
-    private long ResidentBytes()
-    {
-        if (_pages is null)
-            return Environment.WorkingSet;
-        Span<byte> text = stackalloc byte[PagesFileBytesMax];
-        text = text[..RandomAccess.Read(_pages, text, 0)];
-        return Utf8Parser.TryParse(text[(text.IndexOf((byte)' ') + 1)..], out long pages, out _) ? pages * Environment.SystemPageSize : Environment.WorkingSet;
     }
 }

@@ -10,6 +10,11 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// <summary>Recovery gets this part of the limit. The rest is for the runtime and the key directories.</summary>
     private const int RecoveryOneIn = 4;
 
+    private const int EditedOneIn = 32;
+
+    /// <summary>Without a limit in bytes, a store with files may hold this many whole segments in any case.</summary>
+    private const int SegmentsPerShardMin = 6;
+
     /// <summary>The limit that keeps the process within the available memory even if it is exceeded by 10%.</summary>
     internal long ImpliedBytes => AvailableBytes / 11 * 10;
 
@@ -17,6 +22,28 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     internal long ProcessBytes => CacheSettings.LimitOf(Settings, MemoryScope.Process) is > 0 and long given
         ? Math.Min(given, ImpliedBytes)
         : ImpliedBytes;
+
+    /// <summary>
+    /// What the stores may take together under <see cref="ImpliedBytes"/>, however little else is resident.
+    /// </summary>
+    /// <remarks>With files, key directories and large rows come on top of the records.</remarks>
+    internal long ImpliedStoresBytes => HasFiles ? RecordBytes + (AvailableBytes / 4) : RecordBytes;
+
+    /// <summary>The value of <c>resident-bytes-max</c> that applies without <c>maxmemory</c>.</summary>
+    internal long RecordBytes =>
+        Settings.Get(SettingTable.ResidentBytesMax) is > 0 and long given ? given : AvailableBytes / 2;
+
+    /// <summary>The memory of all shards for rows that are logged as edits. It may be taken twice.</summary>
+    internal long EditedBytes => ProcessBytes / EditedOneIn;
+
+    private bool HasFiles => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
+
+    /// <summary>
+    /// Whether <see cref="ImpliedBytes"/> has to be enforced. Until the available memory gets short, the stores manage
+    /// their memory in whole segments, which is cheaper.
+    /// </summary>
+    internal bool IsShort(long residentBytes, int shards, long segmentBytes) =>
+        Math.Max(residentBytes, HasFiles ? shards * segmentBytes * SegmentsPerShardMin : 0) > AvailableBytes / 4 * 3;
 
     /// <summary>
     /// How many shards recover at once, and the memory for each. A shard also holds the index of one segment, which can

@@ -30,6 +30,9 @@ internal sealed class MemoryShares
     /// <summary>What is resident and no store's.</summary>
     internal long OtherBytes { get; private set; }
 
+    /// <summary>What all stores may take together.</summary>
+    internal long StoresBytes { get; private set; }
+
     /// <summary>That leaves the stores less than they get in any case.</summary>
     internal bool IsTooLow { get; private set; }
 
@@ -53,7 +56,8 @@ internal sealed class MemoryShares
         OtherBytes += (long)((other - OtherBytes) * (other < OtherBytes ? 1.0 / EasedOneIn : Math.Max(Math.Pow(prompt, 4), 1.0 / LargeOneIn)));
         long left = limitBytes - (limitBytes / MarginOneIn) - OtherBytes;
         IsTooLow = left < limitBytes / KeptOneIn;
-        return Math.Max(1, Level(Math.Min(Math.Max(left, limitBytes / KeptOneIn), storesBytesMax), usedBytes));
+        StoresBytes = Math.Min(Math.Max(left, limitBytes / KeptOneIn), storesBytesMax);
+        return Math.Max(1, Level(StoresBytes, usedBytes));
     }
 
     /// <summary>Divides a total among the stores as <see cref="Look"/> does, and sorts the span.</summary>

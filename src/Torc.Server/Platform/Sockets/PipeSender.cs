@@ -51,6 +51,9 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
         }
     }
 
+    /// <summary>About how much output is in memory. It takes no lock, so it may be slightly out of date.</summary>
+    internal long UnsentBytes => _waiting.Length + Volatile.Read(ref _bytesInPipe);
+
     /// <summary>More than <see cref="BehindBytes"/> waits for the other side to read it: who can makes no more until half of that has left.</summary>
     internal bool IsBehind => _isBehind;
 

@@ -32,6 +32,7 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     private readonly TemporaryDirectory _directory = new();
     private readonly LibcDisk _disk;
     private readonly ColdReaders _coldReaders;
+    private readonly MemoryBrake _brake = new(static () => 0);
     private readonly TorcNode _node;
     private readonly EventLoop? _loop;
     private readonly BrokerHost _broker;
@@ -45,7 +46,8 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
     {
         _disk = LibcDisk.OpenDirectory(_directory.Path);
         Disk = new FailingDisk(_disk);
-        _coldReaders = new ColdReaders(this);
+        _coldReaders = new ColdReaders(this, _brake);
+        Budget = new ClientBudget(_brake);
         var self = new NodeInfo(0, "n:1", "n", 1, 1, "dc", "rack", 1, 5);
         var settings = new FormationSettings(
             ["n:1"], 16, 1, [.. Enumerable.Range(0, 16).Select(static id => new KeyspaceSettings((byte)id, ConsistencyLevel.Quorum, ConsistencyLevel.Quorum))]);
@@ -75,6 +77,8 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
 
     public ShardHost Host { get; }
 
+    public ClientBudget Budget { get; }
+
     public ClientRegistry Clients { get; } = new();
 
     /// <summary>The first fault that the node met.</summary>
@@ -89,7 +93,9 @@ internal sealed class HostedShard : IDisposable, IFatalErrorHandler
         if (wasWoken)
             pipes.Right.Input.CancelPendingRead();
         var context = new DefaultConnectionContext("test", pipes.Right, pipes.Left);
-        var client = new ClientConnection(context, _node.OpenSession(Clients.NextId(), "test", "test"), [Host], _broker, new OutputLimits { ReplyBytes = outputBytesMax });
+        var client = new ClientConnection(
+            context, _node.OpenSession(Clients.NextId(), "test", "test"), [Host], _broker,
+            new OutputLimits { ReplyBytes = outputBytesMax }, Budget);
         Clients.Add(client);
         return (pipes.Left, Task.Run(client.Run), client);
     }

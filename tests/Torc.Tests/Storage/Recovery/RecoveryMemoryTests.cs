@@ -75,6 +75,25 @@ public sealed class RecoveryMemoryTests
         harness.ScanAll(1, Partitions, 1_000).SequenceEqual(_expected).ShouldBeTrue();
     }
 
+    [Theory]
+    [InlineData(32 << 10, false)]
+    [InlineData(1 << 20, true)]
+    public void After_a_start_segments_are_loaded_only_up_to_the_limit_for_loading(int bytesMax, bool loadsAll)
+    {
+        using var harness = new StoreHarness(_disk, StoreHarness.Small());
+        Write(harness, 2_000);
+        harness.CloseClean();
+        harness.Open();
+
+        harness.Store.Cache.LimitLoading(bytesMax);
+        harness.Store.Cache.Configure(1 << 20, new EvictionRule(EvictionOrder.Never, false, 1), harness.Now);
+        harness.Settle();
+
+        StoreStatistics statistics = harness.Store.Statistics;
+        statistics.ResidentBytes.ShouldBeLessThan(bytesMax);
+        (statistics.SegmentsResident == statistics.Segments).ShouldBe(loadsAll);
+    }
+
     private List<DiskFileInfo> Hints() =>
         [.. _disk.List().Where(static file => file.Name.StartsWith("hint", StringComparison.Ordinal))];
 
