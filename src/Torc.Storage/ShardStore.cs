@@ -331,11 +331,12 @@ public sealed unsafe class ShardStore : IDisposable
     public int LargeBytesMin { get; }
 
     /// <summary>Makes a row large (<see cref="ILargeRow"/>) that a Find of this turn gave, if it is one for that. Then the next Find gives it so.</summary>
-    public bool TryEnlarge(in RecordKey key, in RecordView found)
+    public bool TryEnlarge(in RecordKey key, in RecordView found, bool evenIfCold = false)
     {
         if (_supply.TakesEdits && _log.Active is { TakesEdits: false } && _options.LargeRows?.IsStub(found.Row) == true)
             _log.TryTakeNext();
-        bool isDone = _options.LargeRows is not null && IsCurrent(key, found.FoundAt) && _edited.Large.TryTake(_log, key, found, _edited);
+        bool isDone = _options.LargeRows is not null && IsCurrent(key, found.FoundAt)
+            && _edited.Large.TryTake(_log, key, found, _edited, evenIfCold);
         _changes += isDone ? 1 : 0;
         return isDone;
     }

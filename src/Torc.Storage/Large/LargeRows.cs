@@ -71,10 +71,14 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="key">Of the row.</param>
     /// <param name="found">Its record.</param>
     /// <param name="edited">Which may have the row now.</param>
-    public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited)
+    /// <param name="evenIfCold">The record need not be in memory.</param>
+    public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool evenIfCold)
     {
         RecordPlace place = found.Place;
-        if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot || !(options.LargeRows!.IsStub(found.Row) || (segment.Holds(segments.OffsetOf(place.Address)) && Admits(found.Row.Length))))
+        if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot)
+            return false;
+        bool isWanted = evenIfCold || segment.Holds(segments.OffsetOf(place.Address));
+        if (!options.LargeRows!.IsStub(found.Row) && !(isWanted && Admits(found.Row.Length)))
             return false;
         if ((!IsMemoryOnly && log.Active is not { TakesEdits: true }) || !options.LargeRows.TryMake(found.Version, found.Row, out ILargeRow? row))
             return false;

@@ -52,7 +52,7 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>That it takes, about.</summary>
     public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0)
-        + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
+        + (Unsorted?.MemoryBytes ?? 0) + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
 
     /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
     public ReadOnlySpan<byte> Summary => _summary;
@@ -98,6 +98,9 @@ public sealed class LargeRow : LargeValue
     /// <summary>A loaded hash or set is in <see cref="NameOrder"/>.</summary>
     public bool IsOrderedByName => Content is ElementContent { IsOrderedByName: true };
 
+    /// <summary>Set by <see cref="OrderByName"/>. Whoever loads or pages the row drops it.</summary>
+    public UnsortedContent? Unsorted { get; set; }
+
     /// <summary>A hash or a set needs <see cref="OrderByName"/> before it can be paged.</summary>
     public bool NeedsNameOrder => NameOrder.AppliesTo(Kind) && !NameOrder.IsFlagged(Kind, Header);
 
@@ -142,6 +145,13 @@ public sealed class LargeRow : LargeValue
         return head.Kind is not (RowKind.None or RowKind.Json) && head.Attributes.IsNone && row.IsSummary(version, summary, out _) ? row : null;
     }
 
+    /// <summary>Reads the nodes that a lookup by name needs. It may throw a page fault.</summary>
+    public void Touch(ReadOnlySpan<byte> name)
+    {
+        if (Content is ElementContent elements && ElementReader.HasNames(Kind))
+            elements.TryFind(name, out _);
+    }
+
     /// <summary>Takes a snapshot for a checkpoint, and starts a <see cref="Journal"/> if there is none.</summary>
     public ContentSnapshot Freeze()
     {
@@ -170,6 +180,7 @@ public sealed class LargeRow : LargeValue
     {
         Replay = new JournalReplay(Kind, _parts!, cache, source);
         Feed = null;
+        Unsorted = null;
         Content = Replay.BacklogBytes == 0 && Kind != RowKind.Stream
             ? Replay.Value.Content
             : new AbsentContent(Kind, Content.Length);
@@ -213,7 +224,7 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>
     /// The edit that puts a chunked hash or set into <see cref="NameOrder"/>. It only sets the flag. Each replica then
-    /// unloads the row, and sorts it when it replays the journal (<see cref="RowLoader"/>).
+    /// counts the row as not loaded, and sorts it on another thread as it pages or loads it.
     /// </summary>
     public LargeEdit OrderByName(Version version, long deadlineMs)
     {
@@ -494,6 +505,8 @@ public sealed class LargeRow : LargeValue
             Settle(summary.ToArray());
             return true;
         }
+        if (Reorders(summary))
+            Unsorted = new UnsortedContent(Content, HeaderIn(summary).ToArray(), Journal!);
         if (IsLoaded && (Replay is not null || Reorders(summary)))
             Content = new AbsentContent(Kind, length);
         return false;

@@ -10,11 +10,12 @@ public sealed class TreeConversion : INodeSequence
     private readonly IEnumerator<int> _steps;
     private (ChunkId Id, byte[] Bytes) _current;
 
-    /// <param name="kind">The value's type. A hash or a set must be in <see cref="NameOrder"/>.</param>
+    /// <param name="kind">The value's type.</param>
     /// <param name="snapshot">The value.</param>
     /// <param name="shape">The sizes of the nodes.</param>
-    public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape) =>
-        _steps = Build(kind, snapshot.Pieces, shape).GetEnumerator();
+    /// <param name="sorts">The value is a hash or a set that is not in <see cref="NameOrder"/> yet.</param>
+    public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape, bool sorts) =>
+        _steps = Build(kind, snapshot.Pieces, shape, sorts).GetEnumerator();
 
     public ChunkId Id => _current.Id;
 
@@ -39,11 +40,13 @@ public sealed class TreeConversion : INodeSequence
         return _built.TryDequeue(out _current);
     }
 
-    private IEnumerable<int> Build(RowKind kind, List<ReadOnlyMemory<byte>> pieces, TreeShape shape)
+    private IEnumerable<int> Build(RowKind kind, List<ReadOnlyMemory<byte>> pieces, TreeShape shape, bool sorts)
     {
         var main = new TreeBuilder(TreeLayout.MainOf(kind), shape, (id, bytes) => _built.Enqueue((id, bytes)));
         var side = new TreeBuilder(TreeLayout.SideOf(kind), shape, (id, bytes) => _built.Enqueue((id, bytes)));
-        foreach (ReadOnlyMemory<byte> piece in kind == RowKind.Stream ? pieces.SkipLast(1) : pieces)
+        IEnumerable<ReadOnlyMemory<byte>> elements =
+            kind == RowKind.Stream ? pieces.SkipLast(1) : sorts ? NameOrder.Sort(kind, pieces) : pieces;
+        foreach (ReadOnlyMemory<byte> piece in elements)
         {
             main.Add(piece.Span);
             yield return _built.Count;

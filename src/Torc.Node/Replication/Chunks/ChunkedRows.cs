@@ -163,6 +163,16 @@ internal sealed class ChunkedRows(Shard shard)
         Maintain(key, edit.Row);
     }
 
+    public bool IsRereadFromDisk(in RecordKey key, in RowView row, ColdRead read) =>
+        row.Large is null && shard.Paging.IsWorthPaging(key, row, read);
+
+    public void OnEnlarged(in RecordKey key, LargeRow row, bool isReread)
+    {
+        if (isReread)
+            shard.Paging.OnReread(OwnerOf(key), row);
+        Maintain(key, row);
+    }
+
     /// <summary>Starts the work that a change of a large row has made due.</summary>
     public void Maintain(in RecordKey key, LargeRow row)
     {
@@ -174,7 +184,8 @@ internal sealed class ChunkedRows(Shard shard)
             shard.Paging.Page(OwnerOf(key), row);
         if (IsCheckpointDue(key, row))
             Checkpoint(OwnerOf(key), row);
-        if (row is { IsLoaded: false, Kind: not RowKind.String } && (row.IsPaged || !shard.Paging.Memory.IsShort))
+        if (row is { IsLoaded: false, Kind: not RowKind.String }
+            && (row.IsPaged || row.Unsorted is not null || !shard.Paging.Memory.IsShort))
             Load(key); // this replica may have to coordinate it at any time
     }
 

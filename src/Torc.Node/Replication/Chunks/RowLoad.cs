@@ -18,11 +18,13 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
     {
         while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
             yield return new PendingIoWait(cold);
+        if (owner.Row is { IsLoaded: false } absent)
+            Shard.Chunks.Maintain(owner.Key, absent); // a long tail becomes chunks first
         while (owner.Row is { IsLoaded: false, IsPaged: false } && owner.IsCheckpointing)
             yield return PendingIoWait.Later; // it is about to replace the manifest
         if (owner.Row is not { IsLoaded: false } row || (row.IsPaged && row.Replay is null))
             yield break;
-        Shard.Chunks.Maintain(owner.Key, row); // a long tail becomes chunks first
+        row.Unsorted = null;
         var replay = new TreeLoad(this, owner, row);
         foreach (PendingIoWait wait in row.IsPaged ? replay.Run() : LoadWithinBudget(row))
             yield return wait;

@@ -26,6 +26,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>A larger buffer is freed before the operation is reused.</summary>
     protected const int RetainedBytesMax = 16 * 1024;
 
+    private const int ReadAheadRequestsMax = 32;
+
     protected const string ValueOutOfReachError =
         "UNAVAILABLE the value of this key is on replicas that are down or catching up, and the others have only its "
         + "expiry time; wait for nodes to come back (torc status lists them)";
@@ -36,6 +38,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
 
     private LinkedListNode<KeyOperation>? _queueNode;
     private PageFaults _faults;
+    private bool _hasReadAhead;
 
     public Request Request { get; protected set; } = null!;
 
@@ -156,6 +159,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         IsPooled = IsEnded = false;
         CompletedRead = null;
         _faults = default;
+        _hasReadAhead = false;
         Request = request;
         Map = Shard.View.Map!;
         GateKey = request.GateKey;
@@ -299,6 +303,15 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     {
         _faults.Add(fault);
         Park(Shard.Paging.Load(RecordKey, fault));
+        int count = 0;
+        foreach (KeyOperation waiter in Shard.Gate.WaitersOf(GateKey))
+        {
+            if (++count > ReadAheadRequestsMax)
+                break;
+            if (!waiter._hasReadAhead && waiter != this)
+                Shard.Paging.ReadAhead(waiter.RecordKey, waiter.Request);
+            waiter._hasReadAhead = true;
+        }
     }
 
     /// <summary>Parks the operation if too few replicas are in sync and the partition has just moved.</summary>

@@ -1,8 +1,10 @@
+using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
 
@@ -24,8 +26,12 @@ internal sealed class PagedRows
     /// <summary>A record must be able to hold this many nodes.</summary>
     private const int NodesPerRecordMin = 4;
     private const int ChildBytesMax = 64;
+    private const int DiscardedBytesMax = 16 << 10;
 
     private readonly Shard _shard;
+    private readonly ByteWriter _discarded = ByteWriter.Small();
+    private readonly RereadFilter _rereads = new();
+    private ChunkOwner? _reread;
 
     public PagedRows(Shard shard, PagingOptions options)
     {
@@ -57,25 +63,37 @@ internal sealed class PagedRows
     public long Faults { get; set; }
 
     /// <summary>Whether a row that is not paged could be.</summary>
-    public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) =>
-        row.Length >= Options.RowBytesMin && PagedValue.Supports(row.Kind) && _shard.IsPersistent
-        && _shard.View.Map?.Level >= ClusterLevel.PagedRows && _shard.Chunks.MayChunk(key)
-        && Math.Max(Options.Shape.LeafBytesMax * 3, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
-            <= _shard.RecordBytesMax;
+    public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) => MayPage(key, row.Kind, row.Length);
+
+    /// <summary>
+    /// Whether a record that has been read from disk should be paged. Only one is at a time, because the others can be
+    /// read in full meanwhile, whereas many conversions at once would delay all requests.
+    /// </summary>
+    public bool IsWorthPaging(in RecordKey key, in RowView row, ColdRead read) =>
+        MayPage(key.Key, row.Kind, row.Length) && _rereads.Note(key, read)
+        && _reread?.Tasks.Any(static task => !task.IsOver) != true;
+
+    /// <summary>Such a record has become a large row, which may stay in memory if there is room.</summary>
+    public void OnReread(ChunkOwner owner, LargeRow row)
+    {
+        _reread = owner;
+        if (Memory.IsTight)
+            Page(owner, row);
+    }
 
     /// <summary>
     /// Whether a row has to be paged although memory is not short: it is too long, or a replica has asked for the order
     /// that only paging needs.
     /// </summary>
     public bool MustPage(ReadOnlySpan<byte> key, LargeRow row) =>
-        (row.IsOrderedByName || (row.Journal is not null
+        (row.IsOrderedByName || row.Unsorted is not null || (row.Journal is not null
             && row.Length >= Math.Min(Options.UnpagedBytesMax, _shard.Chunks.BytesMaxOf(key) / 2)))
         && MayPage(key, row);
 
-    /// <summary>Takes the next step to page a loaded row. Returns the work that it has started, if any.</summary>
+    /// <summary>Takes the next step to page a row. Returns the work that it has started, if any.</summary>
     public PendingIo? Page(ChunkOwner owner, LargeRow row)
     {
-        if (!row.IsLoaded || owner.IsCheckpointing || _shard.Chunks.Shortage is not null
+        if (!TreeCheckpoint.CanConvert(row) || owner.IsCheckpointing || _shard.Chunks.Shortage is not null
             || _shard.Now.MonotonicMicros < owner.Trees.PagesFromMicros)
             return null;
         if (row.NeedsNameOrder)
@@ -106,9 +124,49 @@ internal sealed class PagedRows
         return first;
     }
 
+    /// <summary>
+    /// Starts to read the pages of a request that is queued behind one that has faulted. Otherwise the commands on one
+    /// key would wait for the disk one after another.
+    /// </summary>
+    public void ReadAhead(in RecordKey key, Request request)
+    {
+        _discarded.ClearAndKeep(DiscardedBytesMax);
+        var context = new ReadContext(_shard, request, _discarded);
+        _shard.Rows.Read(key, null, _shard.Outbox, out context.Found, out _);
+        if (context.Row.Large is not LargeRow { Paged: not null, IsLoaded: true } row
+            || request.Spec.Has(CommandFlags.Internal))
+            return;
+        context.EvaluateLiveness();
+        PageFaultException? fault = request.Kind == CommandKind.Read ? context.Run(default) : Touch(row, request);
+        if (fault is not null)
+            Load(key, fault);
+    }
+
     public void OnTick()
     {
         Collector.OnTick();
         Scrub.OnTick();
+    }
+
+    private bool MayPage(ReadOnlySpan<byte> key, RowKind kind, long length) =>
+        length >= Options.RowBytesMin && PagedValue.Supports(kind) && _shard.IsPersistent
+        && _shard.View.Map?.Level >= ClusterLevel.PagedRows && _shard.Chunks.MayChunk(key)
+        && Math.Max(Options.Shape.LeafBytesMax * 3, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
+            <= _shard.RecordBytesMax;
+
+    private PageFaultException? Touch(LargeRow row, Request request)
+    {
+        using PageFaults.Scope scope = default(PageFaults).Enter(Cache, reply: null);
+        try
+        {
+            if (request.Spec.ElementName is { } name && name.GetOffset(request.Arguments.Count) is > 0 and int at
+                && at < request.Arguments.Count)
+                row.Touch(request.Arguments[at]);
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            return fault;
+        }
     }
 }

@@ -36,6 +36,11 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>Rows are leaving memory, so none should be loaded in advance.</summary>
     public bool IsShort { get; private set; }
 
+    /// <summary>Rows or nodes are leaving memory.</summary>
+    public bool IsTight => IsShort || IsEvicting;
+
+    private bool IsEvicting => shard.Now.MonotonicMicros < _evictingUntilMicros;
+
     private LargeRowMemory Rows => shard.Store.LargeRows;
 
     private long BytesMax => Math.Min(Rows.BytesMax, paging.Options.MemoryBytesMax);
@@ -96,8 +101,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
             _evictingUntilMicros = shard.Deadline(EvictingMs);
         _evictions = paging.Cache.Evictions;
         bool isLoadWaiting = shard.Now.MonotonicMicros < _loadWaitsUntilMicros;
-        bool wantsHalf = isLoadWaiting || shard.Now.MonotonicMicros < _evictingUntilMicros;
-        long aim = budget - (budget / (wantsHalf ? 2 : CacheOneIn));
+        long aim = budget - (budget / (isLoadWaiting || IsEvicting ? 2 : CacheOneIn));
         IsShort = UsedBytes > aim;
         if (!IsShort || shard.View.Map is null)
             return;
@@ -122,7 +126,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         LargeRow row = large.Row;
         if (row.IsPaged && row.Paged is { DirtyBytes: > 0 })
             return shard.Chunks.Checkpoint(shard.Chunks.OwnerOf(key), row) ?? Adopt(shard.Chunks.OwnerOf(key));
-        if (!row.IsPaged && row.IsLoaded && paging.MayPage(key.Key, row))
+        if (!row.IsPaged && TreeCheckpoint.CanConvert(row) && paging.MayPage(key.Key, row))
         {
             ChunkOwner owner = shard.Chunks.OwnerOf(key);
             if (Rows.TakeUse(_hand) && !isUrgent)

@@ -29,13 +29,15 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     public static bool IsDue(LargeRow row, int journalBytesMin, PagingOptions options) =>
         AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax) || IsShort(row, options);
 
+    public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Parts) == true;
+
     public static long AppliedBytes(LargeRow row) =>
         row.Parts!.JournalBytes - row.Parts.Skipped - (row.Replay?.BacklogBytes ?? long.MaxValue / 2);
 
     protected override IEnumerable<PendingIoWait> Run()
     {
         _replay = row.Replay;
-        if (!MayGoOn || _replay is { IsBroken: true } || (_replay is null && !row.IsLoaded) || TryUnpage())
+        if (!MayGoOn || _replay is { IsBroken: true } || (_replay is null && !CanConvert(row)) || TryUnpage())
             yield break;
         TreeRoots? before = row.Parts?.Trees;
         foreach (PendingIoWait wait in _replay is null ? Convert() : Update())
@@ -62,9 +64,11 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
 
     private IEnumerable<PendingIoWait> Convert()
     {
-        using ContentSnapshot snapshot = row.Freeze();
-        var nodes = new TreeConversion(row.Kind, snapshot, Shard.Paging.Options.Shape);
-        foreach (PendingIoWait wait in Store(nodes, row.Header.ToArray(), row.Journal!.JournalBytes))
+        UnsortedContent? unsorted = row.IsLoaded ? null : row.Unsorted;
+        using ContentSnapshot snapshot = unsorted?.Freeze() ?? row.Freeze();
+        var nodes = new TreeConversion(row.Kind, snapshot, Shard.Paging.Options.Shape, sorts: unsorted is not null);
+        byte[] header = unsorted?.Header ?? row.Header.ToArray();
+        foreach (PendingIoWait wait in Store(nodes, header, unsorted?.JournalBytes ?? row.Journal!.JournalBytes))
             yield return wait;
         if (_isStored)
             Shard.Paging.Open(owner.Key, row);
@@ -109,6 +113,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     {
         if (_replay is not null && row.Replay == _replay)
             row.Reopen();
+        row.Unsorted = null;
         if (_replay is null)
             owner.Trees.PagesFromMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
         if (_writtenBytes > 0)

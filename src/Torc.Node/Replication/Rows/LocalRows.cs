@@ -157,12 +157,14 @@ internal sealed class LocalRows(
             outbox.Observe(record.EndOffset);
             bool isRow = TryDecode(record, out row);
             bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json && (forPart || row.Kind != RowKind.String) : record.Large is null;
-            if (isRow && isToBeLarge && IsUserDatabase(key.Keyspace) && store.TryEnlarge(key, record))
+            isToBeLarge &= isRow && IsUserDatabase(key.Keyspace);
+            bool isReread = isToBeLarge && finished is not null && parted.IsRereadFromDisk(key, row, finished);
+            if (isToBeLarge && store.TryEnlarge(key, record, evenIfCold: isReread))
             {
                 store.Find(key, finished, out record, out cold);
                 isRow = TryDecode(record, out row);
                 if (row.Large is LargeRow { Parts: null } enlarged)
-                    parted.Maintain(key, enlarged);
+                    parted.OnEnlarged(key, enlarged, isReread);
             }
             if (row.IsChunked && record.Large is LargeCollection used)
                 parted.NoteUse(key, used);

@@ -37,6 +37,38 @@ public sealed class PagedRowTests
         cluster.ShardOf(0).Paging.Cache.Misses.ShouldBeGreaterThan(1_000);
     }
 
+    [Theory]
+    [InlineData("RPUSH", "LINDEX")]
+    [InlineData("HSET", "HGET")]
+    public void A_value_that_went_to_disk_in_one_piece_is_paged_once_it_is_read_again(string write, string read)
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: new PagingOptions { MemoryBytesMax = 256 << 10 });
+        cluster.ShardOf(0).Eviction.BytesMax = 1 << 20;
+        string[] keys = [.. Enumerable.Range(0, 60).Select(key => $"k{key}")];
+        string[] elements = [.. Enumerable.Range(0, 400).SelectMany(each => new[] { $"{each}", new string('v', 180) })];
+        foreach (string key in keys)
+            cluster.Ask(0, [write, key, .. elements]);
+        cluster.Elapse(1_000);
+
+        ReadAll();
+        keys[..30].Count(IsPaged).ShouldBe(0);
+        for (int pass = 0; pass < 3; pass++)
+            ReadAll();
+
+        keys.Count(IsPaged).ShouldBeGreaterThan(50);
+
+        bool IsPaged(string key) => cluster.RowOf(0, key)?.IsPaged == true;
+
+        void ReadAll()
+        {
+            foreach (string key in keys)
+            {
+                cluster.Ask(0, read, key, "7").ShouldStartWith("$180 v");
+                cluster.Elapse(20);
+            }
+        }
+    }
+
     [Fact]
     public void A_value_can_outgrow_the_limit_of_values_that_are_not_paged()
     {
