@@ -78,6 +78,9 @@ public sealed class ColdRead
     /// <summary>It was counted: the call that it is passed back to may look twice.</summary>
     internal bool IsCounted { get; set; }
 
+    /// <summary>Lets the store's owner count the read only once too.</summary>
+    public bool IsNoted { get; set; }
+
     /// <summary>Reads. Never throws for a record that cannot be read: the call it is passed back to says <see cref="FindOutcome.Damaged"/>.</summary>
     public void Run(IDisk disk)
     {

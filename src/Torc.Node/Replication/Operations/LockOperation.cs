@@ -1,6 +1,5 @@
 using System.Text;
 using Torc.Core.Cells;
-using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Replication.Commits;

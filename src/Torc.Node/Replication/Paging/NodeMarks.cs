@@ -1,7 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Trees;
-using Torc.Core.Clocks;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;

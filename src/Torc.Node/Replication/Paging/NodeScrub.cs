@@ -87,13 +87,14 @@ internal sealed class NodeScrub(Shard shard)
             ChunkId node = ChunkId.Read(name);
             ChunkOwner owner =
                 Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.NameAt)));
-            if (!_keys.ContainsKey(owner))
+            if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known))
             {
-                _keys.Add(owner, (new NodeMarks(owner), 0));
-                foreach (PendingIoWait wait in _keys[owner].Marks.Walk(this, expiresLeases: false))
+                known = (new NodeMarks(owner), 0);
+                _keys.Add(owner, known);
+                foreach (PendingIoWait wait in known.Marks.Walk(this, expiresLeases: false))
                     yield return wait;
             }
-            (NodeMarks marks, int seen) = _keys[owner];
+            (NodeMarks marks, int seen) = known;
             _keys[owner] = (marks, seen + (marks.IsComplete && marks.Reaches(node) ? 1 : 0));
             while (!marks.Keeps(node) && !owner.Trees.TryDelete(this, node, out PendingIoWait wait))
                 yield return wait;

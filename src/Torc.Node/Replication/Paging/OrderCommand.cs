@@ -1,6 +1,5 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
-using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;

@@ -10,15 +10,14 @@ internal sealed class RereadFilter
 {
     private const int Slots = 1 << 15;
 
-    private readonly WeakReference<ColdRead?> _lastRead = new(null);
     private uint[]? _marks;
 
     /// <summary>Returns whether an earlier read had the same key. One command may report its read many times.</summary>
     public bool Note(in RecordKey key, ColdRead read)
     {
-        if (_lastRead.TryGetTarget(out ColdRead? last) && last == read)
+        if (read.IsNoted)
             return false;
-        _lastRead.SetTarget(read);
+        read.IsNoted = true;
         _marks ??= new uint[Slots];
         uint mark = (uint)(key.Hash >> 32) | 1;
         bool isKnown = _marks[key.Hash % Slots] == mark;

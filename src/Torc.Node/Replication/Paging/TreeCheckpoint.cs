@@ -1,4 +1,3 @@
-using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Chunks;
