@@ -52,7 +52,7 @@ public sealed class PagedRowTests
 
         ReadAll();
         keys[..30].Count(IsPaged).ShouldBe(0);
-        for (int pass = 0; pass < 3; pass++)
+        for (int pass = 0; pass < 8; pass++) // one value is paged at a time
             ReadAll();
 
         keys.Count(IsPaged).ShouldBeGreaterThan(50);
