@@ -20,12 +20,18 @@ internal static class ElementDump
         {
             if (leastMs != 0)
                 DumpWriter.Number(to, elements.DeadlineMs == 0 ? 0 : (ulong)(elements.DeadlineMs - leastMs + 1));
-            DumpWriter.Text(to, elements.Name);
-            if (kind == RowKind.Hash)
-                DumpWriter.Text(to, elements.Value);
-            else if (kind == RowKind.SortedSet)
-                to.WriteUInt64(BitConverter.DoubleToUInt64Bits(elements.Score));
+            WriteElement(to, kind, elements);
         }
+    }
+
+    /// <summary>Writes the current element without its deadline.</summary>
+    public static void WriteElement(ByteWriter to, RowKind kind, scoped in ElementReader elements)
+    {
+        DumpWriter.Text(to, elements.Name);
+        if (kind == RowKind.Hash)
+            DumpWriter.Text(to, elements.Value);
+        else if (kind == RowKind.SortedSet)
+            to.WriteUInt64(BitConverter.DoubleToUInt64Bits(elements.Score));
     }
 
     /// <summary>Writes the type and a hash in which an expiry time, or -1, follows each field's value.</summary>

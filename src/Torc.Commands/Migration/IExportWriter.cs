@@ -7,6 +7,12 @@ public interface IExportWriter : IDisposable
 {
     void WriteKey(int database, SavedValue value);
 
+    /// <summary>Writes a value piece by piece. Returns false, and reads nothing, if it needs the value whole.</summary>
+    /// <param name="database">The key's database.</param>
+    /// <param name="start">The key, with the first piece of its value, which contains the whole header.</param>
+    /// <param name="rest">The other pieces.</param>
+    bool TryWriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest) => false;
+
     /// <summary>Returns false if the format cannot hold function libraries.</summary>
     bool TryWriteFunction(ReadOnlySpan<byte> code);
 

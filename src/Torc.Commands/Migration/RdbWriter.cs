@@ -1,9 +1,12 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Torc.Commands.Dumps;
+using Torc.Commands.Restore;
 using Torc.Commands.Restore.Reading;
 using Torc.Commands.TimeSeries;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Streams;
 
 namespace Torc.Commands.Migration;
@@ -41,17 +44,7 @@ public sealed class RdbWriter : IExportWriter
 
     public void WriteKey(int database, SavedValue value)
     {
-        if (database != _database)
-        {
-            _database = database;
-            _pending.WriteByte((byte)RdbOpcode.SelectDatabase);
-            DumpWriter.Number(_pending, (ulong)database);
-        }
-        if (value.Head.DeadlineMs != 0)
-        {
-            _pending.WriteByte((byte)RdbOpcode.ExpiryMs);
-            _pending.WriteInt64(value.Head.DeadlineMs);
-        }
+        BeginKey(database, value.Head);
         _value.Clear();
         if (_isForValkey && value.Head.HasFieldDeadlines(value.Bytes))
             ElementDump.WriteValkeyHash(_value, value.Bytes);
@@ -62,6 +55,27 @@ public sealed class RdbWriter : IExportWriter
         _pending.Write(_value.Written[1..]);
         if (_pending.Length >= FlushBytes)
             Flush();
+    }
+
+    public bool TryWriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest)
+    {
+        RowKind kind = start.Head.Kind;
+        if (DataTypes.Find(kind) is not CollectionType type || start.Head.HasFieldDeadlines(start.Bytes))
+            return false;
+        ReadOnlySpan<byte> first = start.Bytes;
+        Varint.TryRead(ref first, out ulong header);
+        BeginKey(database, start.Head);
+        _pending.WriteByte((byte)type.DumpTypes[0]);
+        DumpWriter.Text(_pending, start.Key);
+        DumpWriter.Number(_pending, header >> 1);
+        List<byte> unwritten = [];
+        foreach (ReadOnlyMemory<byte> piece in rest.Prepend(start.Bytes.AsMemory(^first.Length..)))
+        {
+            unwritten.AddRange(piece.Span);
+            unwritten.RemoveRange(0, WriteElements(kind, CollectionsMarshal.AsSpan(unwritten)));
+        }
+        Check.That(unwritten.Count == 0);
+        return true;
     }
 
     public bool TryWriteFunction(ReadOnlySpan<byte> code)
@@ -98,6 +112,34 @@ public sealed class RdbWriter : IExportWriter
         return false;
 
         static bool IsBoundary(int length) => length is 16_378 or 2_097_146 or 268_435_450;
+    }
+
+    private void BeginKey(int database, ValueHead head)
+    {
+        if (database != _database)
+        {
+            _database = database;
+            _pending.WriteByte((byte)RdbOpcode.SelectDatabase);
+            DumpWriter.Number(_pending, (ulong)database);
+        }
+        if (head.DeadlineMs != 0)
+        {
+            _pending.WriteByte((byte)RdbOpcode.ExpiryMs);
+            _pending.WriteInt64(head.DeadlineMs);
+        }
+    }
+
+    /// <summary>Writes the whole elements at the start of some bytes, and returns their length.</summary>
+    private int WriteElements(RowKind kind, ReadOnlySpan<byte> packed)
+    {
+        int used = 0;
+        for (int length; (length = PackedElements.FirstLength(kind, packed[used..])) > 0; used += length)
+        {
+            ElementDump.WriteElement(_pending, kind, PackedElements.Read(kind, packed.Slice(used, length)));
+            if (_pending.Length >= FlushBytes)
+                Flush();
+        }
+        return used;
     }
 
     private void WriteValue(int database, SavedValue value)

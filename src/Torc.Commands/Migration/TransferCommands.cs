@@ -11,6 +11,7 @@ namespace Torc.Commands.Migration;
 /// <summary>The commands that <c>torc import</c> and <c>torc export</c> need besides those of a restore.</summary>
 internal static class TransferCommands
 {
+    private const int ReplyHeadBytesMax = 1 << 10;
     private const CommandFlags NoteFlags = CommandFlags.NoScript | CommandFlags.NoMulti;
 
     private static readonly string[] Help =
@@ -28,7 +29,7 @@ internal static class TransferCommands
             Keys = KeyPositions.One, KeyUses = ["RO access"], Categories = CategoryNames.KeyspaceReadSlow,
             Syntax = "key offset count", Complexity = "O(N) in the number of bytes returned",
             Summary = "Returns a key's header, version and length, and a range of its value in the form that TORC.LOAD "
-                + "accepts. Used by torc export.",
+                + "accepts. For a paged value it may return fewer bytes. Used by torc export.",
         },
         new()
         {
@@ -102,7 +103,10 @@ internal static class TransferCommands
             return;
         }
         var large = context.Row.Large as LargeRow;
-        ReadOnlySpan<byte> front = large is null ? ValueHead.ValueOf(context.Row) : large.Header;
+        ReadOnlySpan<byte> front =
+            NameOrder.WithoutFlag(context.Row.Kind, large is null ? ValueHead.ValueOf(context.Row) : large.Header);
+        if (large?.Paged is { } paged)
+            count = Math.Min(count, paged.Cache.CommandBytesMax - ReplyHeadBytesMax);
         long length = front.Length + (large?.ContentLength ?? 0), start = Math.Min(offset, length);
         reply.ArrayHeader(4);
         reply.Bulk(ValueHead.Of(context.Row).Encode());

@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.Globalization;
-using System.IO.Hashing;
+using Torc.Commands.Restore.Reading;
+using Torc.Core.Maps;
 
 namespace Torc.Commands.Restore;
 
@@ -12,30 +12,30 @@ namespace Torc.Commands.Restore;
 public readonly record struct ContentRoot(long Keys, UInt128 Hash)
 {
     [ThreadStatic]
-    private static XxHash128? _hash;
+    private static ContentHasher? _hasher;
 
-    public static ContentRoot Of(ReadOnlySpan<byte> key, in ValueHead head, ReadOnlySpan<byte> value)
+    /// <summary>The root of one key in a cluster of some level: see <see cref="ContentHasher"/>.</summary>
+    public static ContentRoot Of(
+        ReadOnlySpan<byte> key, in ValueHead head, ReadOnlySpan<byte> value, int level = ClusterLevel.Newest)
     {
-        XxHash128 hash = _hash ??= new XxHash128();
-        Begin(hash, key, head);
-        hash.Append(value);
-        return End(hash);
+        ContentHasher hasher = _hasher ??= new ContentHasher();
+        hasher.Begin(key, head, level);
+        hasher.Append(value);
+        return hasher.End();
     }
 
-    /// <summary>The same for a value that comes in pieces, which are to be appended to the hash.</summary>
-    internal static void Begin(XxHash128 hash, ReadOnlySpan<byte> key, in ValueHead head)
+    /// <summary>The same for a saved value, which may be paged.</summary>
+    public static ContentRoot Of(SavedValue value, int level = ClusterLevel.Newest)
     {
-        byte[] encoded = head.Encode();
-        Span<byte> lengths = stackalloc byte[sizeof(int) + 1];
-        BinaryPrimitives.WriteInt32LittleEndian(lengths, key.Length);
-        lengths[^1] = (byte)encoded.Length;
-        hash.Reset();
-        hash.Append(lengths);
-        hash.Append(key);
-        hash.Append(encoded);
+        if (value.Trees is null)
+            return Of(value.Key, value.Head, value.Bytes, level);
+        var hasher = new ContentHasher();
+        hasher.Begin(value.Key, value.Head, level);
+        hasher.Append(value.Bytes);
+        foreach (ReadOnlyMemory<byte> piece in value.Trees.Pieces())
+            hasher.Append(piece.Span);
+        return hasher.End();
     }
-
-    internal static ContentRoot End(XxHash128 hash) => new(1, hash.GetCurrentHashAsUInt128());
 
     public static ContentRoot operator +(ContentRoot left, ContentRoot right) => new(left.Keys + right.Keys, left.Hash ^ right.Hash);
 

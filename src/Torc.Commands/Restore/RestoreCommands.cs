@@ -35,8 +35,10 @@ internal static class RestoreCommands
     private static readonly string[] Help =
     [
         "LONG <key> <head> <piece> [<piece> ...]", "    Like TORC.LOAD, but for a value of any size.",
+        "NODES <key> <node> [<node> ...]", "    Store tree nodes of a paged value for a later PAGED.",
         "NOTE [<text>]",
         "    Show or set the progress note of a restore. An empty text means that no restore is running.",
+        "PAGED <key> <head> <manifest>", "    Write the value whose nodes were stored. Repeat while the reply is 0.",
         "ROOTS <partition> <ms> <keyspace> [<keyspace> ...]",
         "    Show each replica's count and hash of the keys that have not expired by <ms>.",
         "TARGET [<command> ...]",
@@ -68,8 +70,24 @@ internal static class RestoreCommands
                     Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"], Categories = CategoryNames.Flush,
                     Complexity = "O(N) in the size of the value",
                 },
+                Make("nodes", -4, static () => new NodesLoad(), "key node [node ...]",
+                    "Stores tree nodes of a paged value for a later TORC.RESTORE PAGED.") with
+                {
+                    Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"],
+                    Level = ClusterLevel.PagedRows,
+                    Complexity = "O(N) in the size of the nodes",
+                },
                 Make("note", -2, static () => new NotePlan([.. NoteKey]), "[text]",
                     "Returns or sets the progress note of a restore."),
+                Make("paged", 5, static () => new PagedLoad(), "key head manifest",
+                    "Writes the paged value whose nodes TORC.RESTORE NODES has stored, and returns 1. While the "
+                        + "replicas are still checking the nodes, it returns 0 and has to be repeated.") with
+                {
+                    Flags = Writes, Keys = new KeyPositions(2, 2, 1), KeyUses = ["OW update"],
+                    Level = ClusterLevel.PagedRows,
+                    MakeJob = static () => new AuditJob(),
+                    Complexity = "O(N) in the size of the value",
+                },
                 Make("roots", -5, static () => new RootsPlan(), "partition unix-time-milliseconds keyspace [keyspace ...]",
                     "For each replica of a partition, counts the keys that have not expired by the given time, and "
                         + "hashes their names and values.") with
@@ -149,6 +167,7 @@ internal static class RestoreCommands
             ("argument-bytes", Math.Min(node.ShortCommandBytes - ChunkedRows.HeadBytes, node.Limits.BulkBytesMax)), ("on-cluster-port", context.Session.IsClusterClient ? 1 : 0),
             ("record-bytes", node.Shards[0].RecordBytesMax), ("parted-bytes", node.Shards[0].Chunks.BytesMaxOf(default)), ("command-bytes", node.Limits.CommandBytesMax),
             ("cluster", (long)(map.ClusterId >> 1)),
+            ("pages", PagedLoad.CanPage(node.Shards[0], map) ? 1 : 0),
             ("nodes-down", map.Nodes.Count(member => !node.View.IsUp(member.Id))),
             ("partitions-down", Enumerable.Range(0, map.PartitionCount).Count(partition => IsDown(map.ReplicasOf(partition).ToArray(), node.View))),
         ];

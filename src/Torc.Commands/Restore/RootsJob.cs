@@ -1,4 +1,3 @@
-using System.IO.Hashing;
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
@@ -24,6 +23,7 @@ internal sealed class RootsJob : ShardJob
         "UNAVAILABLE a value changed while it was being read, or is unreadable; try again";
 
     private readonly Queue<byte[]> _long = [];
+    private readonly ContentHasher _hasher = new();
     private byte[] _keyspaces = [];
     private ContentRoot _root;
 
@@ -84,19 +84,30 @@ internal sealed class RootsJob : ShardJob
     private void Add(ReadOnlySpan<byte> key, in RowView row)
     {
         if (row.IsLive(WallMs) && ValueHead.Of(row) is var head && head.FirstEndMs(row.Value) > WallMs)
-            _root += ContentRoot.Of(key, head, ValueHead.ValueOf(row));
+            _root += ContentRoot.Of(key, head, ValueHead.ValueOf(row), Shard.View.Map!.Level);
         (row.Large as LargeRow)?.Rest();
     }
 
     private IEnumerable<PendingIoWait> AddLong(byte[] key)
     {
-        var hash = new XxHash128();
-        ChunkedValue? value;
-        while (!TryBegin(key, hash, out value, out ColdRead? cold))
+        IEnumerable<PendingIoWait> rest;
+        while (!TryBegin(key, out rest, out ColdRead? cold))
             yield return new PendingIoWait(cold);
-        yield return PendingIoWait.ForOthers;
-        if (value is null)
-            yield break;
+        foreach (PendingIoWait wait in rest.Prepend(PendingIoWait.ForOthers))
+            yield return wait;
+    }
+
+    private IEnumerable<PendingIoWait> AddPaged(PagedReader reader)
+    {
+        foreach (PendingIoWait wait in reader.Run(_hasher.Append))
+            yield return wait;
+        if (reader.HasFailed)
+            Fail(Unreadable);
+        _root += _hasher.End();
+    }
+
+    private IEnumerable<PendingIoWait> AddChunked(byte[] key, ChunkedValue value)
+    {
         foreach (ChunkId part in value.Parts)
         {
             byte[]? bytes;
@@ -110,13 +121,13 @@ internal sealed class RootsJob : ShardJob
         yield return PendingIoWait.Aside(() => isWhole = value.TryEnd());
         if (!isWhole)
             Fail(Unreadable);
-        _root += ContentRoot.End(hash);
+        _root += _hasher.End();
     }
 
     /// <summary>Adds a row in one piece, and begins the hash of one in parts. False: the disk has to be read first.</summary>
-    private bool TryBegin(byte[] key, XxHash128 hash, out ChunkedValue? value, out ColdRead? cold)
+    private bool TryBegin(byte[] key, out IEnumerable<PendingIoWait> rest, out ColdRead? cold)
     {
-        value = null;
+        rest = [];
         FindOutcome found = Shard.Rows.Read(new RecordKey(Keyspace, Partitions[0], key), Finished, Shard.Outbox, out RowView row, out cold);
         if (found == FindOutcome.Damaged)
         {
@@ -128,8 +139,16 @@ internal sealed class RootsJob : ShardJob
         }
         else if (found == FindOutcome.Found && row.IsLive(WallMs))
         {
-            ContentRoot.Begin(hash, key, ValueHead.Of(row));
-            value = new ChunkedValue(row, hash.Append);
+            _hasher.Begin(key, ValueHead.Of(row), Shard.View.Map!.Level);
+            if (row.Large is LargeRow { IsPaged: true } paged)
+            {
+                _hasher.Append(paged.Header);
+                rest = AddPaged(new PagedReader(this, key, row.MaxVersion, paged.ContentLength));
+            }
+            else
+            {
+                rest = AddChunked(key, new ChunkedValue(row, _hasher.Append));
+            }
         }
         return found != FindOutcome.Cold;
     }

@@ -1,6 +1,7 @@
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Siblings;
 
 namespace Torc.Commands.Restore;
@@ -73,7 +74,8 @@ public readonly record struct ValueHead(RowKind Kind, long DeadlineMs, ItemAttri
 
     /// <summary>Whether bytes from outside are a value of this kind, as commands store it.</summary>
     public bool Takes(ReadOnlyMemory<byte> value) =>
-        Kind == RowKind.Sibling ? SiblingsIn(value.Span) is not null : DataTypes.Of(Kind).IsValid(value);
+        Kind == RowKind.Sibling ? SiblingsIn(value.Span) is not null
+        : !NameOrder.IsFlagged(Kind, value.Span) && DataTypes.Of(Kind).IsValid(value);
 
     private static bool HasSeveral(scoped in RowView row) => row.Kind == RowKind.String && !row.SiblingsVersion.IsNone && SiblingSet.Of(row, isLive: true).Values.Count > 1;
 

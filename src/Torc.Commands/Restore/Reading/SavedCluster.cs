@@ -18,6 +18,9 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
 
     public ClusterMap Map => map;
 
+    /// <summary>A paged value up to this length is returned in one piece, and a longer one as its trees.</summary>
+    public int FlatBytesMax { get; set; } = 4 << 20;
+
     public IReadOnlyList<SavedLog> Logs => logs;
 
     /// <summary>Keys that were read so far whose newest value lies in parts that no log has. They have an earlier value, or none.</summary>
@@ -39,7 +42,7 @@ public sealed class SavedCluster(ClusterMap map, IReadOnlyList<SavedLog> logs) :
         if (_last?.Number != partition)
             _last = (partition, new SavedPartition(
                 map, logs, (ushort)partition, _unapplied[(ushort)partition], OnLost));
-        return _last.Value.Rows.Values(map.Places.PlaceOf(keyspace));
+        return _last.Value.Rows.Values(map.Places.PlaceOf(keyspace), FlatBytesMax);
     }
 
     /// <summary>Its deadline is reached at a time, or that of each of its fields.</summary>

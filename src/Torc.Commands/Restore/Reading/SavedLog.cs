@@ -94,6 +94,10 @@ public sealed class SavedLog : IDisposable
 
     internal byte[]? FindPart(in RecordKey key) => TryFind(key, out RecordView record) ? record.Row.ToArray() : null;
 
+    /// <summary>Looks only at the key directory, so a rare hash collision makes it true for a missing record.</summary>
+    internal bool Has(in RecordKey key) =>
+        _store?.Find(key, null, out _, out _) is FindOutcome.Found or FindOutcome.Cold;
+
     /// <summary>In ascending order of hash.</summary>
     internal IEnumerable<(ulong Hash, byte[] Key, SavedRow Row)> Rows(byte keyspace, ushort partition)
     {

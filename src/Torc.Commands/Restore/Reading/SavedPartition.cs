@@ -9,8 +9,8 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
-using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Hints;
 using Torc.Node.Replication.LegacyCommits;
@@ -62,7 +62,8 @@ internal sealed class SavedPartition
 
     /// <summary>The keys of a keyspace that have a value, whether or not its deadline is past.</summary>
     /// <param name="keyspace">Where rows are stored.</param>
-    public IEnumerable<SavedValue> Values(byte keyspace)
+    /// <param name="flatBytesMax">See <see cref="SavedCluster.FlatBytesMax"/>.</param>
+    public IEnumerable<SavedValue> Values(byte keyspace, int flatBytesMax)
     {
         SavedRow floor = FlushFloorOf(keyspace);
         List<IEnumerator<Held>> sources =
@@ -81,7 +82,7 @@ internal sealed class SavedPartition
                 byte[] key = rows[0].Key;
                 List<Held> ofKey = rows.FindAll(row => row.Key.AsSpan().SequenceEqual(key));
                 rows.RemoveAll(row => row.Key.AsSpan().SequenceEqual(key));
-                if (ValueOf(keyspace, key, ofKey, floor) is { } value)
+                if (ValueOf(keyspace, key, ofKey, floor, flatBytesMax) is { } value)
                     yield return value;
             }
         }
@@ -146,7 +147,7 @@ internal sealed class SavedPartition
     {
         RowView before = stored.View();
         BatchEntry full = entry;
-        if (!entry.IsFor(before) || !before.IsChunked)
+        if (!entry.IsFor(before) || before.Large?.Parts is not { Trees: null })
             full = entry.WithFullRow(before);
         else if (Load(entry.Keyspace, entry.Key, before) is { } value)
             full = entry.AppliedTo(value);
@@ -170,22 +171,42 @@ internal sealed class SavedPartition
     }
 
     /// <summary>Copies may have cut one row into different parts. When those of the newest are not to be had, the next row counts.</summary>
-    private SavedValue? ValueOf(byte keyspace, byte[] key, List<Held> rows, SavedRow flushFloor)
+    private SavedValue? ValueOf(byte keyspace, byte[] key, List<Held> rows, SavedRow flushFloor, int flatBytesMax)
     {
         for (Version unreadable = Version.None; ;)
         {
             SavedRow merged = Merge(keyspace, rows, flushFloor);
             RowView row = merged.View();
-            byte[]? bytes = !row.IsLive(0) ? null : row.IsChunked ? Load(keyspace, key, row) : ValueHead.ValueOf(row).ToArray();
-            if (bytes is null && row.IsChunked && rows.RemoveAll(held => held.Row.Bytes == merged.Bytes) > 0)
+            SavedValue? value = row.IsLive(0) ? Read(keyspace, key, row, flatBytesMax) : null;
+            if (value is null && row.IsChunked && rows.RemoveAll(held => held.Row.Bytes == merged.Bytes) > 0)
             {
                 unreadable = Version.Max(unreadable, merged.Version);
                 continue;
             }
             if (merged.Version < unreadable)
                 _onLost(keyspace, key);
-            return bytes is null ? null : new SavedValue(key, ValueHead.Of(row), bytes);
+            return value;
         }
+    }
+
+    /// <summary>A flat value loses the flag of <see cref="NameOrder"/>, which old nodes cannot read.</summary>
+    private SavedValue? Read(byte keyspace, byte[] key, in RowView row, int flatBytesMax)
+    {
+        byte[]? bytes;
+        if (row.Large is LargeRow { IsPaged: true } paged)
+        {
+            SavedTrees? trees = SavedTrees.Open(paged, new SavedParts(_logs, keyspace, _partition, key));
+            if (trees is not null && paged.Header.Length + paged.ContentLength > flatBytesMax)
+                return new SavedValue(key, ValueHead.Of(row), paged.Header.ToArray()) { Trees = trees };
+            bytes = trees?.Flatten();
+        }
+        else
+        {
+            bytes = row.IsChunked ? Load(keyspace, key, row) : ValueHead.ValueOf(row).ToArray();
+        }
+        if (NameOrder.IsFlagged(row.Kind, bytes))
+            bytes = NameOrder.WithoutFlag(row.Kind, bytes).ToArray();
+        return bytes is null ? null : new SavedValue(key, ValueHead.Of(row), bytes);
     }
 
     private byte[]? Load(byte keyspace, byte[] key, in RowView row)
@@ -198,9 +219,10 @@ internal sealed class SavedPartition
                 piece.CopyTo(bytes.AsSpan(filled));
             filled += piece.Length;
         });
+        var parts = new SavedParts(_logs, keyspace, _partition, key);
         foreach (ChunkId part in value.Parts)
         {
-            if (_logs.Select(log => log.FindPart(ChunkOwner.KeyOf(part, new RecordKey(keyspace, _partition, key)))).FirstOrDefault(static found => found is not null) is not { } found)
+            if (parts.FindChunk(part) is not { } found)
                 return null;
             value.Take(found);
         }

@@ -5,7 +5,13 @@ using Torc.Storage;
 namespace Torc.Commands.Restore.Reading;
 
 /// <summary>The saved contents of one key.</summary>
-public sealed record SavedValue(byte[] Key, ValueHead Head, byte[] Bytes);
+public sealed record SavedValue(byte[] Key, ValueHead Head, byte[] Bytes)
+{
+    /// <summary>The content of a paged value in a backup. <see cref="Bytes"/> then has only its header.</summary>
+    public SavedTrees? Trees { get; init; }
+
+    public long Length => Bytes.Length + (Trees?.ContentLength ?? 0);
+}
 
 /// <summary>A row that outlives the look at its record. One in parts is its stub.</summary>
 internal readonly record struct SavedRow(Version Version, byte[] Bytes)

@@ -23,6 +23,14 @@ public static class NameOrder
     public static bool IsFlagged(RowKind kind, ReadOnlySpan<byte> value) =>
         AppliesTo(kind) && Varint.TryRead(ref value, out ulong header) && (header & HeaderFlag) != 0;
 
+    /// <summary>Returns a value or its header without the flag. Its order then counts as insertion order.</summary>
+    public static ReadOnlySpan<byte> WithoutFlag(RowKind kind, ReadOnlySpan<byte> value) =>
+        IsFlagged(kind, value) ? Toggle(value) : value;
+
+    /// <summary>Returns a header with the flag, if the order applies to its kind.</summary>
+    public static byte[] WithFlag(RowKind kind, ReadOnlySpan<byte> header) =>
+        AppliesTo(kind) && !IsFlagged(kind, header) ? Toggle(header) : header.ToArray();
+
     /// <summary>Writes a hash or a set without field TTLs in this order.</summary>
     public static void Write(ByteWriter to, RowKind kind, ReadOnlySpan<byte> value)
     {
@@ -56,6 +64,13 @@ public static class NameOrder
     {
         key = (cursor >> 32 << PartShift) | ((ulong)Reverse((uint)cursor) << PlaceShift);
         return cursor >> 32 < 1UL << (64 - PartShift);
+    }
+
+    private static byte[] Toggle(ReadOnlySpan<byte> value)
+    {
+        Span<byte> toggled = stackalloc byte[Varint.BytesMax];
+        Varint.TryRead(ref value, out ulong header);
+        return [.. toggled[..Varint.Write(toggled, header ^ HeaderFlag)], .. value];
     }
 
     internal static uint Reverse(uint bits)

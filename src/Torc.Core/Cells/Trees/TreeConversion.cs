@@ -1,11 +1,14 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Streams;
 
 namespace Torc.Core.Cells.Trees;
 
 /// <summary>Turns a snapshot of a value that is entirely in memory into trees. Any one thread may run it.</summary>
 public sealed class TreeConversion : INodeSequence
 {
+    private const int PieceBytes = 64 << 10;
+
     private readonly Queue<(ChunkId Id, byte[] Bytes)> _built = new();
     private readonly IEnumerator<int> _steps;
     private (ChunkId Id, byte[] Bytes) _current;
@@ -16,6 +19,10 @@ public sealed class TreeConversion : INodeSequence
     /// <param name="sorts">The value is a hash or a set that is not in <see cref="NameOrder"/> yet.</param>
     public TreeConversion(RowKind kind, ContentSnapshot snapshot, TreeShape shape, bool sorts) =>
         _steps = Build(kind, snapshot.Pieces, shape, sorts).GetEnumerator();
+
+    /// <summary>Converts a valid value that is in one piece, and sorts it if it is a hash or a set.</summary>
+    public TreeConversion(RowKind kind, ReadOnlyMemory<byte> value, TreeShape shape) =>
+        _steps = Build(kind, PiecesOf(kind, value), shape, sorts: false).GetEnumerator();
 
     public ChunkId Id => _current.Id;
 
@@ -38,6 +45,26 @@ public sealed class TreeConversion : INodeSequence
     {
         BuildAhead(1);
         return _built.TryDequeue(out _current);
+    }
+
+    private static List<ReadOnlyMemory<byte>> PiecesOf(RowKind kind, ReadOnlyMemory<byte> value)
+    {
+        ReadOnlyMemory<byte> content = value[ValuePatch.HeaderBytesOf(kind, value.Span)..];
+        if (NameOrder.AppliesTo(kind))
+            return [.. NameOrder.Sort(kind, [content])];
+        int end = kind == RowKind.Stream ? (int)new StreamHeader(value.Span).BlocksLength : content.Length;
+        List<ReadOnlyMemory<byte>> pieces = [];
+        PackedElement element = default;
+        for (int start = 0; TreeLayout.MainOf(kind).MoveNext(ref element, content.Span[..end]);)
+        {
+            if (element.End - start < PieceBytes && element.End < end)
+                continue;
+            pieces.Add(content[start..element.End]);
+            start = element.End;
+        }
+        if (kind == RowKind.Stream)
+            pieces.Add(content[end..]);
+        return pieces;
     }
 
     private IEnumerable<int> Build(RowKind kind, List<ReadOnlyMemory<byte>> pieces, TreeShape shape, bool sorts)

@@ -25,7 +25,9 @@ internal sealed class KeyCopier(
                 if (record is UnsupportedRecord unsupported)
                     Skip(name, unsupported.Reason);
                 batch.Add("SELECT", name.Database);
-                if (record is KeyRecord key)
+                if (record is KeyRecord large && source.Limits.IsSentAsTrees(large.Value))
+                    new PagedUpload(cluster.Call, name.Database, large.Value).Run();
+                else if (record is KeyRecord key)
                     LoadCommand.Write(batch.Next(), key.Value, argumentBytes);
                 else
                     batch.Add("DEL", name.Key);

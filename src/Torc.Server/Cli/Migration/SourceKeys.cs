@@ -21,6 +21,8 @@ internal sealed class SourceKeys(Func<ICommandChannel> connect, ValueLimits limi
 
     private int? _majorVersion;
 
+    internal ValueLimits Limits => limits;
+
     /// <summary>Valkey reports 7, the version of Redis that it derives from.</summary>
     internal int MajorVersion => _majorVersion ??= ReadMajorVersion();
 

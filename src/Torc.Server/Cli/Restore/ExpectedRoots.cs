@@ -9,7 +9,7 @@ namespace Torc.Server.Cli.Restore;
 /// The roots that a backup gives for each keyspace and partition of the target. Keys go on expiring, so replicas are asked for those that last beyond a <i>horizon</i>,
 /// which is not known while the backup is read. It is one of the times 1, 2, 4… seconds after the beginning, and the keys between two of these are added up apart.
 /// </summary>
-internal sealed class ExpectedRoots(int partitions, long beginMs)
+internal sealed class ExpectedRoots(int partitions, long beginMs, int level = ClusterLevel.Newest)
 {
     private const int FirstStepMs = 1_000;
 
@@ -23,7 +23,7 @@ internal sealed class ExpectedRoots(int partitions, long beginMs)
         if (!_byHorizon.TryGetValue(place, out Dictionary<long, ContentRoot>? roots))
             _byHorizon[place] = roots = [];
         long horizonMs = HorizonFrom(value.Head.FirstEndMs(value.Bytes));
-        var root = ContentRoot.Of(value.Key, value.Head, value.Bytes);
+        var root = ContentRoot.Of(value, level);
         roots[horizonMs] = roots.GetValueOrDefault(horizonMs) + root;
         All += root;
     }

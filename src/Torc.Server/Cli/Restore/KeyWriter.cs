@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
 using Torc.Protocols.Resp;
 using Torc.Server.Cli.Client;
@@ -17,6 +18,11 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
 
     internal void Add(byte keyspace, SavedValue value)
     {
+        if (value.Trees is not null || target.Limits.IsSentAsTrees(value))
+        {
+            Upload(keyspace, value);
+            return;
+        }
         _next.Add((keyspace, value));
         _nextBytes += value.Key.Length + value.Bytes.Length;
         if (_next.Count < BatchKeysMax && _nextBytes < BatchBytesMax)
@@ -35,6 +41,21 @@ internal sealed class KeyWriter(RestoreTarget target, CancellationToken cancelle
     }
 
     public void Dispose() => _output.Dispose();
+
+    private void Upload(byte keyspace, SavedValue value)
+    {
+        if (target.Limits.WhyRefused(value) is { } why)
+            throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key, keyspace)}: {why}");
+        Drain();
+        try
+        {
+            new PagedUpload(batch => target.Call(batch, cancelled), keyspace, value).Run();
+        }
+        catch (MigrationException error)
+        {
+            throw new RestoreException(error.Message);
+        }
+    }
 
     private void SendNext()
     {

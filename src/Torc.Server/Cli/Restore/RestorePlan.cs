@@ -105,8 +105,9 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
                 foreach ((byte keyspace, SavedValue value) in ValuesOf(partition))
                 {
                     cancelled.ThrowIfCancellationRequested();
-                    (root, bytes) = (root + ContentRoot.Of(value.Key, value.Head, value.Bytes), bytes + value.Key.Length + value.Bytes.Length);
-                    if (!value.Head.Takes(value.Bytes) && malformed++ == 0)
+                    root += ContentRoot.Of(value);
+                    bytes += value.Key.Length + value.Length;
+                    if (value.Trees is null && !value.Head.Takes(value.Bytes) && malformed++ == 0)
                         Console.Out.WriteLine(
                             $"The value of {KeyText.Of(value.Key)} in database {keyspace} is malformed.");
                 }

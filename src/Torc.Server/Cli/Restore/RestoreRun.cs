@@ -22,7 +22,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     private const long NoteIntervalMicros = 1_000_000;
 
     private readonly RestoreOptions _wish = plan.Wish;
-    private readonly ExpectedRoots _expected = new(target.Partitions, target.NowMs);
+    private readonly ExpectedRoots _expected = new(target.Partitions, target.NowMs, target.Level);
     private readonly Dictionary<byte, long> _keysThere = [];
     private byte[][] _indexesThere = [];
     private int _librariesThere;
@@ -41,6 +41,8 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
     /// <returns>False: what the operator was told is a failure.</returns>
     internal async Task<bool> Run()
     {
+        if (!target.Limits.Pages)
+            plan.Content.Cluster.FlatBytesMax = target.Limits.PartedBytes;
         if (_wish.Mode == RestoreMode.Check)
         {
             Console.Out.WriteLine($"Comparing {Cluster} with {plan.Source}.");
@@ -75,6 +77,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         (bool IsNeeded, string Commands)[] needs =
         [
             (true, "select dbsize torc.consistency torc.load torc.restore|long torc.restore|note torc.restore|roots"),
+            (target.Limits.Pages, string.Join(' ', PagedUpload.Commands)),
             (_wish.IsWhole, "ft._list function|list"),
             (_wish.Replaces, _wish.IsWhole ? "flushall ft.dropindex function|flush" : "flushdb"),
             (OtherLevels.Length > 0, "torc.cluster|keyspace torc.cluster|request"),
@@ -101,7 +104,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             {
                 cancelled.ThrowIfCancellationRequested();
                 if (!SavedCluster.HasEnded(value, target.NowMs) && limits.WhyRefused(value) is { } why)
-                    throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key)}, of {ByteSize.Format(value.Bytes.Length)}: {why}. Nothing was changed");
+                    throw new RestoreException($"the cluster would refuse {KeyText.Of(value.Key)}, of {ByteSize.Format(value.Length)}: {why}. Nothing was changed");
             }
         }
     }
@@ -266,7 +269,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                         continue;
                     }
                     _expected.Add(into, value);
-                    bytes += value.Key.Length + value.Bytes.Length;
+                    bytes += value.Key.Length + value.Length;
                     if (partition >= from)
                         writer.Add(into, value);
                 }

@@ -5,6 +5,7 @@ using Torc.Protocols.Resp;
 using Torc.Server.Cli.Client;
 using Torc.Server.Cli.Terminal;
 using Torc.Server.Platform.Runtime;
+using Torc.Server.Services.Migration;
 
 namespace Torc.Server.Cli.Restore;
 
@@ -62,7 +63,9 @@ internal sealed class RestoreTarget : IDisposable
     /// <summary>That key and value of a TORC.LOAD may have together.</summary>
     internal int ArgumentBytes => Figure("argument-bytes");
 
-    internal ValueLimits Limits => new(Figure("record-bytes"), Figure("parted-bytes"), Figure("command-bytes"));
+    internal int Level => Figure("level");
+
+    internal ValueLimits Limits => field ??= ValueLimits.Of(_facts);
 
     /// <summary>By the node's clock, which decides what has expired.</summary>
     internal long NowMs => _facts["time"]!.Integer + ((HostClock.MonotonicMicros - _askedMicros) / Instant.MicrosPerMs);
@@ -124,6 +127,20 @@ internal sealed class RestoreTarget : IDisposable
             if (!reply.IsError)
                 return reply;
             PrepareRetry(reply.Text, attempt, cancelled);
+        }
+    }
+
+    /// <summary>Runs commands that may run twice. Only the errors that cannot pass are returned.</summary>
+    internal RespValue[] Call(CommandBatch batch, CancellationToken cancelled)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            cancelled.ThrowIfCancellationRequested();
+            Node.Socket.Send(batch.Bytes);
+            RespValue[] replies = [.. Enumerable.Range(0, batch.Count).Select(_ => Node.Socket.Read())];
+            if (Array.Find(replies, static reply => reply.IsError) is not { } error || !MayPass(error.Text))
+                return replies;
+            PrepareRetry(error.Text, attempt, cancelled);
         }
     }
 

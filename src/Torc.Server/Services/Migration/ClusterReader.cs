@@ -7,14 +7,21 @@ using Torc.Protocols.Resp;
 namespace Torc.Server.Services.Migration;
 
 /// <summary>Reads a cluster's keys in their stored form. Each value is read as of one moment.</summary>
-internal sealed class ClusterReader(ICommandChannel cluster)
+/// <param name="cluster">The connection that reads the keys.</param>
+/// <param name="limits">The default is <see cref="ReadLimits.OfCommandLine"/>.</param>
+internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits = null)
 {
     internal const int BatchKeys = 512;
 
     /// <summary>A longer value is read again by itself, which bounds the memory of a batch.</summary>
     private const int BatchedBytesMax = 32 << 10;
 
-    private const int PieceBytes = 64 << 20, AttemptsMax = 5;
+    private const int AttemptsMax = 5;
+
+    private readonly ReadLimits _limits = limits ?? ReadLimits.OfCommandLine;
+
+    /// <summary>Consumes a long value piece by piece, as <see cref="IExportWriter.TryWriteInPieces"/> does.</summary>
+    internal delegate bool PieceConsumer(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest);
 
     internal static IEnumerable<int> Databases => Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax);
 
@@ -32,8 +39,8 @@ internal sealed class ClusterReader(ICommandChannel cluster)
         while (cursor != "0");
     }
 
-    /// <summary>Returns each key's value, or null if the key does not exist.</summary>
-    internal IEnumerable<SavedValue?> Read(int database, IEnumerable<byte[]> keys)
+    /// <summary>Returns each key's value, or null if the key does not exist or the consumer has taken it.</summary>
+    internal IEnumerable<SavedValue?> Read(int database, IEnumerable<byte[]> keys, PieceConsumer? consumer = null)
     {
         foreach (byte[][] chunk in keys.Chunk(BatchKeys))
         {
@@ -44,7 +51,7 @@ internal sealed class ClusterReader(ICommandChannel cluster)
             {
                 yield return Piece.Of(reply) is not { } piece ? null
                     : piece.Bytes.Length == piece.Total ? new SavedValue(key, piece.Head, piece.Bytes.ToArray())
-                    : ReadLong(database, key);
+                    : ReadLong(database, key, piece, consumer);
             }
         }
     }
@@ -53,33 +60,71 @@ internal sealed class ClusterReader(ICommandChannel cluster)
     internal Dictionary<string, byte[]> Functions() => cluster.Require(0, "FUNCTION", "LIST", "WITHCODE").Items
         .ToDictionary(static one => one["library_name"]!.Text, static one => one["library_code"]!.Bytes.ToArray());
 
-    private SavedValue? ReadLong(int database, byte[] key)
+    private SavedValue? ReadLong(int database, byte[] key, Piece? first, PieceConsumer? consumer)
     {
         for (int attempt = 0; attempt < AttemptsMax; attempt++)
         {
-            if (ReadPiece(0) is not { } first)
+            bool isAtOnce = first!.Total <= _limits.AtOnceBytesMax;
+            first = ReadPiece(database, key, 0, isAtOnce ? _limits.AtOnceBytesMax : _limits.PieceBytes);
+            if (first is null)
                 return null;
-            byte[] bytes = new byte[first.Total];
-            int filled = 0;
-            for (Piece? piece = first; piece?.Version == first.Version; piece = ReadPiece(filled))
-            {
-                piece.Bytes.CopyTo(bytes.AsMemory(filled));
-                filled += piece.Bytes.Length;
-                if (filled == bytes.Length)
-                    return new SavedValue(key, first.Head, bytes);
-            }
+            var start = new SavedValue(key, first.Head, first.Bytes.ToArray());
+            if (first.Total > _limits.AtOnceBytesMax && consumer?.Invoke(database, start, Stream(first)) == true)
+                return null;
+            if (Join(database, start, first) is { } value)
+                return value;
         }
-        throw new MigrationException($"{KeyText.Of(key, database)} is larger than {PieceBytes >> 20} MB and changed "
+        throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at once, and changed "
             + $"during each of {AttemptsMax} attempts to read it. Stop writing to it, and try again");
 
-        Piece? ReadPiece(int offset) => Piece.Of(cluster.Require(database, "TORC.READ", key, offset, PieceBytes));
+        IEnumerable<ReadOnlyMemory<byte>> Stream(Piece start) => Following(database, key, start).Select(piece =>
+            piece?.Bytes ?? throw new MigrationException($"{KeyText.Of(key, database)} is too large to be read at "
+                + "once, and changed while it was being read. Stop writing to it, and try again"));
     }
 
-    private sealed record Piece(ValueHead Head, string Version, int Total, ReadOnlyMemory<byte> Bytes)
+    /// <summary>Returns null if the key changes meanwhile.</summary>
+    private SavedValue? Join(int database, SavedValue start, Piece first)
+    {
+        if (first.Total == start.Bytes.Length)
+            return start;
+        if (first.Total > _limits.JoinedBytesMax && ValueTrees.Supports(start.Head.Kind, start.Bytes))
+        {
+            throw new MigrationException($"{KeyText.Of(start.Key, database)} has {first.Total} bytes, but this "
+                + $"operation needs the whole {RdbValues.TypeName(start.Head.Kind)} in memory, and its limit is "
+                + $"{_limits.JoinedBytesMax} bytes. Copy the key in ranges or with a scan command, or use a backup");
+        }
+        byte[] bytes = new byte[first.Total];
+        int filled = 0;
+        foreach (Piece? piece in Following(database, start.Key, first).Prepend(first))
+        {
+            if (piece is null)
+                return null;
+            piece.Bytes.CopyTo(bytes.AsMemory(filled));
+            filled += piece.Bytes.Length;
+        }
+        return start with { Bytes = bytes };
+    }
+
+    /// <summary>The pieces after the first. They end with null if the key has changed.</summary>
+    private IEnumerable<Piece?> Following(int database, byte[] key, Piece first)
+    {
+        for (long offset = first.Bytes.Length; offset < first.Total;)
+        {
+            Piece? piece = ReadPiece(database, key, offset, _limits.PieceBytes);
+            bool isSame = piece?.Version == first.Version;
+            yield return isSame ? piece : null;
+            offset = isSame ? offset + piece!.Bytes.Length : first.Total;
+        }
+    }
+
+    private Piece? ReadPiece(int database, byte[] key, long offset, int count) =>
+        Piece.Of(cluster.Require(database, "TORC.READ", key, offset, count));
+
+    private sealed record Piece(ValueHead Head, string Version, long Total, ReadOnlyMemory<byte> Bytes)
     {
         internal static Piece? Of(RespValue reply) => reply.IsNull ? null
             : ValueHead.TryRead(reply.Items[0].Bytes.Span, out ValueHead head)
-                ? new Piece(head, reply.Items[1].Text, (int)reply.Items[2].Integer, reply.Items[3].Bytes)
+                ? new Piece(head, reply.Items[1].Text, reply.Items[2].Integer, reply.Items[3].Bytes)
             : throw new MigrationException("the cluster has a type that this version of torc does not know");
     }
 }

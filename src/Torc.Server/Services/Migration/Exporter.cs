@@ -7,9 +7,10 @@ namespace Torc.Server.Services.Migration;
 /// <summary>Writes a cluster's keys and functions, for <c>torc export</c> and for SYNC.</summary>
 /// <param name="cluster">The connection that reads the keys.</param>
 /// <param name="onKeys">Receives the size of each batch, and may throw to cancel the export.</param>
-internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys)
+/// <param name="limits">See <see cref="ClusterReader"/>.</param>
+internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys, ReadLimits? limits = null)
 {
-    private readonly ClusterReader _reader = new(cluster);
+    private readonly ClusterReader _reader = new(cluster, limits);
 
     internal long Keys { get; private set; }
 
@@ -30,7 +31,7 @@ internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys)
         {
             foreach (byte[][] keys in _reader.Scan(database))
             {
-                foreach (SavedValue value in _reader.Read(database, keys).OfType<SavedValue>())
+                foreach (SavedValue value in _reader.Read(database, keys, WriteInPieces).OfType<SavedValue>())
                 {
                     if (value.Head.Item.Flags != 0)
                         Warnings.Add("some keys have memcached flags, and are exported without them");
@@ -41,5 +42,12 @@ internal sealed class Exporter(ICommandChannel cluster, Action<int> onKeys)
             }
         }
         writer.Finish();
+
+        bool WriteInPieces(int database, SavedValue start, IEnumerable<ReadOnlyMemory<byte>> rest)
+        {
+            bool isWritten = writer.TryWriteInPieces(database, start, rest);
+            Keys += isWritten ? 1 : 0;
+            return isWritten;
+        }
     }
 }

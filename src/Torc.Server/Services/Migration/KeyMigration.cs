@@ -48,7 +48,7 @@ internal sealed class KeyMigration(
         _refusal = null;
         List<(byte[] Key, SavedValue? Value)> waiting = [];
         long bytes = 0;
-        IEnumerable<SavedValue?> values = new ClusterReader(cluster).Read(database, options.Keys);
+        IEnumerable<SavedValue?> values = new ClusterReader(cluster, ReadLimits.OfNode).Read(database, options.Keys);
         foreach ((byte[] key, SavedValue? value) in options.Keys.Zip(values))
         {
             if (value is not null || _sent.Contains(key))

@@ -84,7 +84,7 @@ internal sealed partial class TransferRunner(
         using var writer = new RdbWriter(Send, isForValkey: false);
         try
         {
-            new Exporter(cluster, static _ => { }).Run(writer, ClusterReader.Databases);
+            new Exporter(cluster, static _ => { }, ReadLimits.OfNode).Run(writer, ClusterReader.Databases);
             reply.Write(mark);
         }
         catch (Exception error) when (hasBegun)

@@ -54,7 +54,7 @@ internal static class SavedClusters
     /// <summary>As <see cref="RootOf"/> tells it.</summary>
     public static string Root(this SavedCluster saved)
     {
-        ContentRoot root = saved.Values(0, 0).Aggregate(default(ContentRoot), static (sum, value) => sum + ContentRoot.Of(value.Key, value.Head, value.Bytes));
+        ContentRoot root = saved.Values(0, 0).Aggregate(default(ContentRoot), static (sum, value) => sum + ContentRoot.Of(value));
         return $":{root.Keys} $32 {root.HashText}";
     }
 

@@ -44,8 +44,11 @@ internal sealed class KeyLoader(TargetCluster cluster) : IDisposable
     }
 
     private static void Load(
-        TargetCluster cluster, FailoverChannel channel, int database, IReadOnlyList<SavedValue> values)
+        TargetCluster cluster, FailoverChannel channel, int database, IReadOnlyList<SavedValue> all)
     {
+        foreach (SavedValue value in all.Where(cluster.Limits.IsSentAsTrees))
+            new PagedUpload(channel.Call, database, value).Run();
+        SavedValue[] values = [.. all.Where(value => !cluster.Limits.IsSentAsTrees(value))];
         using var batch = CommandBatch.In(database);
         foreach (SavedValue value in values)
             LoadCommand.Write(batch.Next(), value, cluster.ArgumentBytes);

@@ -37,7 +37,7 @@ internal sealed class TargetCluster
             throw new MigrationException($"this needs cluster level {ClusterLevel.Redis8}. Upgrade all nodes first");
         Addresses = [.. AddressesOf(members).Where(static member => member.Port > 0).Prepend(node.Address).Distinct()];
         ArgumentBytes = Figure("argument-bytes");
-        Limits = new ValueLimits(Figure("record-bytes"), Figure("parted-bytes"), Figure("command-bytes"));
+        Limits = ValueLimits.Of(_facts);
     }
 
     internal long Id => _facts["cluster"]!.Integer;

@@ -1,0 +1,91 @@
+using System.Buffers.Binary;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
+
+namespace Torc.Commands.Restore;
+
+/// <summary>Computes the <see cref="ContentRoot"/> of one key after another. Values may come in pieces.</summary>
+/// <remarks>
+/// A cluster that can page collections may reorder a hash or a set at any time. There, such a value counts as the sum
+/// of the hashes of its elements, unless it has field TTLs. Other clusters may have older nodes, which hash its bytes.
+/// </remarks>
+internal sealed class ContentHasher
+{
+    private readonly XxHash128 _hash = new();
+    private readonly List<byte> _begun = []; // an element that continues in the next piece
+    private RowKind _kind;
+    private Phase _phase;
+    private UInt128 _sum;
+
+    private enum Phase
+    {
+        Bytes,
+        Header,
+        Elements,
+    }
+
+    /// <param name="key">The key's name.</param>
+    /// <param name="head">Its metadata.</param>
+    /// <param name="level">The level of the cluster whose roots are compared.</param>
+    public void Begin(ReadOnlySpan<byte> key, in ValueHead head, int level)
+    {
+        byte[] encoded = head.Encode();
+        Span<byte> lengths = stackalloc byte[sizeof(int) + 1];
+        BinaryPrimitives.WriteInt32LittleEndian(lengths, key.Length);
+        lengths[^1] = (byte)encoded.Length;
+        _hash.Reset();
+        _hash.Append(lengths);
+        _hash.Append(key);
+        _hash.Append(encoded);
+        _kind = head.Kind;
+        _phase = level >= ClusterLevel.PagedRows && NameOrder.AppliesTo(_kind) ? Phase.Header : Phase.Bytes;
+        _sum = 0;
+        _begun.Clear();
+    }
+
+    /// <summary>The first piece must contain the value's whole header.</summary>
+    public void Append(ReadOnlySpan<byte> piece)
+    {
+        if (_phase == Phase.Header)
+            _phase = !ElementReader.HasDeadlines(piece) && Varint.TryRead(ref piece, out _)
+                ? Phase.Elements
+                : Phase.Bytes;
+        if (_phase == Phase.Bytes)
+        {
+            _hash.Append(piece);
+        }
+        else if (_begun.Count == 0)
+        {
+            _begun.AddRange(piece[AddElements(piece)..]);
+        }
+        else
+        {
+            _begun.AddRange(piece);
+            _begun.RemoveRange(0, AddElements(CollectionsMarshal.AsSpan(_begun)));
+        }
+    }
+
+    public ContentRoot End()
+    {
+        if (_phase == Phase.Elements)
+        {
+            Span<byte> sum = stackalloc byte[2 * sizeof(ulong)];
+            BinaryPrimitives.WriteUInt128LittleEndian(sum, _sum);
+            _hash.Append(sum);
+            _hash.Append(CollectionsMarshal.AsSpan(_begun));
+        }
+        return new ContentRoot(1, _hash.GetCurrentHashAsUInt128());
+    }
+
+    /// <summary>Returns the length of the whole elements.</summary>
+    private int AddElements(ReadOnlySpan<byte> packed)
+    {
+        int used = 0;
+        for (int length; (length = PackedElements.FirstLength(_kind, packed[used..])) > 0; used += length)
+            _sum += XxHash128.HashToUInt128(packed.Slice(used, length));
+        return used;
+    }
+}

@@ -1,0 +1,60 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Commands.Restore;
+
+/// <summary>
+/// <c>TORC.RESTORE NODES key node…</c> stores tree nodes on the key's replicas for a later <see cref="PagedLoad"/>.
+/// Nothing reads them before that, and the replicas delete them if no more follow for a minute.
+/// </summary>
+internal sealed class NodesLoad : CommandPlan
+{
+    private const int KeyAt = 2, NodesAt = 3;
+
+    /// <summary>More than for chunks, because nodes are much shorter.</summary>
+    private const int InFlightMax = 64;
+
+    private int _next = NodesAt;
+
+    public override void Start(PlanContext context)
+    {
+        CommandBuffer arguments = context.Arguments;
+        int bytesMax = context.Session.Node.Shards[0].RecordBytesMax - arguments[KeyAt].Length
+            - (ChunkedRows.HeadBytes / 2);
+        int[] lengths = [.. Enumerable.Range(NodesAt, arguments.Count - NodesAt).Select(at => arguments[at].Length)];
+        if (!PagedLoad.CanPage(context.Session.Node.Shards[0], context.Session.View.Map!))
+            context.Reply.Error(PagedLoad.UnsupportedError);
+        else if (lengths.Min() == 0)
+            context.Reply.Error(RestoreCommands.ValueError);
+        else if (lengths.Max() > bytesMax)
+            context.Reply.Error($"ERR a node of {lengths.Max()} bytes is too large for this cluster's segment-bytes");
+        else
+            IssueMore(context);
+        if (context.Outstanding == 0)
+            context.Finish();
+    }
+
+    public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    {
+        if (!ReplyReader.IsError(reply))
+            IssueMore(context);
+        if (context.Outstanding > 0 && !ReplyReader.IsError(reply))
+            return;
+        context.Reply.Write(reply);
+        context.Finish();
+    }
+
+    private void IssueMore(PlanContext context)
+    {
+        CommandBuffer arguments = context.Arguments;
+        byte place = context.Databases.PlaceOf(context.Call.Keyspace);
+        while (_next < arguments.Count && context.Outstanding < InFlightMax)
+        {
+            ReadOnlySpan<byte> node = arguments[_next++];
+            ChunkCommand.Issue(context, place, arguments[KeyAt], ChunkId.Of(node), node, ChunkFlags.Node);
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Clients.ScatterGather;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Commands.Restore;
+
+/// <summary>
+/// Reads the content of one version of a paged row for a job, one piece in each turn. Checkpoints in between do not
+/// matter, because they do not change the bytes.
+/// </summary>
+internal sealed class PagedReader(ShardJob job, byte[] key, Version version, long contentLength)
+{
+    private const int PieceBytes = 256 << 10;
+
+    private PageFaults _faults;
+
+    /// <summary>The row has changed, or is unreadable.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <param name="take">Receives each piece, on another thread.</param>
+    public IEnumerable<PendingIoWait> Run(Action<ReadOnlySpan<byte>> take)
+    {
+        byte[] buffer = new byte[Math.Min(PieceBytes, contentLength)];
+        for (long offset = 0; offset < contentLength && !HasFailed; offset += buffer.Length)
+        {
+            Memory<byte> piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, contentLength - offset));
+            _faults = default;
+            while (TryCopy(offset, piece.Span) is { } wait)
+                yield return wait;
+            yield return PendingIoWait.Aside(() => take(piece.Span));
+        }
+    }
+
+    /// <summary>Returns what to wait for before the next attempt, or null if there is no need for one.</summary>
+    private PendingIoWait? TryCopy(long offset, Span<byte> to)
+    {
+        Shard shard = job.Shard;
+        var name = new RecordKey(job.Keyspace, job.Partitions[0], key);
+        FindOutcome found = shard.Rows.Read(name, job.Finished, shard.Outbox, out RowView row, out ColdRead? cold);
+        if (found == FindOutcome.Cold)
+            return new PendingIoWait(cold);
+        if (found != FindOutcome.Found || row.MaxVersion != version || row.Large is not LargeRow large)
+        {
+            HasFailed = true;
+            return null;
+        }
+        if (!large.IsLoaded)
+        {
+            shard.Chunks.Load(name);
+            return PendingIoWait.Later;
+        }
+        try
+        {
+            using PageFaults.Scope scope = _faults.Enter(shard.Paging.Cache, reply: null);
+            large.CopyText(offset, to);
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            HasFailed = fault.Fault is not (PageFault.Cold or PageFault.Missing);
+            if (HasFailed)
+                return null;
+            _faults.Add(fault);
+            return new PendingIoWait(shard.Paging.Load(name, fault));
+        }
+    }
+}

@@ -1,0 +1,31 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Storage;
+
+namespace Torc.Commands.Restore.Reading;
+
+/// <summary>The chunks and tree nodes of one key. They are named by their content, so any log will do.</summary>
+internal sealed class SavedParts(SavedLog[] logs, byte keyspace, ushort partition, byte[] key)
+{
+    public byte[]? FindChunk(ChunkId chunk) => Find(KeyOf(chunk));
+
+    public byte[]? FindNode(ChunkId node) => Find(NodeKeyOf(node));
+
+    /// <summary>Does not read the node.</summary>
+    public bool HasNode(ChunkId node) => Array.Exists(logs, log => log.Has(NodeKeyOf(node)));
+
+    private RecordKey KeyOf(ChunkId chunk) => ChunkOwner.KeyOf(chunk, new RecordKey(keyspace, partition, key));
+
+    private RecordKey NodeKeyOf(ChunkId node) => new(KeyspaceSettings.NodesId, partition, KeyOf(node).Key);
+
+    private byte[]? Find(in RecordKey name)
+    {
+        foreach (SavedLog log in logs)
+        {
+            if (log.FindPart(name) is { } bytes)
+                return bytes;
+        }
+        return null;
+    }
+}

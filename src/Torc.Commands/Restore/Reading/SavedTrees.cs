@@ -1,0 +1,133 @@
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
+
+namespace Torc.Commands.Restore.Reading;
+
+/// <summary>
+/// A paged value in a backup. Opening it replays its journal, so it holds the nodes that the journal changes, as the
+/// source node did, and a small cache. All other nodes are read from the logs on demand, on one thread at a time.
+/// </summary>
+public sealed class SavedTrees : INodeSource
+{
+    private const int CacheBytes = 8 << 20;
+    private const int PieceBytes = 256 << 10;
+
+    private readonly LargeRow _row;
+    private readonly SavedParts _parts;
+    private readonly NodeCache _cache = new(new PagingOptions().Shape);
+    private readonly Dictionary<ChunkId, byte[]> _changed = [];
+    private TreeRoots _roots = null!;
+
+    private SavedTrees(LargeRow row, SavedParts parts)
+    {
+        _row = row;
+        _parts = parts;
+    }
+
+    /// <summary>The bytes that follow the value's header.</summary>
+    public long ContentLength => _row.ContentLength;
+
+    /// <summary>Reads the bytes that follow the header. Each piece is valid until the next.</summary>
+    /// <exception cref="IOException">A node has become unreadable.</exception>
+    public IEnumerable<ReadOnlyMemory<byte>> Pieces()
+    {
+        byte[] buffer = new byte[Math.Min(PieceBytes, ContentLength)];
+        for (long offset = 0; offset < ContentLength; offset += buffer.Length)
+        {
+            Memory<byte> piece = buffer.AsMemory(0, (int)Math.Min(buffer.Length, ContentLength - offset));
+            try
+            {
+                _row.CopyText(offset, piece.Span);
+            }
+            catch (PageFaultException)
+            {
+                throw Unreadable();
+            }
+            _cache.EndTurn(CacheBytes);
+            yield return piece;
+        }
+    }
+
+    /// <summary>The value with its journal applied. Enumerating its nodes fails as <see cref="Pieces"/> does.</summary>
+    public ValueTrees ForUpload() => new(
+        Walk(readsLeaves: true).Select(node => node.Bytes ?? throw Unreadable()),
+        () => ValueTrees.StubOf(_row.Kind, _row.Header.ToArray(), _roots, ContentLength));
+
+    PageFault INodeSource.Read(ChunkId id, bool mayBlock, out ReadOnlySpan<byte> bytes)
+    {
+        bytes = Find(id);
+        return bytes.IsEmpty ? PageFault.Damaged : PageFault.None;
+    }
+
+    /// <summary>Returns null if no log has some node or some chunk of the journal.</summary>
+    /// <param name="row">A paged row that nothing else uses.</param>
+    /// <param name="parts">The chunks and nodes of its key.</param>
+    internal static SavedTrees? Open(LargeRow row, SavedParts parts)
+    {
+        var trees = new SavedTrees(row, parts);
+        return trees.TryReplay() && trees.Walk(readsLeaves: false).All(trees.Exists) ? trees : null;
+    }
+
+    /// <summary>The whole value in one piece.</summary>
+    internal byte[] Flatten()
+    {
+        byte[] value = new byte[_row.Header.Length + ContentLength];
+        _row.Header.CopyTo(value);
+        int filled = _row.Header.Length;
+        foreach (ReadOnlyMemory<byte> piece in Pieces())
+        {
+            piece.CopyTo(value.AsMemory(filled));
+            filled += piece.Length;
+        }
+        return value;
+    }
+
+    private static IOException Unreadable() => new("a part of a large value cannot be read from the local copy of the "
+        + "backup. Check the disk of the work directory");
+
+    private bool TryReplay()
+    {
+        _cache.EndTurn(CacheBytes);
+        try
+        {
+            for (_row.Open(_cache, this); !_row.IsLoaded; _cache.EndTurn(CacheBytes))
+            {
+                if (_row.StepReplay() != ReplayStep.NeedsChunk)
+                    continue;
+                (ChunkId chunk, int offset) = _row.Replay!.NextChunk(_row.Parts!);
+                if (_parts.FindChunk(chunk) is not { } bytes)
+                    return false;
+                _row.Replay.Take(bytes.AsSpan(offset));
+            }
+            INodeSequence changed = _row.Replay!.Freeze(_row.Parts!).Nodes;
+            for (; changed.MoveNext(); _cache.EndTurn(CacheBytes))
+                _changed[changed.Id] = changed.Bytes.ToArray();
+            _roots = changed.Roots;
+            return true;
+        }
+        catch (PageFaultException)
+        {
+            return false;
+        }
+    }
+
+    private IEnumerable<(NodeAddress Address, byte[]? Bytes)> Walk(bool readsLeaves)
+    {
+        var unvisited = new Stack<NodeAddress>(_roots.Nodes);
+        while (unvisited.TryPop(out NodeAddress node))
+        {
+            byte[]? bytes = node.Level > 0 || readsLeaves ? Find(node.Id) : null;
+            foreach (NodeAddress child in Enumerable.Reverse(bytes is null ? [] : NodeCodec.ChildrenOf(bytes)))
+                unvisited.Push(child);
+            yield return (node, bytes);
+        }
+    }
+
+    private bool Exists((NodeAddress Address, byte[]? Bytes) node) => node.Address.Level > 0
+        ? node.Bytes is not null
+        : _changed.ContainsKey(node.Address.Id) || _parts.HasNode(node.Address.Id);
+
+    private byte[]? Find(ChunkId node) => _changed.GetValueOrDefault(node) ?? _parts.FindNode(node);
+}

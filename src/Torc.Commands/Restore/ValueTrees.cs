@@ -1,0 +1,39 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
+
+namespace Torc.Commands.Restore;
+
+/// <summary>A collection in the form that <see cref="NodesLoad"/> and <see cref="PagedLoad"/> accept.</summary>
+/// <param name="Nodes">The nodes of its trees in any order, which are produced as they are enumerated.</param>
+/// <param name="Stub">Returns its manifest, after the nodes have been enumerated.</param>
+public sealed record ValueTrees(IEnumerable<byte[]> Nodes, Func<byte[]> Stub)
+{
+    public static bool Supports(RowKind kind, ReadOnlySpan<byte> value) =>
+        PagedValue.Supports(kind) && !(kind == RowKind.Hash && ElementReader.HasDeadlines(value));
+
+    /// <summary>Converts a valid value that is in one piece.</summary>
+    public static ValueTrees Of(RowKind kind, byte[] value)
+    {
+        int headerBytes = ValuePatch.HeaderBytesOf(kind, value);
+        byte[] header = NameOrder.WithFlag(kind, value.AsSpan(0, headerBytes));
+        var trees = new TreeConversion(kind, value, new PagingOptions().Shape);
+        return new ValueTrees(Enumerate(), () => StubOf(kind, header, trees.Roots, value.Length - headerBytes));
+
+        IEnumerable<byte[]> Enumerate()
+        {
+            while (trees.MoveNext())
+                yield return trees.Bytes.ToArray();
+        }
+    }
+
+    internal static byte[] StubOf(RowKind kind, byte[] header, TreeRoots roots, long contentBytes)
+    {
+        using ByteWriter summary = new(), stub = new();
+        RowWriter.Value(summary, new Version(1, 0), kind, header, deadlineMs: 0);
+        new ChunkManifest().With(header, roots, journalBytes: 0).WriteStub(stub, summary.Written, contentBytes);
+        return stub.Written.ToArray();
+    }
+}

@@ -1,0 +1,294 @@
+using System.Text;
+using Torc.Base;
+using Torc.Commands.Migration;
+using Torc.Commands.Restore;
+using Torc.Commands.Restore.Reading;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Protocols.Resp;
+using Torc.Server.Cli.Restore;
+using Torc.Server.Services.Migration;
+using Torc.Storage;
+using Torc.Tests.Node;
+using Torc.Tests.Node.Replication.Chunks;
+using Torc.Tests.Node.Replication.Paging;
+
+namespace Torc.Tests.Commands.Restore;
+
+/// <summary>Restores, imports and exports of paged collections.</summary>
+public sealed class PagedRestoreTests
+{
+    private const int Elements = 300;
+
+    private static readonly string[] Keys = ["hash", "set", "sorted", "list", "stream", "series"];
+
+    private static readonly string[] Uses =
+    [
+        "HGET hash field7", "HSET hash new value", "HLEN hash", "PEXPIRETIME hash", "SISMEMBER set member9",
+        "SREM set member9", "SCARD set", "ZSCORE sorted member7", "ZRANGE sorted 0 -1 WITHSCORES", "LRANGE list 0 -1",
+        "XADD stream 999-1 a 1", "XRANGE stream - +", "XPENDING stream group", "TS.RANGE series - +",
+    ];
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public void Paged_values_with_journals_are_restored_as_trees_or_in_one_piece(int flatBytesMax)
+    {
+        LoopCluster source = Source(), target = Cluster(3);
+        target.MakeCold(1, new SeededRandom(1), missChance: 0.5);
+        using SavedCluster saved = source.Open(source.Take(0));
+        saved.FlatBytesMax = flatBytesMax;
+
+        foreach (SavedValue value in saved.Values(0, 0))
+        {
+            (value.Trees is not null).ShouldBe(flatBytesMax == 0);
+            if (value.Trees is null)
+                target.Load(value, isLong: true).ShouldBe("+OK");
+            else
+                Upload(target, value);
+        }
+
+        source.RootOf(0).ShouldBe(saved.Root());
+        ShouldBeCopyOf(target, source);
+    }
+
+    [Fact]
+    public void Values_in_insertion_order_are_converted_to_trees_and_keep_their_root()
+    {
+        LoopCluster source = Cluster(1, new PagingOptions()), target = Cluster(3);
+        Fill(source, 0, Elements);
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
+            Upload(target, value);
+
+        source.RowOf(0, "hash")!.IsOrderedByName.ShouldBeFalse();
+        Keys.ShouldAllBe(key => target.RowOf(2, key)!.IsPaged);
+        ShouldBeCopyOf(target, source);
+    }
+
+    [Fact]
+    public void An_earlier_end_of_the_log_has_the_values_of_that_time()
+    {
+        LoopCluster source = Source();
+        (long end, string root) = (source.Take(0).Shard.EndOffset, source.RootOf(0));
+        Fill(source, 2 * Elements, 3 * Elements);
+        source.Elapse(30_000);
+
+        using SavedCluster saved = source.Open(source.Take(0).UpTo(end));
+        saved.FlatBytesMax = 0;
+
+        saved.Root().ShouldBe(root);
+        source.RootOf(0).ShouldNotBe(root);
+    }
+
+    [Fact]
+    public void A_transaction_on_paged_values_is_in_a_backup_entirely_or_not_at_all()
+    {
+        LoopCluster source = Source();
+        (long start, string before) = (source.Take(0).Shard.EndOffset, source.RootOf(0));
+        source.Do("MULTI", "HSET hash field8 other", "RPUSH list last", "EXEC");
+        TakenLog log = source.Take(0);
+        HashSet<string> roots = [];
+
+        for (long end = start; end < log.Shard.EndOffset + 32; end += 32)
+        {
+            using SavedCluster saved = source.Open(log.UpTo(Math.Min(end, log.Shard.EndOffset)));
+            roots.Add(saved.Root());
+        }
+
+        roots.ShouldBe([before, source.RootOf(0)], ignoreOrder: true);
+    }
+
+    [Fact]
+    public void A_cluster_that_cannot_page_gets_values_without_the_flag_and_refuses_trees()
+    {
+        const byte Level = ClusterLevel.PagedRows - 1;
+        LoopCluster source = Source(), target = Cluster(1, levelMax: Level);
+        ContentRoot root = default;
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax: 1 << 20))
+        {
+            NameOrder.IsFlagged(value.Head.Kind, value.Bytes).ShouldBeFalse();
+            target.Load(value, isLong: true).ShouldBe("+OK");
+            root += ContentRoot.Of(value, Level);
+        }
+
+        target.RootOf(0).ShouldEndWith(root.HashText);
+        ValueLimits limits = ValueLimits.Of(new Channel(target).Require(0, "TORC.RESTORE", "TARGET"));
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
+        {
+            limits.WhyRefused(value)!.ShouldContain("level 9");
+            Should.Throw<MigrationException>(() => Upload(target, value));
+        }
+        byte[] flagged = [.. NameOrder.WithFlag(RowKind.Set, [2]), 1, (byte)'a'];
+        target.Load(new SavedValue([1], new ValueHead(RowKind.Set, 0), flagged))
+            .ShouldBe("-" + RestoreCommands.ValueError);
+    }
+
+    [Fact]
+    public void A_replica_that_missed_the_nodes_fetches_them()
+    {
+        LoopCluster source = Source(), target = Cluster(3);
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
+        {
+            ValueTrees trees = value.Trees!.ForUpload();
+            target.Cut(0, 2);
+            new Channel(target).Require(0, ["TORC.RESTORE", "NODES", value.Key, .. trees.Nodes]);
+            target.Lose(0, 2);
+            target.Heal(0, 2);
+            target.Elapse(10_000);
+            Commit(target, value, trees.Stub()).Integer.ShouldBe(1);
+        }
+
+        ShouldBeCopyOf(target, source);
+    }
+
+    [Fact]
+    public void A_manifest_is_refused_if_a_node_is_missing_or_its_totals_are_wrong()
+    {
+        LoopCluster target = Cluster(1);
+        var channel = new Channel(target);
+        byte[] list = [4, 1, (byte)'a', 1, (byte)'b'];
+        var value = new SavedValue("list"u8.ToArray(), new ValueHead(RowKind.List, 0), list);
+        var trees = ValueTrees.Of(RowKind.List, list);
+        byte[] leaf = trees.Nodes.Single();
+        var roots = Torc.Core.Cells.Trees.TreeAudit.ReadStub(trees.Stub())!.Parts!.Trees!;
+
+        Commit(target, value, trees.Stub()).Text.ShouldContain("cannot get or store all nodes");
+        channel.Require(0, "TORC.RESTORE", "NODES", value.Key, leaf);
+        byte[] miscounted =
+            ValueTrees.StubOf(RowKind.List, [6], roots with { Main = roots.Main with { Count = 3 } }, 4);
+        foreach (byte[] stub in (byte[][])[miscounted, ValueTrees.StubOf(RowKind.List, [6], roots, 4), [7, 1], []])
+            Commit(target, value, stub).Text.ShouldBe(RestoreCommands.ValueError);
+
+        target.Ask(0, "EXISTS", "list").ShouldBe(":0");
+    }
+
+    [Fact]
+    public void An_export_in_pieces_is_the_same_file_and_a_stream_over_the_limit_is_named()
+    {
+        LoopCluster source = Source();
+        var tiny = new ReadLimits(JoinedBytesMax: 1_000, AtOnceBytesMax: 500, PieceBytes: 333);
+        source.Do("DEL series");
+        Fill(source, 2 * Elements, 10 * Elements, "hash", "set", "sorted", "list", "stream");
+
+        Should.Throw<MigrationException>(() => Export(source, tiny)).Message.ShouldMatch("stream.* its limit is 1000");
+        source.Do("DEL stream");
+
+        Export(source, tiny).ShouldBe(Export(source, ReadLimits.OfCommandLine));
+    }
+
+    private static LoopCluster Cluster(
+        int nodes, PagingOptions? paging = null, byte levelMax = ClusterLevel.Newest) => new(
+        nodes, partitions: 1, shards: 1, levelMax: levelMax,
+        options: new NodeOptions { ChunkedRowBytesMin = 1_200, ChunkBytes = 512, Paging = paging ?? PagedCluster.Tiny },
+        storage: new StorageOptions
+        {
+            SegmentBytes = 1 << 18,
+            LargeRows = new LargeCollections(rowBytesMin: 300),
+            CompactionLiveRatioMax = 0,
+        });
+
+    private static LoopCluster Source()
+    {
+        LoopCluster source = Cluster(1, PagedCluster.Tiny with { MemoryBytesMax = long.MaxValue });
+        Fill(source, 0, Elements);
+        source.Elapse(5_000);
+        Fill(source, Elements, Elements + 7);
+        source.Do("HDEL hash field3", "ZREM sorted member3", "LPOP list", "XDEL stream 5-1");
+        Keys.ShouldAllBe(key => source.RowOf(0, key)!.IsPaged);
+        Keys.ShouldContain(key => source.RowOf(0, key)!.Parts!.JournalBytes > 0);
+        return source;
+    }
+
+    private static void Fill(LoopCluster cluster, int start, int end, params string[] keys)
+    {
+        var random = new SeededRandom((ulong)end);
+        for (int at = start; at < end; at++)
+        {
+            string[] commands =
+            [
+                $"HSET hash field{at} value{at}", $"SADD set member{at} another-member{at}",
+                $"RPUSH list the-element{at}",
+                $"ZADD sorted {at % 17} member{at}", $"XADD stream {at / 10}-{at + 1} text value{at}",
+                $"TS.ADD series {(at * 1_000) + random.Below(999)} {random.Below(int.MaxValue)}.{random.Below(99_999)}",
+            ];
+            cluster.Do([.. commands.Where(command => keys is [] || keys.Contains(command.Split(' ')[1]))]);
+        }
+        if (start > 0)
+            return;
+        cluster.Do("XGROUP CREATE stream group 0", "XREADGROUP GROUP group reader COUNT 3 STREAMS stream >");
+        cluster.Do("PEXPIREAT hash 1900000000000");
+    }
+
+    private static IEnumerable<SavedValue> ValuesOf(LoopCluster cluster, int flatBytesMax)
+    {
+        using SavedCluster saved = cluster.Open(cluster.Take(0));
+        saved.FlatBytesMax = flatBytesMax;
+        foreach (SavedValue value in saved.Values(0, 0))
+            yield return value;
+    }
+
+    /// <summary>It also waits until any unused nodes have been deleted.</summary>
+    private static void ShouldBeCopyOf(LoopCluster target, LoopCluster source)
+    {
+        string root = source.RootOf(0);
+        root.ShouldStartWith($":{Keys.Length} ");
+        foreach (int waitMs in (int[])[0, 150_000])
+        {
+            target.Elapse(waitMs);
+            Enumerable.Range(0, 3).Select(node => target.RootOf(node)).ShouldAllBe(found => found == root);
+        }
+        foreach (string use in Uses)
+            target.Ask(1, use.Split(' ')).ShouldBe(source.Ask(0, use.Split(' ')), use);
+    }
+
+    private static void Upload(LoopCluster cluster, SavedValue value) =>
+        new PagedUpload(new Channel(cluster).Call, 0, value).Run();
+
+    private static RespValue Commit(LoopCluster cluster, SavedValue value, byte[] stub)
+    {
+        using CommandBatch batch =
+            new CommandBatch().Add("TORC.RESTORE", "PAGED", value.Key, value.Head.Encode(), stub);
+        return Enumerable.Range(0, 100).Select(_ => new Channel(cluster).Call(batch)[0])
+            .First(static reply => reply.IsError || reply.Integer != 0);
+    }
+
+    private static string Export(LoopCluster cluster, ReadLimits limits)
+    {
+        var file = new StringBuilder();
+        using var writer =
+            new RdbWriter(bytes => file.Append(Encoding.Latin1.GetString(bytes.Span)), isForValkey: false);
+        var exporter = new Exporter(new Channel(cluster), static _ => { }, limits);
+        exporter.Run(writer, [0]);
+        return $"{exporter.Keys} keys: {file}";
+    }
+
+    private sealed class Channel(LoopCluster cluster) : ICommandChannel
+    {
+        public RespValue[] Call(CommandBatch batch)
+        {
+            cluster[0].Receive(batch.Bytes);
+            cluster.Run();
+            for (int step = 0; step < 10_000 && !cluster[0].IsAtRest; step++)
+                cluster.Elapse(20);
+            ReadOnlySpan<byte> output = cluster[0].TakeOutputBytes();
+            var replies = new RespValue[batch.Count];
+            for (int index = 0; index < replies.Length; index++)
+            {
+                new RespReplyReader().Read(ref output, out RespValue? reply, out _).ShouldBe(ReplyOutcome.Reply);
+                replies[index] = reply!;
+            }
+            return replies;
+        }
+
+        public void Dispose()
+        {
+        }
+    }
+}
