@@ -1,5 +1,6 @@
 using Torc.Commands.Types;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
@@ -84,8 +85,22 @@ internal sealed class MapJob : PrefixJob
 
     protected override void Take(ReadOnlySpan<byte> key, in RowView row)
     {
+        int start = _copies.Length;
+        try
+        {
+            Copy(key, row);
+            _rows++;
+        }
+        catch (PageFaultException)
+        {
+            _copies.Truncate(start);
+            throw;
+        }
+    }
+
+    private void Copy(ReadOnlySpan<byte> key, in RowView row)
+    {
         MappedKind kind = KindOf(row.Kind)!.Value;
-        _rows++;
         if (kind is MappedKind.String or MappedKind.Json)
         {
             MappedRows.Begin(_copies, kind, key, 1);

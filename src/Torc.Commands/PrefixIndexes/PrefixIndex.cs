@@ -50,19 +50,10 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
     /// <summary>The row of a key that has the prefix, as it is now.</summary>
     public void Take(ushort partition, ReadOnlySpan<byte> key, scoped in RowView row)
     {
-        if (row.Kind == RowKind.None || row.LacksValue || !subject.Takes(row.Kind))
-        {
-            this[partition].Set(key, 0, 0, default);
-        }
-        else if (subject.HasNotes && !row.IsLoaded)
-        {
+        if (!MayNeedDisk(row))
+            Enter(partition, key, row);
+        else if (!row.IsLoaded || !PagedReader.TryReadNow(shard, key, row, EnterInto(partition)))
             Defer(partition, key);
-        }
-        else
-        {
-            ReadOnlySpan<byte> note = subject.NoteOf(row);
-            this[partition].Set(key, subject.MarkOf(key, row, note), row.DeadlineMs == 0 ? long.MaxValue : row.DeadlineMs, note);
-        }
     }
 
     /// <summary>The row of a key cannot be looked at now.</summary>
@@ -72,8 +63,37 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
         Build();
     }
 
+    private bool MayNeedDisk(scoped in RowView row) =>
+        subject.HasNotes && subject.Takes(row.Kind) && (!row.IsLoaded || PagedReader.IsPaged(row));
+
+    /// <summary>A scan must not call the store, so it leaves all paged rows for later.</summary>
+    private void TakeScanned(ushort partition, ReadOnlySpan<byte> key, scoped in RowView row)
+    {
+        if (MayNeedDisk(row))
+            Defer(partition, key);
+        else
+            Enter(partition, key, row);
+    }
+
+    private RowVisit EnterInto(ushort partition) =>
+        (ReadOnlySpan<byte> key, in RowView row) => Enter(partition, key, row);
+
+    private void Enter(ushort partition, ReadOnlySpan<byte> key, scoped in RowView row)
+    {
+        if (row.Kind == RowKind.None || row.LacksValue || !subject.Takes(row.Kind))
+        {
+            this[partition].Set(key, 0, 0, default);
+            return;
+        }
+        ReadOnlySpan<byte> note = subject.NoteOf(row);
+        long deadlineMs = row.DeadlineMs == 0 ? long.MaxValue : row.DeadlineMs;
+        this[partition].Set(key, subject.MarkOf(key, row, note), deadlineMs, note);
+    }
+
     private sealed class Walk(Shard shard, PrefixIndex roster) : PendingIo(shard)
     {
+        private PagedReader Pages => field ??= new PagedReader(Shard);
+
         protected override IEnumerable<PendingIoWait> Run() => roster.Partitions.SelectMany(Complete).TakeWhile(_ => roster.GivenUp is null);
 
         private IEnumerable<PendingIoWait> Complete(ushort partition)
@@ -82,32 +102,45 @@ internal sealed class PrefixIndex(Shard shard, byte keyspace, PrefixIndexScope s
             while (!part.IsBuilt)
             {
                 int resets = part.Resets;
-                var walk = new RowWalk(Shard, roster.Keyspace, partition, key => key.StartsWith(roster.Subject.Prefix), (ReadOnlySpan<byte> key, in RowView row) => roster.Take(partition, key, row));
+                var walk = new RowWalk(Shard, roster.Keyspace, partition, key => key.StartsWith(roster.Subject.Prefix),
+                    (ReadOnlySpan<byte> key, in RowView row) => roster.TakeScanned(partition, key, row));
                 while (!walk.IsOver && Shard.Store.Counts(roster.Keyspace, partition).Records > 0)
                     yield return walk.Step(Finished) ?? PendingIoWait.ForOthers;
                 part.IsBuilt = part.Resets == resets;
             }
             while (part.Unread.TryPeek(out byte[]? key))
-                yield return Load(partition, key) ?? PendingIoWait.ForOthers;
+            {
+                PagedRead read = Load(partition, key);
+                if (read.Error is { } error)
+                {
+                    part.Failure = (error, Shard.Now.MonotonicMicros);
+                    yield break; // the next query starts another attempt
+                }
+                yield return read.Wait ?? PendingIoWait.ForOthers;
+            }
         }
 
-        /// <summary>Null: the key is entered, and the next one may be.</summary>
-        private PendingIoWait? Load(ushort partition, byte[] name)
+        /// <summary>Enters the first of the unread keys, if its row can be read now.</summary>
+        private PagedRead Load(ushort partition, byte[] name)
         {
             var key = new RecordKey(roster.Keyspace, partition, name);
             FindOutcome found = Shard.Rows.Read(key, Finished, Shard.Outbox, out RowView row, out ColdRead? cold);
             if (found == FindOutcome.Cold)
-                return new PendingIoWait(cold);
+                return new PagedRead(new PendingIoWait(cold), null);
             if (found == FindOutcome.Damaged)
                 Shard.OnDamagedRecord(partition);
             if (!row.IsLoaded && roster.Subject.Takes(row.Kind))
             {
                 Shard.Chunks.Load(key);
-                return PendingIoWait.Later;
+                return new PagedRead(PendingIoWait.Later, null);
             }
-            roster[partition].Unread.Dequeue();
-            roster.Take(partition, name, row);
-            return null;
+            PagedRead read = Pages.Read(key, row, roster.EnterInto(partition));
+            if (read is { Wait: null, Error: null })
+            {
+                roster[partition].Unread.Dequeue();
+                roster[partition].Failure = null;
+            }
+            return read;
         }
     }
 }

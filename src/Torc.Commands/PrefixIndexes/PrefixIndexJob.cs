@@ -15,6 +15,7 @@ internal abstract class PrefixIndexJob : ShardJob
     private readonly Dictionary<ushort, ulong> _digests = [];
     private PrefixIndex _roster = null!;
     private int _waits;
+    private long _beganMicros;
 
     public override bool HasDigests => _digests.Count == Partitions.Length;
 
@@ -41,6 +42,7 @@ internal abstract class PrefixIndexJob : ShardJob
     /// <summary>For <see cref="ShardJob.Open"/>.</summary>
     protected bool TryUse(PrefixIndexScope subject)
     {
+        _beganMicros = Shard.Now.MonotonicMicros;
         if (Shard.Rosters.Use(Keyspace, subject) is { } roster)
             _roster = roster;
         else
@@ -62,6 +64,8 @@ internal abstract class PrefixIndexJob : ShardJob
         PrefixIndexPartition part = _roster[partition];
         if (!part.IsReady)
         {
+            if (part.Failure is { } failure && failure.Micros >= _beganMicros)
+                Fail(failure.Error);
             _roster.Build();
             return null;
         }

@@ -38,6 +38,9 @@ internal sealed class PrefixIndexPartition(ulong seed, bool hasHistory)
     /// <summary>Keys whose rows have to be loaded before they can be entered.</summary>
     public Queue<byte[]> Unread { get; } = [];
 
+    /// <summary>The last failure to read the first of those keys, with its time.</summary>
+    public (string Error, long Micros)? Failure { get; set; }
+
     public bool IsReady => IsBuilt && Unread.Count == 0;
 
     /// <summary>0 without keys. It is short, since a watcher carries one for each partition.</summary>

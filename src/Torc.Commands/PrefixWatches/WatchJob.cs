@@ -143,24 +143,33 @@ internal sealed class WatchJob : PrefixIndexJob
             FailForDamage();
             return null;
         }
-        RowKind kind = row.IsLive(WallMs) ? row.Kind : RowKind.None;
-        bool isTold = kind != RowKind.None && row.Length <= ValueBytesMax;
-        if (isTold && !row.IsLoaded)
+        if (!IncludesValue(row))
         {
-            Shard.Chunks.Load(key);
-            return PendingIoWait.Later;
+            AddChange(name, row);
+            return null;
         }
+        if (row.IsLoaded)
+            return ReadAll(key, row, AddChange);
+        Shard.Chunks.Load(key);
+        return PendingIoWait.Later;
+    }
+
+    private bool IncludesValue(in RowView row) => row.IsLive(WallMs) && row.Length <= ValueBytesMax;
+
+    private void AddChange(ReadOnlySpan<byte> key, in RowView row)
+    {
+        byte[] name = key.ToArray();
+        RowKind kind = row.IsLive(WallMs) ? row.Kind : RowKind.None;
         using var change = new ByteWriter();
         change.ArrayHeader(3);
         change.Bulk(name);
         change.Bulk(DataTypes.NameOf(kind));
-        if (isTold && DataTypes.Find(kind) is { } type)
+        if (IncludesValue(row) && DataTypes.Find(kind) is { } type)
             type.WriteValue(change, row, WallMs, Protocol);
         else
             change.Null(Protocol);
         (_bytes, _bytesOfStep) = (_bytes + change.Length - (_changes.GetValueOrDefault(name)?.Length ?? 0), _bytesOfStep + change.Length);
         _changes[name] = change.Written.ToArray();
-        return null;
     }
 
     private sealed class AllKeys(byte[] prefix) : PrefixIndexScope

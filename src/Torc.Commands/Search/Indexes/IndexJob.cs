@@ -61,7 +61,8 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         _question = question;
         Indexes.RefreshSome();
         _resets = _index.Resets;
-        return true;
+        FailForUnreadableKey();
+        return Error is null;
     }
 
     public override string? Refusal(List<ushort> refused)
@@ -76,7 +77,10 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         if (_index.Unbuilt > 0)
             refused.AddRange(Partitions.Where(partition => _index.StateOf(partition) != BuildState.Built));
         if (Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
-            refused.AddRange(Indexes.Stale.Due(Shard.Now.WallMs).Select(static stale => stale.Partition).Intersect(Partitions));
+        {
+            refused.AddRange(Indexes.Stale.Due(Shard.Now.WallMs).Where(stale => stale.Error is null || Covers(stale))
+                .Select(static stale => stale.Partition).Intersect(Partitions));
+        }
         return refused.Count > 0 ? "LOADING the index is being built; check its progress with FT.INFO" : null;
     }
 
@@ -131,9 +135,41 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
                 Shard.Chunks.Load(record);
             return DocumentRead.NotNow;
         }
+        if (PagedReader.IsPaged(row))
+            return ReadPaged(record, row, out document);
         document = Indexes.Documents.Whole(row, WallMs);
         return DocumentRead.Found;
     }
+
+    private DocumentRead ReadPaged(scoped in RecordKey key, scoped in RowView row, out Document document)
+    {
+        document = default;
+        if (ReadAll(key, row, CopyFields) is { } wait)
+        {
+            _waitsFor = wait;
+            _coldHash = 0;
+            return DocumentRead.NotNow;
+        }
+        if (Error is not null)
+            return DocumentRead.Missing;
+        document = Indexes.Documents.CopiedFields;
+        return DocumentRead.Found;
+    }
+
+    private void CopyFields(ReadOnlySpan<byte> key, in RowView row) => Indexes.Documents.CopyFields(row, WallMs);
+
+    /// <summary>The query fails if it needs a key that cannot be indexed, because it could miss that key.</summary>
+    private void FailForUnreadableKey()
+    {
+        if (TakesUnbuilt || !Indexes.Stale.IsAnyDue(Shard.Now.WallMs))
+            return;
+        StaleKey? unreadable = Indexes.Stale.Due(Shard.Now.WallMs)
+            .FirstOrDefault(stale => stale.Error is not null && Covers(stale) && Partitions.Contains(stale.Partition));
+        if (unreadable is not null)
+            Fail(unreadable.Error!);
+    }
+
+    private bool Covers(StaleKey stale) => _index!.Entry.Definition.Covers(stale.Key);
 
     /// <summary>Where there are other copies this one stops counting, and they answer.</summary>
     private void OnDamaged(ushort partition)

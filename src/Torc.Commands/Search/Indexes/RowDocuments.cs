@@ -19,6 +19,9 @@ internal sealed class RowDocuments
 
     private readonly ByteWriter _pairs = new();
 
+    /// <summary>The result of the last <see cref="CopyFields"/>.</summary>
+    public Document CopiedFields => Document.OfPairs(_pairs.Written);
+
     /// <summary>The same on all copies that hold the same writes, and in the order in which the contents were written.</summary>
     public static DocumentVersion VersionOf(in RowView row) => new(row.ContentVersion.Stamp, row.Digest);
 
@@ -38,6 +41,9 @@ internal sealed class RowDocuments
 
     /// <summary>All of a loaded row that <see cref="Fits"/>.</summary>
     public Document Whole(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
+
+    /// <summary>Copies the fields of a hash, for a caller that cannot receive a document directly.</summary>
+    public void CopyFields(scoped in RowView row, long wallMs) => Pairs(row, wallMs, null);
 
     /// <summary>What an index reads of it. Of a large hash no other field is looked at.</summary>
     public Document Indexed(IndexDefinition definition, scoped in RowView row, long wallMs)

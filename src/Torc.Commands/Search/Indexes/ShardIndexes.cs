@@ -6,6 +6,7 @@
 
 using Torc.Core.Cells;
 using Torc.Core.Maps;
+using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Search.Indexing;
@@ -206,6 +207,11 @@ public sealed class ShardIndexes : IRowObserver
             return 0;
         if (found == FindOutcome.Damaged && _shard.IsMemberOf(stale.Partition))
             _shard.OnDamagedRecord(stale.Partition);
+        if (row.IsLoaded && PagedReader.IsPaged(row))
+        {
+            cold = RefreshPaged(stale, key, row);
+            return 0;
+        }
         Take(stale.Key, stale.Partition, row, defers: !row.IsLoaded);
         if (!row.IsLoaded && Stale.Has(stale.Key))
             _shard.Chunks.Load(key);
@@ -224,6 +230,16 @@ public sealed class ShardIndexes : IRowObserver
             _all[Array.IndexOf(_all, largest)] =
                 new ShardIndex(_shard, Keyspace, largest.Entry) { GivenUp = new GivenUp(roomBytes, LiveKeys()) };
         }
+    }
+
+    /// <summary>Returns the disk read to wait for, if any. After a fault the key is still due.</summary>
+    private ColdRead? RefreshPaged(StaleKey stale, in RecordKey key, in RowView row)
+    {
+        stale.Pages ??= new PagedReader(_shard);
+        PagedRead read = stale.Pages.Read(
+            key, row, (ReadOnlySpan<byte> name, in RowView paged) => Take(name, stale.Partition, paged, defers: false));
+        stale.Error = read.Error ?? stale.Error;
+        return read.Wait?.Cold;
     }
 
     private ShardIndex Following(ShardIndex? known, IndexEntry entry)

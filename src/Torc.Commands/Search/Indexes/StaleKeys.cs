@@ -1,4 +1,5 @@
 using Torc.Node.Clients.PubSub;
+using Torc.Node.Clients.ScatterGather;
 
 namespace Torc.Commands.Search.Indexes;
 
@@ -6,7 +7,14 @@ namespace Torc.Commands.Search.Indexes;
 /// <param name="Partition">Of the key.</param>
 /// <param name="FromMs">By the wall clock; 0: already.</param>
 /// <param name="Number">Tells apart those of one time.</param>
-internal sealed record StaleKey(byte[] Key, ushort Partition, long FromMs, long Number);
+internal sealed record StaleKey(byte[] Key, ushort Partition, long FromMs, long Number)
+{
+    /// <summary>Null until the key's row turns out to be paged.</summary>
+    public PagedReader? Pages { get; set; }
+
+    /// <summary>Why the key could not be indexed. It stays due, so indexing is tried again.</summary>
+    public string? Error { get; set; }
+}
 
 /// <summary>
 /// Keys whose index entries are out of date, or will be at a known time. No query starts on a partition while one of

@@ -1,6 +1,5 @@
 using Torc.Core.Cells;
 using Torc.Node.Replication.Chunks;
-using Torc.Node.Replication.Contracts;
 using Torc.Storage;
 
 namespace Torc.Node.Clients.ScatterGather;
@@ -14,8 +13,6 @@ internal abstract class PrefixJob : ShardJob
     /// <summary>A longer row is taken in a step of its own.</summary>
     private const int ShortRowBytesMax = 8 << 10;
 
-    private const int ShownKeyBytesMax = 100;
-
     private readonly Queue<byte[]> _longKeys = [];
 
     protected abstract byte[] Prefix { get; }
@@ -27,7 +24,7 @@ internal abstract class PrefixJob : ShardJob
 
     protected abstract bool Wants(RowKind kind);
 
-    /// <summary>Must not call the store.</summary>
+    /// <summary>Must not call the store, and must leave no trace if a page fault interrupts it.</summary>
     protected abstract void Take(ReadOnlySpan<byte> key, in RowView row);
 
     /// <summary>What follows "the value of this key" in the error about a row that is too long; null when it is not.</summary>
@@ -68,7 +65,7 @@ internal abstract class PrefixJob : ShardJob
     {
         if (!IsWanted(row))
             return;
-        if (row.IsLoaded && row.Length <= ShortRowBytesMax)
+        if (row.IsLoaded && row.Length <= ShortRowBytesMax && !PagedReader.IsPaged(row))
             Take(key, row);
         else
             _longKeys.Enqueue(key.ToArray());
@@ -90,17 +87,12 @@ internal abstract class PrefixJob : ShardJob
             return null;
         if (Excess(row.Length) is { } excess)
         {
-            Fail($"ERR the value of '{ArgumentText.Text(name.AsSpan(0, Math.Min(name.Length, ShownKeyBytesMax)))}' {excess}");
+            Fail($"ERR {PagedReader.Describe(name)} {excess}");
+            return null;
         }
-        else if (row.IsLoaded)
-        {
-            Take(name, row);
-        }
-        else
-        {
-            Shard.Chunks.Load(key);
-            return PendingIoWait.Later;
-        }
-        return null;
+        if (row.IsLoaded)
+            return ReadAll(key, row, Take);
+        Shard.Chunks.Load(key);
+        return PendingIoWait.Later;
     }
 }

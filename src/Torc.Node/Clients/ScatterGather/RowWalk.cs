@@ -7,6 +7,7 @@ namespace Torc.Node.Clients.ScatterGather;
 
 /// <summary>
 /// Receives a row, and must not call the store. The row may be expired or deleted, and a chunked row may not be loaded.
+/// The elements of a paged row can be read only through a <see cref="PagedReader"/>.
 /// </summary>
 internal delegate void RowVisit(ReadOnlySpan<byte> key, in RowView row);
 

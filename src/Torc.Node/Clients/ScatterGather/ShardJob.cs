@@ -16,6 +16,8 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </remarks>
 internal abstract class ShardJob
 {
+    private PagedReader? _pages;
+
     public Shard Shard { get; private set; } = null!;
 
     /// <summary>The client's command.</summary>
@@ -72,6 +74,18 @@ internal abstract class ShardJob
     protected void FailForDamage() => Fail(
         "DAMAGED a record cannot be read from disk and no other replica has it; run torc inspect for details, "
         + "or write the key again to replace it");
+
+    /// <summary>
+    /// Runs a visit that copies a loaded row (see <see cref="PagedReader"/>). Returns what to wait for before the next
+    /// attempt, or null if the visit is complete or the job has failed.
+    /// </summary>
+    protected PendingIoWait? ReadAll(in RecordKey key, scoped in RowView row, RowVisit visit)
+    {
+        PagedRead read = (_pages ??= new PagedReader(Shard)).ReadAll(key, row, visit);
+        if (read.Error is { } error)
+            Fail(error);
+        return read.Wait;
+    }
 
     /// <summary>Lists all live rows of a prefix.</summary>
     protected IEnumerable<PendingIoWait> ListRows(byte[] prefix, KeyListing keys)

@@ -41,6 +41,14 @@ internal struct PageFaults
 
     public static void WriteRetryError(ByteWriter reply) => reply.Error(ChunkedRows.LoadingError);
 
+    public static string DamagedError(string value) =>
+        $"DAMAGED a part of {value} cannot be read from disk, and there is no other replica; run torc inspect for "
+        + "details, or write the key again to replace it";
+
+    private static string TooLargeError(NodeCache cache) =>
+        $"ERR this command needs more than the {cache.CommandBytesMax} bytes of memory that one command may use on a "
+        + "value that is kept on disk; read or change fewer elements at a time, or raise maxmemory";
+
     public readonly ref struct Scope
     {
         private readonly NodeCache _cache;
@@ -63,11 +71,7 @@ internal struct PageFaults
             reply.Truncate(_cache.Access.ReplyStart);
             if (fault.Fault is PageFault.Cold or PageFault.Missing)
                 return fault;
-            reply.Error(fault.Fault == PageFault.Damaged
-                ? "DAMAGED a part of this value cannot be read from disk, and there is no other replica; run torc "
-                    + "inspect for details, or write the key again to replace it"
-                : $"ERR this command needs more than the {_cache.CommandBytesMax} bytes of memory that one command may "
-                    + "use on a value that is kept on disk; read or change fewer elements at a time, or raise maxmemory");
+            reply.Error(fault.Fault == PageFault.Damaged ? DamagedError("this value") : TooLargeError(_cache));
             return null;
         }
 

@@ -1,0 +1,86 @@
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Clients.ScatterGather;
+
+/// <summary>The outcome of a <see cref="PagedReader"/>'s attempt. The default means success.</summary>
+/// <param name="Wait">What to wait for before the next attempt, which must look the row up again.</param>
+/// <param name="Error">The error for the client, if waiting will not help.</param>
+internal readonly record struct PagedRead(PendingIoWait? Wait, string? Error);
+
+/// <summary>
+/// Lets jobs and indexes read the elements of a loaded row, which may be paged. Any read of a paged row can fault, and
+/// outside of a command handler nothing else catches that. A reader remembers the faults of one row at a time.
+/// </summary>
+/// <remarks>
+/// A fault stops the visit at an arbitrary element, so the visit must be safe to repeat. Unless the row has been read,
+/// its view is no longer valid after the call.
+/// </remarks>
+internal sealed class PagedReader(Shard shard)
+{
+    private const int ShownKeyBytesMax = 100;
+
+    private PageFaults _faults;
+    private ulong _keyHash;
+
+    public static bool IsPaged(in RowView row) => row.Large is LargeRow { Paged: not null };
+
+    /// <summary>Names a key's value in an error message.</summary>
+    public static string Describe(ReadOnlySpan<byte> key) =>
+        $"the value of '{ArgumentText.Text(key[..Math.Min(key.Length, ShownKeyBytesMax)])}'";
+
+    /// <summary>
+    /// For code that runs in the middle of a write, and so can neither wait nor start a read. Returns false if the
+    /// visit needs a node that is not in memory.
+    /// </summary>
+    public static bool TryReadNow(Shard shard, ReadOnlySpan<byte> key, scoped in RowView row, RowVisit visit) =>
+        Attempt(shard, default, key, row, visit) is null;
+
+    /// <summary>Runs a visit that reads a few elements.</summary>
+    public PagedRead Read(in RecordKey key, scoped in RowView row, RowVisit visit)
+    {
+        if (key.Hash != _keyHash)
+            _faults = default;
+        _keyHash = key.Hash;
+        PageFaultException? fault = Attempt(shard, _faults, key.Key, row, visit);
+        if (fault is { Fault: PageFault.Cold or PageFault.Missing })
+        {
+            _faults.Add(fault);
+            return new PagedRead(new PendingIoWait(shard.Paging.Load(key, fault)), null);
+        }
+        _faults = default;
+        return fault is null ? default : Failure(key.Key, fault.Fault);
+    }
+
+    /// <summary>Runs a visit that copies all elements, unless they need more memory than one command may use.</summary>
+    public PagedRead ReadAll(in RecordKey key, scoped in RowView row, RowVisit visit) =>
+        IsPaged(row) && row.Large!.Length > shard.Paging.Cache.CommandBytesMax
+            ? Failure(key.Key, PageFault.TooLarge)
+            : Read(key, row, visit);
+
+    private static PageFaultException? Attempt(
+        Shard shard, in PageFaults faults, ReadOnlySpan<byte> key, scoped in RowView row, RowVisit visit)
+    {
+        using PageFaults.Scope scope = faults.Enter(shard.Paging.Cache, reply: null);
+        try
+        {
+            visit(key, row);
+            return null;
+        }
+        catch (PageFaultException fault)
+        {
+            return fault;
+        }
+    }
+
+    private PagedRead Failure(ReadOnlySpan<byte> key, PageFault fault) => new(null, fault == PageFault.Damaged
+        ? PageFaults.DamagedError(Describe(key))
+        : $"ERR {Describe(key)} is kept on disk, and is larger than the {shard.Paging.Cache.CommandBytesMax} bytes of "
+            + "memory that one command may use; exclude the key from the query, or raise maxmemory");
+}
