@@ -99,6 +99,7 @@ public static class CommandFamilies
         .. ScoreCommands.Specs,
         .. RangeCommands.Specs,
         .. MergeCommands.Specs,
+        .. SubsetCommands.Specs,
         .. GeoCommands.Specs,
         .. GeoSearchCommands.Specs,
         .. ListCommands.Specs,

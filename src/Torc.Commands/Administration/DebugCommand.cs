@@ -122,6 +122,7 @@ internal static class DebugCommand
         }
         long idle = ObjectCommand.IdleSeconds(context), clock = (context.Now.WallMs / 1_000 - idle) & ((1 << ClockBits) - 1);
         string encoding = DataTypes.Of(context.Row.Kind).EncodingOf(context.Row, context.Now.WallMs).Text();
-        context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} serializedlength:{context.Row.ValueLength} lru:{clock} lru_seconds_idle:{idle}");
+        context.Reply.SimpleString($"Value at:0x{context.Request.KeyHash:x} refcount:1 encoding:{encoding} "
+            + $"serializedlength:{FullValueLimit.BytesOf(context.Row)} lru:{clock} lru_seconds_idle:{idle}");
     }
 }

@@ -1,4 +1,5 @@
 using Torc.Core.Cells;
+using Torc.Core.Maps;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
@@ -10,15 +11,31 @@ namespace Torc.Commands.Collections;
 /// reply, each key is read separately at the connection's consistency level, so the result is not a snapshot. A command
 /// that stores its result runs as a transaction (<see cref="CommandSpec.IsTransaction"/>).
 /// </summary>
+/// <remarks>
+/// If the command <see cref="ReadsSubsets"/>, the first phase only counts the members of long sets and sorted sets, and
+/// a second phase reads those members that can affect the result (<see cref="SubsetCommands"/>).
+/// </remarks>
 internal abstract class CollectionsPlan : PartsPlan
 {
     private readonly List<int> _sources = [];
+    private readonly SortedList<int, long> _longCounts = []; // by source
+    private Phase _phase;
     private MovedRow?[] _rows = [];
     private MovedRow? _result;
     private int _target;
     private long _answer;
 
-    protected sealed override bool IsReading => _result is null;
+    private enum Phase
+    {
+        ReadingSources,
+        ReadingLongSources,
+        Storing,
+    }
+
+    protected sealed override bool IsReading => _phase != Phase.Storing;
+
+    /// <summary>Whether the command may need only a part of a source.</summary>
+    protected virtual bool ReadsSubsets => false;
 
     public sealed override void Start(PlanContext context)
     {
@@ -35,6 +52,31 @@ internal abstract class CollectionsPlan : PartsPlan
     /// <param name="rows">In the order of the sources; null where there is no key.</param>
     protected abstract void Combine(PlanContext context, MovedRow?[] rows);
 
+    /// <summary>Requests the needed members of a long source. Returns false if the command needs all of them.</summary>
+    protected virtual bool TryAskForSubset(PlanContext context, int keyAt) => false;
+
+    /// <summary>
+    /// Requests the members that are also in the shortest source of an intersection, or in the first source of a
+    /// difference. Returns false if that source is long too.
+    /// </summary>
+    protected bool TryAskForCommonMembers(PlanContext context, int keyAt, Combination combination)
+    {
+        int[] candidates = [.. Enumerable.Range(0, combination == Combination.Difference ? 1 : _rows.Length)
+            .Where(source => !IsLong(source))];
+        if (candidates.Length == 0)
+            return false;
+        int shortest = candidates.MinBy(source => _rows[source] is { } row ? row.Value.Length : 0);
+        SubsetCommands.AskForMembers(context, context.Arguments[keyAt], _rows[shortest]);
+        return true;
+    }
+
+    /// <summary>Whether a source was only counted at first, so that its row may be a subset.</summary>
+    protected bool IsLong(int source) => _longCounts.ContainsKey(source);
+
+    /// <summary>The number of elements of a whole source, which must be a collection or missing.</summary>
+    protected long CountOf(int source) => IsLong(source) ? _longCounts[source]
+        : _rows[source] is { } row ? new ElementReader(row.Kind, row.Value, 0).Left : 0;
+
     /// <summary>The key named by an argument holds this collection from now on, or nothing when it is empty. The answer is its number of elements.</summary>
     protected void Store(PlanContext context, int target, RowKind kind, ReadOnlySpan<byte> packed, long count)
     {
@@ -47,6 +89,7 @@ internal abstract class CollectionsPlan : PartsPlan
     {
         _result = result;
         _target = target;
+        _phase = Phase.Storing;
         Begin(context, 1);
     }
 
@@ -69,26 +112,49 @@ internal abstract class CollectionsPlan : PartsPlan
 
     protected sealed override void Issue(PlanContext context, int part)
     {
-        if (_result is null)
-            MovedRow.Ask(context, context.Arguments[_sources[part]], context.Call.ReadLevel);
-        else
-            _result.Put(context, context.Arguments[_target], context.Call.Keyspace, onlyIfMissing: false);
+        if (_phase == Phase.Storing)
+        {
+            _result!.Put(context, context.Arguments[_target], context.Call.Keyspace, onlyIfMissing: false);
+            return;
+        }
+        int keyAt = _sources[SourceOf(part)];
+        if (_phase == Phase.ReadingSources && ReadsSubsets && context.Session.View.Map!.Level >= ClusterLevel.PagedRows)
+        {
+            Request request = context.NewRequest(SubsetCommands.ShortRow);
+            request.Arguments.Add(context.Arguments[keyAt]);
+            context.Issue(request);
+        }
+        else if (_phase == Phase.ReadingSources || !TryAskForSubset(context, keyAt))
+        {
+            MovedRow.Ask(context, context.Arguments[keyAt], context.Call.ReadLevel);
+        }
     }
 
     protected sealed override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_result is null)
-            _rows[part] = MovedRow.From(reply);
+        if (_phase == Phase.ReadingSources && reply[0] == ':')
+            _longCounts[part] = ReplyReader.IntegerOf(reply);
+        else if (_phase != Phase.Storing)
+            _rows[SourceOf(part)] = MovedRow.From(reply);
     }
 
     protected sealed override void OnAllDone(PlanContext context)
     {
-        if (_result is null)
+        if (_phase == Phase.ReadingSources && _longCounts.Count > 0)
+        {
+            _phase = Phase.ReadingLongSources;
+            Begin(context, _longCounts.Count);
+        }
+        else if (_phase != Phase.Storing)
         {
             Combine(context, _rows);
-            return;
         }
-        AnswerStored(context);
-        context.Finish();
+        else
+        {
+            AnswerStored(context);
+            context.Finish();
+        }
     }
+
+    private int SourceOf(int part) => _phase == Phase.ReadingSources ? part : _longCounts.GetKeyAtIndex(part);
 }

@@ -15,9 +15,11 @@ internal static class RandomElements
     private const int ManyElements = 1024, FewOneIn = 16;
 
     /// <summary>Draws that differ from command to command, and are the same when a run is repeated with its clock and its clients.</summary>
-    public static SeededRandom For(Request request, Instant now)
+    /// <remarks>After a page fault the draws must be the same again, or each attempt would need other pages.</remarks>
+    public static SeededRandom For(Request request, Instant now, bool isPaged)
     {
-        ulong seed = StableHash.Combine((ulong)now.MonotonicMicros, request.KeyHash);
+        long micros = isPaged ? request.SeedMicros ??= now.MonotonicMicros : now.MonotonicMicros;
+        ulong seed = StableHash.Combine((ulong)micros, request.KeyHash);
         return new SeededRandom(StableHash.Combine(seed, (ulong)request.Ticket ^ request.OriginOperation ^ ((ulong)request.Part << 40)));
     }
 
@@ -60,7 +62,7 @@ internal static class RandomElements
     {
         if (!context.TryPartialElements(kind, out ElementTable elements))
             return;
-        SeededRandom random = For(context.Request, context.Now);
+        SeededRandom random = For(context.Request, context.Now, elements.IsPaged);
         if (context.Arguments.Count == 2 && elements.Count == 0)
             context.Reply.Null(context.Request.Protocol);
         else if (context.Arguments.Count == 2)
@@ -75,6 +77,7 @@ internal static class RandomElements
         long asked = ArgumentText.Integer(context.Arguments[2]);
         bool withValues = context.Arguments.Count == 4, isNested = withValues && context.Request.Protocol == RespProtocol.Resp3;
         int count = elements.Count == 0 ? 0 : (int)(asked < 0 ? -asked : Math.Min(asked, elements.Count));
+        elements.CheckRoomFor(count);
         int[]? chosen = asked < 0 ? null : Choose(random, elements.Count, count);
         int start = context.Reply.Length;
         context.Reply.ArrayHeader(withValues && !isNested ? count * 2 : count);

@@ -4,12 +4,14 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Geospatial;
 
 /// <summary>
-/// Finds the members of a sorted set that lie inside a shape. A linear scan is enough, because the whole set is read
-/// anyway.
+/// Finds the members of a sorted set that lie inside a shape, by reading the geohash cells that cover it.
 /// </summary>
 internal static class GeoSearch
 {
     private const int CellsMax = 9;
+
+    /// <summary>The approximate memory of one result, without its name.</summary>
+    private const int FoundBytes = 64;
 
     /// <param name="Name">Of the member.</param>
     /// <param name="Score">Says where it is.</param>
@@ -36,16 +38,20 @@ internal static class GeoSearch
         for (int i = 0; i < count; i++)
             numbers[i] = cells[i].Number;
         int restBits = 2 * (GeoCell.StepsMax - cells[0].Steps);
-        for (int cell = 0; cell < count; cell++)
+        long bytes = 0, wanted = options.IsAny ? options.Count : long.MaxValue;
+        for (int cell = 0; cell < count && found.Count < wanted; cell++)
         {
             if (numbers[..cell].Contains(numbers[cell]))
                 continue;
             ElementReader inCell = members;
             inCell.Skip(numbers[cell] == 0 ? 0 : members.RankOf(numbers[cell] << restBits, default));
-            while (inCell.MoveNext() && (ulong)inCell.Score >> restBits == numbers[cell])
+            while (found.Count < wanted && inCell.MoveNext() && (ulong)inCell.Score >> restBits == numbers[cell])
             {
-                if (shape.Contains(GeoPoint.Of(inCell.Score), out double distance))
-                    found.Add(new Found(inCell.Name.ToArray(), inCell.Score, distance / options.Unit, cell));
+                if (!shape.Contains(GeoPoint.Of(inCell.Score), out double distance))
+                    continue;
+                bytes += FoundBytes + inCell.Name.Length;
+                members.CheckMemory(bytes);
+                found.Add(new Found(inCell.Name.ToArray(), inCell.Score, distance / options.Unit, cell));
             }
         }
         Arrange(found, options);

@@ -52,11 +52,11 @@ internal static class FieldExpiryCommands
 
     private static void OnExpire(ref WriteContext context, ExpiryUnit unit)
     {
-        if (!context.TryElements(RowKind.Hash, out ElementTable fields))
-            return;
         CommandBuffer arguments = context.Arguments;
         var options = FieldOptions.Of(context.Request, FieldCommand.Expire, unit);
         long deadline = options.ExpiryTime(context.Now)!.Value;
+        if (!TryFields(context, deadline, out ElementTable fields))
+            return;
         if (deadline <= context.Now.WallMs)
             context.Event = Deleted;
         FieldList list = options.Fields;
@@ -81,6 +81,12 @@ internal static class FieldExpiryCommands
         context.StoreIf(changed, RowKind.Hash, ref fields);
     }
 
+    /// <summary>A large hash cannot store TTLs, so a command that may set one has to open all of it.</summary>
+    internal static bool TryFields(scoped in WriteContext context, long? expiryTime, out ElementTable fields) =>
+        expiryTime > context.Now.WallMs
+            ? context.TryElements(RowKind.Hash, out fields)
+            : context.TryPartialElements(RowKind.Hash, out fields);
+
     /// <summary>Reports the fields that a TTL in the past has removed, if the dialect calls that an expiry.</summary>
     internal static void ReportExpired(ref WriteContext context, int count)
     {
@@ -90,7 +96,7 @@ internal static class FieldExpiryCommands
 
     private static void OnPersist(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Hash, out ElementTable fields))
+        if (!context.TryPartialElements(RowKind.Hash, out ElementTable fields))
             return;
         var list = FieldList.Of(context.Arguments);
         bool changed = false;

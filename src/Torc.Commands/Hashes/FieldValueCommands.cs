@@ -52,10 +52,10 @@ internal static class FieldValueCommands
     private static void OnGetExpire(ref WriteContext context)
     {
         context.IsLookUp = true;
-        if (!context.TryElements(RowKind.Hash, out ElementTable fields))
-            return;
         var options = FieldOptions.Of(context.Request, FieldCommand.Get);
         long? expiryTime = options.ExpiryTime(context.Now);
+        if (!FieldExpiryCommands.TryFields(context, expiryTime, out ElementTable fields))
+            return;
         bool isOver = expiryTime <= context.Now.WallMs;
         context.Event = isOver ? Deleted : options.Persists ? Persisted : ExpirySet;
         FieldList list = options.Fields;
@@ -94,15 +94,15 @@ internal static class FieldValueCommands
 
     private static void OnSetExpire(ref WriteContext context)
     {
-        if (!context.TryElements(RowKind.Hash, out ElementTable fields))
-            return;
         CommandBuffer arguments = context.Arguments;
         var options = FieldOptions.Of(context.Request, FieldCommand.Set);
+        long? expiryTime = options.ExpiryTime(context.Now);
+        if (!FieldExpiryCommands.TryFields(context, expiryTime, out ElementTable fields))
+            return;
         FieldList list = options.Fields;
         bool applies = options.KeyMustExist is null || options.KeyMustExist == context.IsLive;
         for (int i = 0; i < list.Count && applies && options.FieldsMustExist is { } mustExist; i++)
             applies = fields.Find(arguments[list.First + i * 2]) >= 0 == mustExist;
-        long? expiryTime = options.ExpiryTime(context.Now);
         bool isOver = expiryTime <= context.Now.WallMs;
         if (applies && isOver)
             FieldExpiryCommands.ReportExpired(ref context, list.Count);

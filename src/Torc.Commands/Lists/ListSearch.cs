@@ -26,8 +26,10 @@ internal static class ListSearch
             elements.Skip(first);
             for (int rank = first; rank < first + stretch && elements.MoveNext(); rank++)
             {
-                if (elements.Name.SequenceEqual(element))
-                    found.Add(rank);
+                if (!elements.Name.SequenceEqual(element))
+                    continue;
+                found.Add(rank);
+                list.CheckMemory((long)found.Count * sizeof(int));
             }
             if (fromEnd)
                 found.Reverse(before, found.Count - before);

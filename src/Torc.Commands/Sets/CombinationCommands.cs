@@ -43,6 +43,11 @@ internal static class CombinationCommands
 
     private sealed class Plan(Combination combination, bool isStoring = false, bool isCounting = false) : CollectionsPlan
     {
+        protected override bool ReadsSubsets => combination != Combination.Union;
+
+        protected override bool TryAskForSubset(PlanContext context, int keyAt) =>
+            TryAskForCommonMembers(context, keyAt, combination);
+
         protected override void AddSources(CommandBuffer arguments, List<int> sources)
         {
             int first = isStoring || isCounting ? 2 : 1;

@@ -63,7 +63,9 @@ internal static class MemberCommands
             return;
         bool isOne = context.Arguments.Count == 2;
         int count = PoppedCount.Of(context.Arguments, members.Count);
-        int[] chosen = RandomElements.Choose(RandomElements.For(context.Request, context.Now), members.Count, count);
+        members.CheckRoomFor(count);
+        SeededRandom random = RandomElements.For(context.Request, context.Now, members.IsPaged);
+        int[] chosen = RandomElements.Choose(random, members.Count, count);
         if (!isOne)
             context.Reply.SetHeader(count, context.Request.Protocol);
         else if (count == 0)

@@ -84,6 +84,12 @@ internal ref struct MemberRange
             end = Math.Max(first, RankOf(members, _greatest, !_isGreatestOut));
             return Limit(first, end);
         }
+        if (_by == RangeBy.Name && members.IsLarge && CommonScore(members) is { } score)
+        {
+            first = RankOf(members, score, _first, isBehind: _first[0] == '(');
+            end = Math.Max(first, RankOf(members, score, _last, isBehind: _last[0] == '['));
+            return Limit(first, end);
+        }
         for (; members.MoveNext(); end++)
         {
             if (first < 0 && IsBefore(members))
@@ -98,6 +104,23 @@ internal ref struct MemberRange
     /// <summary>Members in front of a score, or also of those that have it.</summary>
     private static int RankOf(in ElementReader members, double score, bool isBehind) =>
         isBehind && double.IsPositiveInfinity(score) ? members.Left : members.RankOf(isBehind ? Math.BitIncrement(score) : score, default);
+
+    /// <summary>The number of members before a lexicographic bound, optionally including the bound itself.</summary>
+    private static int RankOf(in ElementReader members, double score, ReadOnlySpan<byte> bound, bool isBehind) =>
+        bound[0] switch
+        {
+            (byte)'-' => 0,
+            (byte)'+' => members.Left,
+            _ => isBehind ? members.RankOf(score, [.. bound[1..], 0]) : members.RankOf(score, bound[1..]),
+        };
+
+    /// <summary>Null if the scores differ, in which case the members are not sorted by name.</summary>
+    private static double? CommonScore(ElementReader members)
+    {
+        ElementReader last = members;
+        last.Skip(last.Left - 1);
+        return members.MoveNext() && last.MoveNext() && members.Score == last.Score ? members.Score : null;
+    }
 
     private readonly (int First, int Count) Limit(int first, int end)
     {

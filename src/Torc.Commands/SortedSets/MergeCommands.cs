@@ -70,6 +70,11 @@ internal static class MergeCommands
     /// <param name="isCounting">Only how many members there are is of interest.</param>
     private sealed class Plan(Combination combination, int countAt, bool isCounting = false) : CollectionsPlan
     {
+        protected override bool ReadsSubsets => combination != Combination.Union;
+
+        protected override bool TryAskForSubset(PlanContext context, int keyAt) =>
+            TryAskForCommonMembers(context, keyAt, combination);
+
         protected override void AddSources(CommandBuffer arguments, List<int> sources)
         {
             for (int key = 0; key < ArgumentText.Integer(arguments[countAt]); key++)
@@ -108,7 +113,7 @@ internal static class MergeCommands
         private int[] OrderOf(MovedRow?[] rows)
         {
             IEnumerable<int> order = Enumerable.Range(0, rows.Length);
-            return [.. combination == Combination.Difference ? order : order.OrderBy(i => rows[i] is { } row ? new ElementReader(row.Kind, row.Value, 0).Left : 0)];
+            return [.. combination == Combination.Difference ? order : order.OrderBy(CountOf)];
         }
 
         private void Take(ref ElementTable result, MovedRow? row, int number, double weight, in MergeOptions options)
@@ -164,6 +169,14 @@ internal static class MergeCommands
     /// <summary>ZRANGESTORE.</summary>
     private sealed class RangePlan : CollectionsPlan
     {
+        protected override bool ReadsSubsets => true;
+
+        protected override bool TryAskForSubset(PlanContext context, int keyAt)
+        {
+            SubsetCommands.AskForRange(context, keyAt);
+            return true;
+        }
+
         protected override void AddSources(CommandBuffer arguments, List<int> sources) => sources.Add(2);
 
         protected override void Combine(PlanContext context, MovedRow?[] rows)
@@ -173,7 +186,7 @@ internal static class MergeCommands
             ReadOnlySpan<byte> all = rows[0] is { } row ? row.Value : default;
             var members = new ElementReader(RowKind.SortedSet, all, 0);
             MemberRange.TryParse(context.Arguments, 3, RangeBy.Index, isReversed: false, isOpen: true, out MemberRange range);
-            (int first, int count) = range.Locate(members);
+            (int first, int count) = IsLong(0) ? (0, members.Left) : range.Locate(members);
             members.Skip(first);
             int start = members.End;
             members.Skip(count);

@@ -90,6 +90,18 @@ internal static class RangeCommands
         }
         bool isNested = range.WithScores && protocol == RespProtocol.Resp3;
         context.Reply.ArrayHeader(range.WithScores && !isNested ? count * 2 : count);
+        if (members.IsPaged)
+        {
+            // A table would keep a copy of every member.
+            for (int rank = first + count - 1; rank >= first; rank--)
+            {
+                ElementReader member = members;
+                member.Skip(rank);
+                member.MoveNext();
+                AnswerMember(context.Reply, member.Name, member.Score, range.WithScores, isNested, protocol);
+            }
+            return;
+        }
         context.TryPartialElements(RowKind.SortedSet, out ElementTable all);
         for (int rank = first + count - 1; rank >= first; rank--)
         {

@@ -5,10 +5,16 @@ using Torc.Protocols.Resp;
 
 namespace Torc.Commands.TimeSeries;
 
-/// <summary>TS.INFO.</summary>
+/// <summary>
+/// TS.INFO. No total of the samples is stored, so those of a paged series are counted in steps, between which other
+/// commands can run.
+/// </summary>
 internal sealed class InfoPlan : LinksPlan
 {
     private const int Fields = 14, DebugFields = 2;
+
+    private long _samples;
+    private long? _uncountedFrom;
 
     protected override int Keys => 1;
 
@@ -25,11 +31,49 @@ internal sealed class InfoPlan : LinksPlan
 
     protected override void OnLinks(PlanContext context)
     {
+        OnStep(FirstHead);
+        OnStepsDone(context);
+    }
+
+    protected override void IssueStep(PlanContext context, int part)
+    {
+        Request request = context.NewRequest(RollUpCommands.Head);
+        request.Arguments.Add(context.Arguments[1]);
+        request.Arguments.Add("ALL"u8);
+        NumberArgument.Add(request.Arguments, (ulong)_uncountedFrom!.Value);
+        context.Issue(request);
+    }
+
+    protected override void OnStep(ReadOnlySpan<byte> reply)
+    {
+        var answer = new ReplyReader(reply);
+        answer.ArrayHeader();
+        answer.Bulk();
+        _samples += answer.Integer();
+        answer.Integer(); // bytes
+        answer.Integer(); // first time
+        answer.Integer(); // last time
+        answer.Integer(); // blocks
+        _uncountedFrom = answer.Rest.IsEmpty ? null : answer.Integer();
+    }
+
+    protected override void OnStepsDone(PlanContext context)
+    {
+        if (_uncountedFrom is null)
+            Answer(context);
+        else
+            Begin(context, 1);
+    }
+
+    private void Answer(PlanContext context)
+    {
         (ByteWriter reply, RespProtocol protocol, bool isDebug) = (context.Reply, context.Call.Protocol, context.Arguments.Count == 3);
         var answer = new ReplyReader(FirstHead);
         answer.ArrayHeader();
         var head = new SeriesHead(answer.Bulk());
-        (long samples, long bytes, long first, long last, long blocks) = (answer.Integer(), answer.Integer(), answer.Integer(), answer.Integer(), answer.Integer());
+        answer.Integer(); // the samples of the first step
+        long samples = _samples, bytes = answer.Integer(), first = answer.Integer(), last = answer.Integer();
+        long blocks = answer.Integer();
         reply.MapHeader(Fields + (isDebug ? DebugFields : 0), protocol);
         Numbers(reply, ("totalSamples", samples), ("memoryUsage", bytes), ("firstTimestamp", first), ("lastTimestamp", last), ("retentionTime", head.Settings.RetentionMs));
         Numbers(reply, ("chunkCount", Math.Max(blocks, 1)), ("chunkSize", head.Settings.ChunkBytes));

@@ -1,6 +1,7 @@
 using Torc.Commands.TimeSeries.Samples;
 using Torc.Node.Clients.Plans;
 using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
 
 namespace Torc.Commands.TimeSeries;
 
@@ -27,18 +28,31 @@ internal abstract class LinksPlan : PartsPlan
 
     public override void Start(PlanContext context) => Ask(context, [.. Enumerable.Range(1, Keys).Select(place => context.Arguments[place].ToArray())]);
 
-    /// <summary>Writes the reply and finishes, or begins a phase of <see cref="IssueChange"/>.</summary>
+    /// <summary>Writes the reply and finishes, or begins a phase of <see cref="IssueStep"/>.</summary>
     protected abstract void OnLinks(PlanContext context);
 
-    protected virtual void IssueChange(PlanContext context, int part) => throw new InvariantException("the command changes nothing");
+    protected virtual void IssueStep(PlanContext context, int part) =>
+        throw new InvariantException("the command has no steps");
+
+    /// <summary>Receives the reply to a request of <see cref="IssueStep"/>.</summary>
+    protected virtual void OnStep(ReadOnlySpan<byte> reply)
+    {
+    }
+
+    /// <summary>Writes the reply and finishes, or begins another phase of <see cref="IssueStep"/>.</summary>
+    protected virtual void OnStepsDone(PlanContext context)
+    {
+        context.Reply.Ok();
+        context.Finish();
+    }
 
     protected sealed override bool IsExpectedError(ReadOnlySpan<byte> reply) => _phase < 2 && SeriesAccess.FoundNone(reply);
 
     protected sealed override void Issue(PlanContext context, int part)
     {
-        if (_phase == 2)
+        if (_phase >= 2)
         {
-            IssueChange(context, part);
+            IssueStep(context, part);
             return;
         }
         Request request = context.NewRequest(RollUpCommands.Head);
@@ -50,7 +64,9 @@ internal abstract class LinksPlan : PartsPlan
 
     protected sealed override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
     {
-        if (_phase < 2)
+        if (_phase >= 2)
+            OnStep(reply);
+        else
             _links[_asked[part]] = ReplyReader.IsError(reply) ? null : SeriesLinks.Of(_asked[part], RollUpCommands.HeadIn(reply).Links);
         if (_phase == 0 && ReplyReader.IsError(reply))
             _refusal ??= reply.ToArray();
@@ -60,10 +76,14 @@ internal abstract class LinksPlan : PartsPlan
 
     protected sealed override void OnAllDone(PlanContext context)
     {
-        if (_refusal is not null || ++_phase == 3)
+        if (_refusal is not null)
         {
-            context.Reply.Write(_refusal ?? "+OK\r\n"u8);
+            context.Reply.Write(_refusal);
             context.Finish();
+        }
+        else if (++_phase > 2)
+        {
+            OnStepsDone(context);
         }
         else if (_phase == 1)
         {

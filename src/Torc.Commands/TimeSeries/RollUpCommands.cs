@@ -9,7 +9,10 @@ namespace Torc.Commands.TimeSeries;
 /// <summary>Internal commands with which plans read a series' header and update its roll-up links.</summary>
 internal static class RollUpCommands
 {
-    /// <summary><c>key [ALL]</c>: <c>[head]</c>; with ALL also samples, bytes, first and last time, and blocks.</summary>
+    /// <summary>
+    /// <c>key [ALL [from]]</c>: <c>[head]</c>; with ALL also samples, bytes, first and last time, and blocks. The
+    /// samples of a paged series are counted in steps: a further figure is then the time from which to continue.
+    /// </summary>
     public const string Head = "torc.ts.head";
 
     /// <summary><c>key links event</c>: the series has these links now.</summary>
@@ -48,8 +51,7 @@ internal static class RollUpCommands
         if (!context.HasSeries())
             return;
         using SeriesRow row = SeriesAccess.Open(context.Row);
-        long floor = row.Floor;
-        long[] figures = context.Arguments.Count == 2 ? [] : [row.CountFrom(floor), context.Row.ValueLength, row.Nearest(floor, isBackwards: false)?.Time ?? 0, row.Newest?.Time ?? 0, row.Blocks];
+        long[] figures = context.Arguments.Count == 2 ? [] : FiguresOf(context, row);
         context.Reply.ArrayHeader(1 + figures.Length);
         context.Reply.Bulk(row.Head.Encode());
         foreach (long figure in figures)
@@ -102,6 +104,15 @@ internal static class RollUpCommands
         using SeriesRow row = SeriesAccess.Open(context.Row);
         RollUpRule? rule = SeriesLinks.Of(context.Request.Key, row.Head.Links).RuleFor(context.Arguments[2]);
         context.Reply.Bulk(PackedSamples.Write(row.Newest is { } newest && rule?.Compute(row, rule.Aggregation.StartOf(newest.Time)) is { } open ? [open] : []));
+    }
+
+    private static long[] FiguresOf(in ReadContext context, in SeriesRow row)
+    {
+        long floor = row.Floor, from = context.Arguments.Count > 3 ? (long)NumberArgument.At(context.Arguments, 3) : 0;
+        long samples = row.CountFrom(Math.Max(floor, from), out long? rest);
+        long first = row.Nearest(floor, isBackwards: false)?.Time ?? 0;
+        long[] figures = [samples, FullValueLimit.BytesOf(context.Row), first, row.Newest?.Time ?? 0, row.Blocks];
+        return rest is { } time ? [.. figures, time] : figures;
     }
 
     private static SeriesLinks? LinksOf(bool isLive, scoped in RowView row, ReadOnlySpan<byte> key) =>

@@ -32,7 +32,7 @@ internal sealed class RulePlan(bool creates) : LinksPlan
             Begin(context, Keys);
     }
 
-    protected override void IssueChange(PlanContext context, int part)
+    protected override void IssueStep(PlanContext context, int part)
     {
         Request request = context.NewRequest(RollUpCommands.Link);
         request.Arguments.Add(Links[part].Own);

@@ -85,6 +85,8 @@ public ref struct ElementReader
     /// <summary>The elements are those of a large row.</summary>
     public readonly bool IsLarge => _large is not null || _paged is not null;
 
+    public readonly bool IsPaged => _paged is not null;
+
     /// <summary>Elements not visited yet, those that have ended included.</summary>
     public readonly int Left => _left != Untold ? _left : _large!.Count - 1 - _index - PageTree.PlaceOf(_page!).Rank;
 
@@ -129,6 +131,12 @@ public ref struct ElementReader
             count++;
         return count;
     }
+
+    /// <summary>
+    /// Refuses a command on a paged collection that has collected more bytes than one command may use. A handler calls
+    /// it for memory other than its reply, which is checked anyway.
+    /// </summary>
+    public readonly void CheckMemory(long bytes) => _paged?.CheckMemory(bytes);
 
     /// <summary>Goes on to the element of a name; false when there is none behind.</summary>
     public bool MoveTo(ReadOnlySpan<byte> name)

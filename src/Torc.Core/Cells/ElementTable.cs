@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells;
@@ -69,6 +70,8 @@ public ref struct ElementTable
 
     /// <summary>It is an edit of a large row.</summary>
     public readonly bool IsPartial => _large is not null;
+
+    public readonly bool IsPaged => _large?.Paged is not null;
 
     /// <summary>Places that are or were taken.</summary>
     public int Places { readonly get; private set; }
@@ -226,6 +229,10 @@ public ref struct ElementTable
         return edit;
     }
 
+    /// <summary>Refuses a command on a paged collection if so many more places would take too much memory.</summary>
+    public readonly void CheckRoomFor(int places) =>
+        _large?.Elements.CheckMemory((((long)Places + places) * Unsafe.SizeOf<Element>()) + _buffers.Added.Length);
+
     /// <summary>Gives the buffers back.</summary>
     public void Dispose()
     {
@@ -247,6 +254,7 @@ public ref struct ElementTable
     /// <summary>An element of a large row gets a place, if it has none.</summary>
     private int Take(scoped in FoundElement found)
     {
+        CheckRoomFor(places: 1);
         ReadOnlySpan<byte> packed = found.Packed;
         var one = new ElementReader(_kind, packed);
         one.MoveNext();

@@ -21,7 +21,7 @@ internal static class SeriesDumpWriter
         using var row = new SeriesRow(new ElementReader(RowKind.Series, value, 0));
         SeriesSettings settings = row.Head.Settings;
         int chunkBytes = Math.Clamp(settings.ChunkBytes, ChunkBytesMin, ChunkBytesMax) / sizeof(ulong) * sizeof(ulong);
-        if (settings.IsUncompressed && row.CountFrom(0) > bytesMax / PlainChunk.SampleBytes)
+        if (settings.IsUncompressed && row.CountFrom(0, out _) > bytesMax / PlainChunk.SampleBytes)
             return false;
         using var chunks = new ByteWriter();
         IChunkEncoder encoder = settings.IsUncompressed ? new PlainChunk(chunkBytes) : new GorillaChunk(chunkBytes);
@@ -43,7 +43,7 @@ internal static class SeriesDumpWriter
         to.WriteTextItem(key);
         to.WriteNumberItems(settings.RetentionMs, chunkBytes, options, newest.Time);
         to.WriteDoubleItems(newest.Value);
-        to.WriteNumberItems(row.CountFrom(0), Array.LastIndexOf(SeriesEncoding.Policies, settings.Policy));
+        to.WriteNumberItems(row.CountFrom(0, out _), Array.LastIndexOf(SeriesEncoding.Policies, settings.Policy));
         to.WriteNumberItems(links.Source is null ? 0 : 1);
         if (links.Source is not null)
             to.WriteTextItem(links.Source);

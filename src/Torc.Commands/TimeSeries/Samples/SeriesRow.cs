@@ -14,6 +14,15 @@ namespace Torc.Commands.TimeSeries.Samples;
 /// </summary>
 internal readonly ref struct SeriesRow
 {
+    /// <summary>One count of a paged series reads about so many bytes, so that it does not hold up the shard.</summary>
+    private const int CountedBytesMax = 256 << 10;
+
+    /// <summary>One write drops at most so many blocks of a paged series. Later writes drop the rest.</summary>
+    private const int DroppedBlocksMax = 1_024;
+
+    /// <summary>The approximate memory that the removal of a block takes, without the copy of the block.</summary>
+    private const int RemovedBlockBytes = 128;
+
     private readonly ElementReader _elements;
     private readonly ReadOnlySpan<byte> _lastBlock;
     private readonly DecodedBlocks _decoded;
@@ -104,13 +113,24 @@ internal readonly ref struct SeriesRow
     public Sample? NumberAfter(long time) => time == long.MaxValue ? null : FindNumber(time + 1, long.MaxValue);
 
     /// <summary>Samples from a time on. Only the first block is decoded.</summary>
-    public long CountFrom(long time)
+    /// <param name="time">The time of the first sample to count.</param>
+    /// <param name="rest">If the count of a paged series has stopped early, the time from which to continue.</param>
+    public long CountFrom(long time, out long? rest)
     {
+        rest = null;
         int first = RankOf(time);
         long count = SamplesOf(first).Count - Sample.PlaceOf(SamplesOf(first), time);
         ElementReader blocks = _elements;
-        for (blocks.Skip(first + 1); blocks.Left > 1 && blocks.MoveNext();)
+        blocks.Skip(first + 1);
+        for (long bytes = 0; blocks.Left > 1 && blocks.MoveNext(); bytes += blocks.Name.Length)
+        {
+            if (blocks.IsPaged && bytes > CountedBytesMax)
+            {
+                rest = new SampleBlock(blocks.Name).First;
+                break;
+            }
             count += new SampleBlock(blocks.Name).Count;
+        }
         return count;
     }
 
@@ -133,6 +153,7 @@ internal readonly ref struct SeriesRow
         {
             if (rank > first && rank < last && !_decoded.Changed.ContainsKey(rank))
             {
+                _elements.CheckMemory((long)_decoded.Changed.Count * RemovedBlockBytes);
                 removed += BlockAt(rank).Count;
                 _decoded.Empty(rank);
                 continue;
@@ -150,7 +171,8 @@ internal readonly ref struct SeriesRow
     {
         if (time <= 0 || Blocks < 2 || BlockAt(1).First >= time)
             return;
-        for (int rank = 0, end = RankOf(time - 1); rank < end; rank++)
+        int end = Math.Min(RankOf(time - 1), _elements.IsPaged ? DroppedBlocksMax : int.MaxValue);
+        for (int rank = 0; rank < end; rank++)
             _decoded.Empty(rank);
     }
 

@@ -19,6 +19,11 @@ internal abstract class ElementContent : LargeContent
     /// <summary>See <see cref="NameOrder"/>.</summary>
     public abstract bool IsOrderedByName { get; }
 
+    /// <summary>Refuses a command that has collected too many bytes, if the collection is paged.</summary>
+    public virtual void CheckMemory(long bytes)
+    {
+    }
+
     /// <summary>Finds a field or a member.</summary>
     public abstract bool TryFind(scoped ReadOnlySpan<byte> name, out FoundElement found);
 

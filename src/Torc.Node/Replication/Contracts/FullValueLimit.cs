@@ -13,12 +13,16 @@ internal static class FullValueLimit
     /// <summary>Or as much as a record holds, where that is more.</summary>
     public const int BytesMax = 64 << 20;
 
+    /// <summary>The length of a value. Unlike <see cref="RowView.ValueLength"/>, it is exact at any size.</summary>
+    public static long BytesOf(in RowView row) =>
+        row.Large is LargeRow large ? large.Header.Length + large.ContentLength : row.ValueLength;
+
     /// <summary>False, with the error written: it is too long for that.</summary>
     public static bool Fits(in RowView row, ByteWriter reply)
     {
         if (row.Large is not LargeRow large || large.Length <= large.WholeBytesMax)
             return true;
-        reply.Error($"ERR this command needs the entire value, which has {large.Header.Length + large.ContentLength} bytes, and the limit is "
+        reply.Error($"ERR this command needs the entire value, which has {BytesOf(row)} bytes, and the limit is "
             + $"{large.WholeBytesMax}; read it in ranges or with a scan command");
         return false;
     }

@@ -101,6 +101,9 @@ public sealed class Request
 
     internal long StartedMicros { get; set; }
 
+    /// <summary>The time that seeded the handler's random choices, if a rerun must repeat them.</summary>
+    internal long? SeedMicros { get; set; }
+
     /// <summary>The client does not want the reply.</summary>
     internal bool IsMuted { get; set; }
 
@@ -296,6 +299,7 @@ public sealed class Request
         IsForwardedAsValkey = false;
         Policy = KeyspacePolicy.Lww;
         Ticket = 0;
+        SeedMicros = null;
         Part = 0;
         OriginNode = 0;
         OriginOperation = 0;

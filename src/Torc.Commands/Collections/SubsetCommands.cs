@@ -1,0 +1,129 @@
+using Torc.Commands.SortedSets;
+using Torc.Core.Cells;
+using Torc.Core.Maps;
+using Torc.Node.Clients.Plans;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Commands.Collections;
+
+/// <summary>
+/// The internal commands with which a <see cref="CollectionsPlan"/> reads only the members that it needs of a long set
+/// or sorted set. They reply in the format of <see cref="InternalCommands.Row"/>, and need
+/// <see cref="ClusterLevel.PagedRows"/>.
+/// </summary>
+internal static class SubsetCommands
+{
+    /// <summary><c>key</c>: the row, or the number of members if it is a long set or sorted set.</summary>
+    public const string ShortRow = "torc.shortrow";
+
+    /// <summary><c>key kind packed</c>: the members that are also in a packed set or sorted set.</summary>
+    private const string Members = "torc.members";
+
+    /// <summary><c>key arguments of ZRANGE</c>: the members in that range.</summary>
+    private const string Range = "torc.range";
+
+    private const int ShortBytesMax = 256 << 10;
+
+    public static IEnumerable<CommandSpec> Specs =>
+    [
+        Make(ShortRow, 2, OnShortRow, "Reads a row, or only counts the members of a long set or sorted set."),
+        Make(Members, 4, OnMembers, "Reads the named members of a set or sorted set."),
+        Make(Range, -4, OnRange, "Reads a range of a sorted set."),
+    ];
+
+    /// <summary>Asks for the members of a key that are also in another row. A missing row has no members.</summary>
+    public static void AskForMembers(PlanContext context, ReadOnlySpan<byte> key, MovedRow? names)
+    {
+        bool hasNames = names is not null && HasMembers(names.Kind);
+        Request request = context.NewRequest(Members);
+        request.Arguments.Add(key);
+        NumberArgument.Add(request.Arguments, (ulong)(hasNames ? names!.Kind : RowKind.Set));
+        request.Arguments.Add(hasNames ? names!.Value : default);
+        context.Issue(request);
+    }
+
+    /// <summary>Asks for a range of a sorted set, given by the command's arguments that follow the key.</summary>
+    public static void AskForRange(PlanContext context, int keyAt)
+    {
+        Request request = context.NewRequest(Range);
+        for (int at = keyAt; at < context.Arguments.Count; at++)
+            request.Arguments.Add(context.Arguments[at]);
+        context.Issue(request);
+    }
+
+    private static CommandSpec Make(string name, int arity, ReadHandler handler, string summary) => new()
+    {
+        Name = name,
+        Arity = arity,
+        Kind = CommandKind.Read,
+        Flags = CommandFlags.Internal | CommandFlags.ReadOnly | CommandFlags.Passive,
+        Keys = KeyPositions.One,
+        Summary = summary,
+        OnRead = handler,
+    };
+
+    private static bool HasMembers(RowKind kind) => kind is RowKind.Set or RowKind.SortedSet;
+
+    private static void OnShortRow(in ReadContext context)
+    {
+        if (context.IsLive && HasMembers(context.Row.Kind) && context.Row.ValueLength > ShortBytesMax)
+            context.Reply.Integer(new ElementReader(context.Row, 0).Left);
+        else
+            InternalCommands.OnRow(context);
+    }
+
+    private static void OnMembers(in ReadContext context)
+    {
+        RowKind kind = context.Row.Kind;
+        if (!context.IsLive || !HasMembers(kind))
+        {
+            InternalCommands.OnRow(context); // the key has changed since it was counted
+            return;
+        }
+        context.TryPartialElements(kind, out ElementTable members);
+        var found = new ElementTable(kind, default, 0);
+        var names = new ElementReader((RowKind)NumberArgument.At(context.Arguments, 2), context.Arguments[3], 0);
+        while (names.MoveNext())
+        {
+            if (members.Find(names.Name) is >= 0 and int place)
+                found.Add(names.Name, score: members.Score(place));
+        }
+        using var packed = new ByteWriter();
+        found.Pack(packed);
+        found.Dispose();
+        members.Dispose();
+        Answer(context.Reply, kind, packed.Written);
+    }
+
+    private static void OnRange(in ReadContext context)
+    {
+        if (!context.TryElements(RowKind.SortedSet, out ElementReader members))
+            return;
+        MemberRange.TryParse(context.Arguments, 2, RangeBy.Index, isReversed: false, isOpen: true,
+            out MemberRange range);
+        (int first, int count) = range.Locate(members);
+        using var packed = new ByteWriter();
+        ElementWriter.Header(packed, count);
+        for (members.Skip(first); count > 0 && packed.Length <= FullValueLimit.BytesMax && members.MoveNext(); count--)
+        {
+            ElementWriter.Scored(packed, members.Score, members.Name);
+            members.CheckMemory(packed.Length);
+        }
+        if (count > 0)
+            context.Reply.Error($"ERR the range has more than {FullValueLimit.BytesMax} bytes; store a shorter range");
+        else
+            Answer(context.Reply, RowKind.SortedSet, packed.Written);
+    }
+
+    /// <summary>A subset is never written back, so it has no expiry time and no version.</summary>
+    private static void Answer(ByteWriter reply, RowKind kind, ReadOnlySpan<byte> packed)
+    {
+        reply.ArrayHeader(5);
+        reply.BulkInteger((int)kind);
+        reply.Bulk(packed);
+        reply.BulkInteger(0);
+        reply.BulkInteger(0);
+        reply.BulkInteger(0);
+    }
+}

@@ -1,0 +1,198 @@
+using Torc.Base;
+using Torc.Node;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
+using Torc.Tests.Node;
+using Torc.Tests.Node.Replication.Chunks;
+using Torc.Tests.Node.Replication.Paging;
+
+namespace Torc.Tests.Commands;
+
+/// <summary>
+/// Commands on paged values that are larger than the memory of one command. The expected replies come from a node that
+/// keeps values in one piece, at a cluster level without partial reads.
+/// </summary>
+public sealed class PagedCostTests
+{
+    private const int Elements = 8_000, CommandBytes = 128 << 10, PagesMax = 60;
+    private const string TooLarge = "-ERR this command needs more than the";
+
+    private readonly LoopCluster _model = new(
+        1, partitions: 1, shards: 1, levelMax: 8,
+        storage: new StorageOptions { SegmentBytes = 8 << 20, Mode = StorageMode.Memory });
+
+    private LoopCluster _paged = null!;
+    private int _nodes;
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(5)]
+    public void A_small_set_is_combined_with_a_paged_one_by_looking_up_its_members(int nodes)
+    {
+        Start(nodes);
+        Fill("SADD set", static i => $" {Name(i)}");
+        Fill("ZADD zset", static i => $" {i} {Name(i)}");
+        Both($"SADD few {Name(7)} absent");
+        Both($"ZADD zfew 0.5 {Name(7)} 2 {Name(7_000)} 3 absent");
+        Both("SET text value");
+
+        CheckCheap(
+            "SINTER set few", "SINTER few set set", "SINTERCARD 2 set few", "SDIFF few set", "SINTER set missing",
+            "SDIFF missing set", "SINTER zset few", "SINTER set text", "SINTERSTORE out set few", "SMEMBERS out",
+            "SDIFFSTORE out few set", "SMEMBERS out", "ZINTER 2 zset zfew WEIGHTS 2 3 WITHSCORES",
+            "ZINTER 3 set zset zfew WITHSCORES", "ZDIFF 2 zfew zset WITHSCORES", "ZINTERCARD 2 few zset",
+            "ZINTERSTORE out 2 zfew zset", "ZRANGE out 0 -1 WITHSCORES", "ZRANGESTORE out zset 5000 5002",
+            "ZRANGE out 0 -1 WITHSCORES", "ZRANGESTORE out zset (900 -inf BYSCORE REV LIMIT 2 3", "ZRANGE out 0 -1",
+            "ZRANGESTORE out zset 5 1", "EXISTS out", "ZRANGESTORE out set 0 1");
+        CheckRefused(
+            "SINTER set set", "SUNION set few", "SDIFF set few", "ZRANGESTORE out zset 0 -1", "SORT set ALPHA");
+    }
+
+    [Fact]
+    public void Lexicographic_ranges_are_found_by_a_search()
+    {
+        Start(nodes: 1);
+        Fill("ZADD z", static i => $" 3 {Name(i)}");
+        string[] bounds = ["-", "+", "[", $"[{Name(7_000)}", $"({Name(7_000)}", $"[{Name(7_003)}", "(07002", "[z"];
+
+        foreach ((string min, string max) in bounds.SelectMany(min => bounds.Select(max => (min, max))))
+            CheckCheap($"ZLEXCOUNT z {min} {max}", $"ZREVRANGEBYLEX z {max} {min} LIMIT 1 2");
+        CheckCheap($"ZREMRANGEBYLEX z ({Name(7_000)} [{Name(7_003)}", "ZRANGEBYLEX z [06999 (07006");
+
+        Both("ZADD z 4 00000");
+        Both("ZLEXCOUNT z [07000 (07010");
+    }
+
+    [Fact]
+    public void Field_commands_that_set_no_ttl_read_only_their_fields()
+    {
+        Start(nodes: 1);
+        Fill("HSET h", static i => $" f{i} {Name(i)}");
+
+        CheckCheap(
+            "HPERSIST h FIELDS 2 f1 absent", "HGETEX h FIELDS 2 f2 absent", "HGETEX h PERSIST FIELDS 1 f2",
+            "HGETEX h PXAT 1 FIELDS 2 f3 f3", "HEXPIRE h 0 FIELDS 2 f4 absent", "HSETEX h FIELDS 2 f5 x new y",
+            "HSETEX h FNX KEEPTTL FIELDS 1 f6 x", "HSETEX h PXAT 1 FIELDS 1 f7 x",
+            "HMGET h f3 f4 f5 f6 f7 new", "HLEN h");
+        CheckRefused("HEXPIRE h 100 FIELDS 1 f1");
+    }
+
+    [Fact]
+    public void Commands_that_would_collect_too_many_elements_are_refused()
+    {
+        Start(nodes: 1);
+        Fill("RPUSH list", static _ => " same same same same same");
+        Fill("GEOADD places", static i => $" 10.{i:0000} 50 place{i}");
+
+        CheckCheap("GEOSEARCH places FROMLONLAT 10 50 BYRADIUS 500 km COUNT 3 ANY", "LREM list -2 same", "LLEN list");
+        CheckRefused(
+            "LREM list 0 same", "LPOS list same RANK 39000", "ZRANDMEMBER places 7000",
+            "GEOSEARCH places FROMLONLAT 10 50 BYRADIUS 500 km COUNT 3");
+    }
+
+    [Theory]
+    [InlineData("SRANDMEMBER set")]
+    [InlineData("SPOP set")]
+    public void A_random_member_is_the_same_after_a_page_fault(string command)
+    {
+        Start(nodes: 1);
+        Fill("SADD set", static i => $" {Name(i)}");
+        Fill("RPUSH filler", static i => $" {Name(i)}{new string('y', 200)}");
+        _paged.Elapse(15_000);
+        Both("SCARD set");
+        _paged[0].Disks[0].IsCached = static () => false;
+        _paged.ShardOf(0).Paging.Cache.EndTurn(bytesMax: 0);
+        long faults = _paged.ShardOf(0).Paging.Faults;
+        Queue<(int Shard, ColdRead Read)> reads = _paged[0].HeldReads = [];
+
+        _paged[0].Call(command.Split(' ')).ShouldBe("");
+        while (!_paged[0].IsAtRest && reads.TryDequeue(out (int Shard, ColdRead Read) held))
+        {
+            _paged.Elapse(20);
+            _paged[0].Read(held.Shard, held.Read);
+        }
+
+        _paged[0].TakeOutput().ShouldStartWith("$");
+        (_paged.ShardOf(0).Paging.Faults - faults).ShouldBeInRange(1, 8);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_long_series_is_counted_and_trimmed_in_steps(int nodes)
+    {
+        const int samples = 150_000;
+        Start(nodes, commandBytes: 8 << 20);
+        var random = new SeededRandom(1);
+        Ask("TS.CREATE t").ShouldBe("+OK");
+        foreach (int[] times in Enumerable.Range(1, samples).Chunk(2_000))
+            Ask($"TS.MADD{string.Concat(times.Select(time => $" t {time} 0.{random.Below(1 << 30)}"))}");
+        _paged.Elapse(2_000);
+        _paged.RowOf(0, "t")!.Length.ShouldBeGreaterThan(512 << 10);
+
+        Ask("TS.INFO t").ShouldContain($"totalSamples :{samples} ");
+        Ask("TS.CREATE sums").ShouldBe("+OK");
+        long pages = PagesRead();
+        Ask("TS.CREATERULE t sums AGGREGATION sum 10").ShouldBe("+OK");
+        (PagesRead() - pages).ShouldBeLessThan(_paged.RowOf(0, "t")!.Length / (4 << 10));
+
+        Ask("TS.ALTER t RETENTION 9").ShouldBe("+OK");
+        Ask("TS.INFO t").ShouldMatch(@"totalSamples :10 .*chunkCount :\d{3} ");
+        for (int time = samples + 1; time <= samples + 5; time++)
+            Ask($"TS.ADD t {time} 1").ShouldBe($":{time}");
+        Ask("TS.INFO t").ShouldMatch(@"chunkCount :\d ");
+    }
+
+    private static string Name(int number) => $"{number:00000}-{new string('x', 40)}";
+
+    private void Start(int nodes, int commandBytes = CommandBytes)
+    {
+        var paging = new PagingOptions
+        {
+            UnpagedBytesMax = 64 << 10,
+            Shape = new(LeafBytesMax: 2 << 10, ChildrenMax: 16),
+            MemoryBytesMax = 4 * CommandBytes,
+            CommandBytesMin = commandBytes,
+        };
+        _nodes = nodes;
+        _paged = new LoopCluster(
+            nodes, partitions: 8, shards: 1,
+            options: new NodeOptions { ChunkedRowBytesMin = 32 << 10, ChunkBytes = 4 << 10, Paging = paging },
+            storage: new() { SegmentBytes = 1 << 18, ResidentBytesMax = 1 << 20, LargeRows = new LargeCollections() });
+    }
+
+    private void Fill(string command, Func<int, string> element)
+    {
+        int[][] batches = [.. Enumerable.Range(0, Elements).Chunk(25)];
+        foreach (int[] batch in batches)
+            Ask(command + string.Concat(batch.Select(element))).ShouldStartWith(":");
+        _model.Ask(0, (command + string.Concat(Enumerable.Range(0, Elements).Select(element))).Split(' '));
+        _paged.Elapse(2_000);
+        string key = command.Split(' ')[1];
+        _paged.RowOf(_paged[0].ReplicasOf(key)[0], key)!.IsPaged.ShouldBeTrue();
+    }
+
+    private string Ask(string command) => _paged.Ask(0, command.Split(' '));
+
+    private void Both(string command) => Ask(command).ShouldBe(_model.Ask(0, command.Split(' ')), command);
+
+    private void CheckCheap(params string[] commands)
+    {
+        foreach (string command in commands)
+        {
+            long pages = PagesRead();
+            Both(command);
+            (PagesRead() - pages).ShouldBeLessThan(PagesMax, command);
+        }
+    }
+
+    private void CheckRefused(params string[] commands)
+    {
+        foreach (string command in commands)
+            Ask(command).ShouldStartWith(TooLarge, customMessage: command);
+    }
+
+    private long PagesRead() => Enumerable.Range(0, _nodes)
+        .Select(node => _paged.ShardOf(node).Paging.Cache).Max(static cache => cache.Hits + cache.Misses);
+}
