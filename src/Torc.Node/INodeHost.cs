@@ -1,6 +1,7 @@
 using Torc.Node.Clients.PubSub;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Paging;
 
 namespace Torc.Node;
 
@@ -150,6 +151,8 @@ public sealed record StorageDescription(
 
     /// <summary>Bytes of the logs that are not written yet.</summary>
     public long UnflushedBytes { get; init; }
+
+    public PagingFigures Paging { get; init; } = PagingFigures.None;
 }
 
 /// <summary>

@@ -5,6 +5,7 @@ using Torc.Node;
 using Torc.Node.Clients.ClusterMode;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Commands.Administration;
@@ -127,6 +128,21 @@ internal static class InfoSections
         Line(text, "torc_managed_bytes", process.ManagedBytes);
         Line(text, "torc_directory_bytes", storage.DirectoryBytes);
         Line(text, "torc_resident_bytes", storage.ResidentBytes);
+        Paging(text, storage.Paging);
+    }
+
+    private static void Paging(StringBuilder text, PagingFigures paging)
+    {
+        Line(text, "torc_paged_bytes", paging.StoredBytes);
+        Line(text, "torc_page_cache_bytes", paging.CacheBytes);
+        Line(text, "torc_page_cache_hits", paging.CacheHits);
+        Line(text, "torc_page_cache_misses", paging.CacheMisses);
+        Line(text, "torc_page_cache_hit_perc", Percent(paging.CacheHits, paging.CacheHits + paging.CacheMisses));
+        Line(text, "torc_page_faults", paging.Faults);
+        Line(text, "torc_paged_written_bytes", paging.WrittenBytes);
+        Line(text, "torc_paged_edited_bytes", paging.EditedBytes);
+        double amplification = paging.EditedBytes == 0 ? 0 : (double)paging.WrittenBytes / paging.EditedBytes;
+        Line(text, "torc_paged_write_amplification", Decimal(amplification, "F2"));
     }
 
     private static void Search(Session session, StringBuilder text)

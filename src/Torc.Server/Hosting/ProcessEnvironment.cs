@@ -134,6 +134,7 @@ internal sealed class ProcessEnvironment(LiveSettings settings, int clusterPort,
             {
                 UnflushedBytes = totals.Sum(static shard => shard.UnflushedBytes),
                 MemoryBytesMax = showsLimit ? totals.Sum(static shard => shard.MemoryBytesMax) : 0,
+                Paging = totals.Paging,
                 Encryption = Encryption?.Lines ?? [],
                 RemoteDataCentres = View is { } view ? totals.LagsIn(view()) : [],
             };

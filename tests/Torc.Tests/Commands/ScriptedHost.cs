@@ -2,17 +2,33 @@ using System.Text;
 using Torc.Node;
 using Torc.Node.Clients.Sessions;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Paging;
 
 namespace Torc.Tests.Commands;
 
 /// <summary>A process with two clients, some settings and, if asked for, a password.</summary>
 internal sealed class ScriptedHost(string? password) : INodeHost
 {
+    private static readonly PagingFigures Paged = new()
+    {
+        StoredBytes = 9_000,
+        CacheBytes = 600,
+        CacheHits = 30,
+        CacheMisses = 10,
+        Faults = 4,
+        WrittenBytes = 500,
+        EditedBytes = 200,
+    };
+
     public ProcessDescription Process { get; } = new("1.2.3", 4711, 6379, 90_061, 64 << 20, 16 << 20, 4, 1.5, 0.25, "Test", "/etc/torc.conf", "/usr/bin/torc");
 
     public TrafficDescription Traffic { get; } = new(3, 1, 2, 100, 42, 1000, 2000, [new CommandStatistics("get", 4, 10, 1, 2)]);
 
-    public StorageDescription Storage { get; } = new("memory", "always", 5, 6, 700, 800, 900, 4, 0, 7, 0, false, 0) { RemoteDataCentres = [new("dc2", 1_234_567, 89)] };
+    public StorageDescription Storage { get; } = new("memory", "always", 5, 6, 700, 800, 900, 4, 0, 7, 0, false, 0)
+    {
+        Paging = Paged,
+        RemoteDataCentres = [new("dc2", 1_234_567, 89)],
+    };
 
     public IReadOnlyList<ClientDescription> Clients { get; } =
     [

@@ -6,6 +6,7 @@ using Torc.Node.Clients.Monitoring;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Shards;
 using Torc.Server.Hosting.Peers;
@@ -104,6 +105,9 @@ internal sealed class ShardHost : SerialExecutor<ShardWork>, IRoundWork, IDispos
 
     /// <summary>Under <see cref="Gate"/>.</summary>
     internal Tombstones Tombstones => _shard.Tombstones;
+
+    /// <summary>Read it under the lock.</summary>
+    internal PagingFigures Paging => PagingFigures.Of(_shard);
 
     internal IReadOnlyList<bool> CompletePartitions => _shard.InSyncPartitions;
 

@@ -1,5 +1,6 @@
 using Torc.Core.Maps;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Paging;
 using Torc.Storage;
 
 namespace Torc.Server.Hosting.Shards;
@@ -29,6 +30,8 @@ internal sealed record StorageTotals
     /// <summary>The lowest garbage floor, as Unix milliseconds, of the partitions that hold tombstones; null when none does.</summary>
     internal long? GarbageFloorMs { get; init; }
 
+    internal PagingFigures Paging { get; init; } = PagingFigures.None;
+
     internal bool IsDiskFull => Shards.Any(static shard => shard.IsDiskFull);
 
     internal bool IsMemoryFull => Shards.Any(static shard => shard.IsMemoryFull);
@@ -46,6 +49,7 @@ internal sealed record StorageTotals
         var remoteLags = new SortedDictionary<ushort, long>();
         long live = 0, withDeadline = 0, tombstones = 0, collected = 0;
         long? floorMs = null;
+        PagingFigures paging = PagingFigures.None;
         foreach (ShardHost shard in shards)
         {
             lock (shard.Gate)
@@ -55,6 +59,7 @@ internal sealed record StorageTotals
                 foreach ((ushort target, long bytes) in shard.HintBytes)
                     hintBytes[target] = hintBytes.GetValueOrDefault(target) + bytes;
                 collected += shard.Tombstones.Collected;
+                paging = paging.Plus(shard.Paging);
                 for (int partition = shard.Index; partition < partitions; partition += shards.Count)
                 {
                     long tombstonesHere = 0;
@@ -81,6 +86,7 @@ internal sealed record StorageTotals
             Tombstones = tombstones,
             TombstonesCollected = collected,
             GarbageFloorMs = floorMs,
+            Paging = paging,
         };
     }
 }

@@ -86,6 +86,7 @@ internal sealed class NodeMonitor(TorcNode node, string? directory)
             DamagedSegments = totals.Sum(static shard => shard.SegmentsDamaged),
             HintBytes = totals.HintBytes.Values.Sum(),
             Tombstones = totals.Tombstones,
+            Paging = totals.Paging,
             PeerDownSeconds = healing.DownSeconds,
             HealingPlan = healing.Plan,
             IndexPartsGivenUp = node.Indexes.Figures.GivenUp,

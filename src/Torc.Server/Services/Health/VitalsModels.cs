@@ -1,4 +1,5 @@
 using Torc.Node.Clients.Monitoring;
+using Torc.Node.Replication.Paging;
 
 namespace Torc.Server.Services.Health;
 
@@ -61,6 +62,9 @@ public sealed record NodeVitals
 
     /// <summary>Tombstones that have not been collected yet.</summary>
     public long Tombstones { get; init; }
+
+    /// <summary>Null from a node of a version without paged values.</summary>
+    public PagingFigures? Paging { get; init; }
 
     /// <summary>For how long the member that has been down longest has been down, as far as this node knows.</summary>
     public long PeerDownSeconds { get; init; }

@@ -149,6 +149,7 @@ internal static class NodeMetricsPage
         Counter("torc_eviction_copied_bytes_total", "Bytes of records that were copied to keep them in memory.",
             static shard => shard.KeptBytesTotal);
         Counter("torc_stalled_puts_total", "Appends that had to wait for space in the log.", static shard => shard.StalledPutsTotal);
+        PagingMetrics.Write(to, totals.Paging);
 
         void Gauge(string name, string help, Func<StoreStatistics, long> figure) => Family(name, MetricType.Gauge, help, figure);
 

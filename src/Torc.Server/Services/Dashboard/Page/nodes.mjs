@@ -27,7 +27,19 @@ export function view() {
       // A node of an older version reports no memory in its history.
       charted("Memory", point => point.memoryBytes || null, bytes, 1 << 20, most => 2 ** Math.ceil(Math.log2(most)))),
     h("section.card", table(["Node", "State", "#Requests/s", "#p50", "#p99", "#Clients", "#Keys", "#Memory", "#On disk", "#Hints", "Version", ""], nodes.map(row))),
+    ...pagedValues(nodes),
   ];
+}
+
+/** Shown only if some node has paged values. */
+function pagedValues(nodes) {
+  const rows = nodes.filter(node => node.vitals?.paging?.storedBytes > 0).map(({ id, vitals: { paging } }) => [
+    h("span.strong", nodeName(id)), bytes(paging.storedBytes), bytes(paging.cacheBytes),
+    percent(paging.cacheHits / (paging.cacheHits + paging.cacheMisses)), count(paging.faults),
+    paging.editedBytes > 0 ? `${count(paging.writtenBytes / paging.editedBytes)}×` : NONE,
+  ]);
+  const columns = ["Node", "#On disk", "#Page cache", "#Hit rate", "#Page faults", "#Write amplification"];
+  return rows.length > 0 ? [card("Paged values", table(columns, rows))] : [];
 }
 
 function row(node) {
