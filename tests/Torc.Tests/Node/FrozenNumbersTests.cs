@@ -28,7 +28,7 @@ public class FrozenNumbersTests
             "65 RecordQuery", "66 RecordReply",
         ]);
         PeerGreeting.ProtocolVersion.ShouldBe((ushort)5);
-        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)8), "what came with a level stays at it");
+        (ClusterLevel.Oldest, ClusterLevel.Newest).ShouldBe(((byte)2, (byte)9), "what came with a level stays at it");
         PeerFrame.HeaderBytes.ShouldBe(8);
         PeerFrame.MessageHeaderBytes.ShouldBe(15);
     }
@@ -67,6 +67,8 @@ public class FrozenNumbersTests
     public void Keyspaces()
     {
         KeyspaceSettings.UserKeyspacesMax.ShouldBe(16);
+        KeyspaceSettings.NodesId.ShouldBe((byte)251);
+        KeyspaceSettings.PartsId.ShouldBe((byte)252);
         KeyspaceSettings.HintsId.ShouldBe((byte)253);
         KeyspaceSettings.SystemId.ShouldBe((byte)254);
         KeyspaceSettings.LocalId.ShouldBe((byte)255);

@@ -135,7 +135,8 @@ public sealed class LinkHandshakeTests
         Secret.Verify(byDialler: false, Encoded(first), Encoded(second), byDialler).ShouldBeFalse();
         Secret.Verify(byDialler: true, Encoded(second), Encoded(first), byDialler).ShouldBeFalse();
         Secret.Verify(byDialler: true, Encoded(first with { SettingsDigest = 8 }), Encoded(second), byDialler).ShouldBeFalse();
-        Secret.Verify(byDialler: true, Encoded(first with { NewestLevel = 9 }), Encoded(second), byDialler).ShouldBeFalse();
+        PeerGreeting newer = first with { NewestLevel = ClusterLevel.Newest + 1 };
+        Secret.Verify(byDialler: true, Encoded(newer), Encoded(second), byDialler).ShouldBeFalse();
         Secret.Verify(byDialler: true, Encoded(first), Encoded(second with { Nonce = 12345 }), byDialler).ShouldBeFalse();
     }
 

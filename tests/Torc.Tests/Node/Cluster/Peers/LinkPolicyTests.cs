@@ -41,10 +41,11 @@ public class LinkPolicyTests
     }
 
     [Theory]
-    [InlineData(2, 2, 0, "the cluster is at level 8 but node 5 supports at most level 2")] // the version before, and it asks to join
-    [InlineData(2, 9, 8, null)] // the next version
-    [InlineData(9, 10, 9, "node 5 supports cluster levels 9 to 10 and this node 2 to 8; their versions are too far apart")]
-    [InlineData(2, 9, 9, "the cluster is at level 9 but this node supports at most level 8")]
+    [InlineData(2, 2, 0, "the cluster is at level 9 but node 5 supports at most level 2")] // the version before, and it asks to join
+    [InlineData(2, 10, 9, null)] // the next version
+    [InlineData(10, 11, 10,
+        "node 5 supports cluster levels 10 to 11 and this node 2 to 9; their versions are too far apart")]
+    [InlineData(2, 10, 10, "the cluster is at level 10 but this node supports at most level 9")]
     public void Versions_work_together_that_know_the_level_of_the_cluster(int oldest, int newest, int ofCluster, string? problem)
     {
         PeerGreeting peer = Peer(5, 105, Map.ClusterId) with { OldestLevel = (byte)oldest, NewestLevel = (byte)newest, LevelOfCluster = (byte)ofCluster };
