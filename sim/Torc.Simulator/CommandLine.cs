@@ -29,6 +29,7 @@ public sealed record CommandLine
           --level N           keep the cluster at level N
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query and watch them while they change their documents
+          --paging            page collections in every run, instead of in seven out of ten
           --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
@@ -78,6 +79,9 @@ public sealed record CommandLine
     /// <summary>The nodes of every run evict keys.</summary>
     public bool Cache { get; init; }
 
+    /// <summary>Every run pages its collections.</summary>
+    public bool Paging { get; init; }
+
     /// <summary>Every run has indexes, and clients that query them.</summary>
     public bool Indexes { get; init; }
 
@@ -105,7 +109,7 @@ public sealed record CommandLine
         long micros = (long)(Minutes * TimeSpan.MicrosecondsPerMinute);
         RunSettings drawn = Healthy
             ? HealthyRuns.Draw(seed)
-            : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies).Settings;
+            : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies, Paging).Settings;
         RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax };
         if (Shards is { } shards)
             settings = settings with { Shards = shards, HasMixedShards = false };
@@ -165,6 +169,7 @@ public sealed record CommandLine
         "--changes" => this with { Changes = true },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
+        "--paging" => this with { Paging = true },
         "--policies" => this with { Policies = true },
         "--healthy" => this with { Healthy = true },
         "--units" => this with { Units = true },

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Torc.Simulator;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 
 if (args.Contains("--help"))
@@ -19,6 +20,7 @@ if (CommandLine.TryParse(args, out string problem) is not { } line)
 var all = Stopwatch.StartNew();
 int failures = 0;
 double simulatedSeconds = 0;
+var paging = new PagingCoverage();
 IEnumerable<ulong> seeds = Enumerable.Range(0, (int)(line.LastSeed - line.FirstSeed + 1)).Select(index => line.FirstSeed + (ulong)index);
 
 if (line.Day)
@@ -53,6 +55,7 @@ foreach ((RunResult result, double seconds) in seeds.AsParallel().AsOrdered().Wi
 {
     Console.WriteLine(RunReport.Summary(result, seconds));
     simulatedSeconds += result.SimulatedMicros / 1e6;
+    paging = paging.Plus(result.Paging);
     if (line.Verbose)
         Console.WriteLine(RunReport.Details(result));
     if (!result.Failed)
@@ -70,6 +73,7 @@ if (line.LastSeed > line.FirstSeed)
 {
     Console.WriteLine($"{line.LastSeed - line.FirstSeed + 1} seeds, {failures} failed; "
         + $"{simulatedSeconds / 3600:F1} hours of a cluster's life in {all.Elapsed.TotalSeconds:F0} s, {simulatedSeconds / all.Elapsed.TotalSeconds:F0}x");
+    Console.WriteLine(paging);
 }
 return failures == 0 ? 0 : 1;
 

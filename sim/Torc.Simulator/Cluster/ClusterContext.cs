@@ -68,6 +68,9 @@ internal sealed record ClusterContext(
     /// <summary>Addresses of the members by the newest map; empty before the first.</summary>
     public Func<IReadOnlyList<string>> Members { get; init; } = static () => [];
 
+    /// <summary>Is called when a process has opened its stores, before it serves.</summary>
+    public Action<SimulatedMachine>? OnOpened { get; init; }
+
     /// <summary>Versions that a defect keeps from being stored (<see cref="Defects.UnfinishedRegisters"/>).</summary>
     public HashSet<Unsigned128> UnstoredWrites { get; } = [];
 

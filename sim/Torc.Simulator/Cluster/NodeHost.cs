@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Torc.Base;
+using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node;
@@ -38,6 +39,7 @@ internal sealed class NodeHost
     private readonly ClientListener _door;
     private readonly FrameTampering? _tampering;
     private readonly EarlyCollection? _collection;
+    private readonly SeededRandom _pages;
     private bool _isServing;
     private bool _isStopping;
 
@@ -46,6 +48,7 @@ internal sealed class NodeHost
         _machine = machine;
         _context = context;
         Random = machine.Random;
+        _pages = Random.Fork($"pages {identity.Incarnation}");
         Node = new TorcNode(identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node, Protocols.Resp.RespLimits.Default, new SimulatedHost(this), context.Commands);
         Node.ShardLocks = new SimulatedShardLocks(Random, busyOneIn: 6);
         Processor = context.Costs is { } costs ? new SimulatedProcessor(costs, (micros, action) => context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action))) : null;
@@ -73,6 +76,8 @@ internal sealed class NodeHost
     public IReadOnlyList<ShardHost> Shards => _shards;
 
     public bool IsRunning { get; private set; } = true;
+
+    public bool IsStopping => _isStopping;
 
     public ulong SettingsDigest => Node.Control.SettingsDigest;
 
@@ -226,6 +231,16 @@ internal sealed class NodeHost
             _tampering.Execute(shard, request);
     }
 
+    /// <summary>Sometimes evicts a random part of a shard's clean nodes, between two turns.</summary>
+    public void DropCleanNodes(NodeCache cache)
+    {
+        if (cache.Bytes == 0 || !_pages.Chance(_context.Settings.Paging.DropChance))
+            return;
+        long bytesMax = cache.BytesMax;
+        cache.EndTurn(_pages.Between(0, cache.Bytes));
+        cache.EndTurn(bytesMax);
+    }
+
     public Outbox RentOutbox() => _freeOutboxes.TryPop(out Outbox? free) ? free : new Outbox();
 
     public void Return(Outbox outbox)
@@ -306,6 +321,7 @@ internal sealed class NodeHost
         foreach (ShardHost shard in _shards)
         {
             shard.Turn(target => target.Tick());
+            BrokenSweeps.OnTick(_context.Defect, shard.Shard, _machine.Disks[shard.Shard.Index]);
             shard.StartMaintenance();
         }
         _collection?.Run();
@@ -388,6 +404,7 @@ internal sealed class NodeHost
     private bool TryOpenShard(int index, CrashableDisk disk)
     {
         StorageOptions options = _context.Settings.Storage with { ShardIndex = index };
+        disk.IsCached = () => !_pages.Chance(_context.Settings.Paging.MissChance);
         ShardStore? store = null;
         RecoveryReport? report = null;
         OpenOutcome outcome = OpenOutcome.Opened;

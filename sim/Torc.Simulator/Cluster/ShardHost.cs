@@ -48,6 +48,7 @@ internal sealed class ShardHost
         Shard.BeginTurn(_host.Now, outbox);
         inputs(Shard);
         Shard.EndTurn();
+        _host.DropCleanNodes(Shard.Paging.Cache);
         _host.Report(outbox.Events);
         _host.SendImmediate(outbox);
         SessionReply[] ready = [.. outbox.ReadyReplies, .. TakeEarly(outbox)];

@@ -6,6 +6,7 @@ using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Simulator.Disks;
 using Torc.Simulator.Network;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
 
@@ -69,6 +70,9 @@ internal sealed class SimulatedMachine
 
     /// <summary>The running process; null while the machine is down or starting.</summary>
     public NodeHost? Host { get; private set; }
+
+    /// <summary>The sum over its processes that have ended.</summary>
+    public PagingCoverage Paging { get; private set; } = new();
 
     /// <summary>What the process that runs, or ran last, was told.</summary>
     public byte LevelMax { get; private set; } = ClusterLevel.Newest;
@@ -235,6 +239,7 @@ internal sealed class SimulatedMachine
         if (Host is not { } host)
             return;
         _context.Observer.OnNodeStarted(Id, host.Node);
+        _context.OnOpened?.Invoke(this);
         host.Serve();
     }
 
@@ -269,6 +274,7 @@ internal sealed class SimulatedMachine
     private void StopProcess(NodeHost host, Action<ConnectionEnd> close)
     {
         Host = null;
+        Paging = Paging.Plus(PagingCoverage.Of(host, isCrash: !host.IsStopping));
         host.Stop();
         _inbox.Clear();
         int[] addresses = [ClusterContext.PeerAddress(Id), ClusterContext.ClientAddress(Id)];

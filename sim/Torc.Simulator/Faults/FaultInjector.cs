@@ -4,6 +4,7 @@ using Torc.Simulator.Checkers;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Disks;
 using Torc.Simulator.Network;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
 using Torc.Storage.Disk;
@@ -21,6 +22,7 @@ internal sealed class FaultInjector(
     private const int FlapsMax = 20;
     private const int FailingReadsMax = 6;
     private const long SlowDiskMicrosMax = 500_000;
+    private const long AimMicrosMax = 1_500_000, AimStepMicros = 150;
     private readonly SortedSet<int> _corrupted = [];
     private bool _healed;
 
@@ -72,6 +74,11 @@ internal sealed class FaultInjector(
         var random = new SeededRandom(planned.Seed);
         IReadOnlyList<SimulatedMachine> inService = machines.InService;
         SimulatedMachine machine = inService[planned.Node % inService.Count];
+        if (WaitsForPaging(planned, machine))
+        {
+            queue.After(AimStepMicros, FaultLabel | (uint)planned.Number, () => Begin(planned));
+            return;
+        }
         SimulatedMachine other = inService[planned.OtherNode % inService.Count];
         if (other == machine)
             other = inService[(planned.OtherNode + 1) % inService.Count];
@@ -111,6 +118,12 @@ internal sealed class FaultInjector(
                 break;
         }
     }
+
+    /// <summary>Checkpoints and sweeps are so short that a crash at a random time would rarely meet one.</summary>
+    private bool WaitsForPaging(Fault fault, SimulatedMachine machine) => settings.Paging.AimsCrashes
+        && fault.Kind is FaultKind.Kill or FaultKind.PowerLoss or FaultKind.PowerLossEverywhere
+        && queue.NowMicros < fault.AtMicros + AimMicrosMax && machine.Host is { } host
+        && !(fault.Seed % 2 == 0 ? PagingCoverage.IsCheckpointing(host) : PagingCoverage.IsSweeping(host));
 
     private bool TryBeginOnNetwork(Fault fault, SeededRandom random)
     {

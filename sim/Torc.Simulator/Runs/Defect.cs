@@ -364,4 +364,13 @@ public enum Defect
 
     /// <summary>Holds are never released, so they last until they expire.</summary>
     HoldsNotReleased,
+
+    /// <summary>A sweep deletes the nodes of leased trees.</summary>
+    SweepIgnoresLeases,
+
+    /// <summary>A sweep deletes the nodes that were stored for a manifest that is still to come.</summary>
+    SweepIgnoresClaims,
+
+    /// <summary>Trees that a row no longer has are never swept.</summary>
+    RetiredTreeForgotten,
 }

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Simulator.Changes;
@@ -7,6 +8,7 @@ using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Policies;
 using Torc.Simulator.Transactions;
 using Torc.Simulator.Waits;
@@ -69,9 +71,24 @@ internal static class Provocation
         >= Defect.RequestRecordNotWritten and <= Defect.EarlyCommitBeforeSync => CommitProvocation.OfQueues(),
         Defect.HoldsNotConfirmed => CommitProvocation.OfAudits(),
         Defect.HoldsNotReleased => HealthyRuns.Draw(seed: 1),
+        >= Defect.SweepIgnoresLeases and <= Defect.RetiredTreeForgotten => Paged(defect, drawn),
         >= Defect.PromiseNotLogged => OfPolicies(defect, drawn),
         _ => Strict(drawn, FaultKind.Kill),
     };
+
+    /// <summary>Replicas that were cut off fetch trees. Nothing restarts, because a scrub would hide a leak.</summary>
+    private static RunSettings Paged(Defect defect, RunSettings drawn)
+    {
+        RunSettings strict = Strict(drawn, FaultKind.Isolate), paged = PagingWorkload.Into(strict, new SeededRandom(1));
+        return paged with
+        {
+            Faults = strict.Faults,
+            Workload = paged.Workload with { Clients = 0 },
+            Ordered = OrderedCommands.None,
+            Node = paged.Node with { OperationTimeoutMs = 300 },
+            Paging = new PagingWorkload { Clients = 6, AwaitsCleanup = defect == Defect.RetiredTreeForgotten },
+        };
+    }
 
     private static RunSettings OfPolicies(Defect defect, RunSettings drawn) => defect switch
     {

@@ -4,6 +4,7 @@ using Torc.Simulator.Changes;
 using Torc.Simulator.Clients;
 using Torc.Simulator.Faults;
 using Torc.Simulator.Ledgers;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Pipelines;
 using Torc.Simulator.Queues;
 
@@ -52,11 +53,16 @@ public sealed record RunPlan
     public Defect Defect { get; init; }
 
     public static RunPlan Draw(
-        ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false, bool policies = false)
+        ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false, bool policies = false,
+        bool paging = false)
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
         if (defect == Defect.None)
             settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed));
+        if (paging)
+            settings = settings with { IsUpgraded = false }; // few upgrades reach the level that pages
+        if (paging || (defect == Defect.None && new SeededRandom(seed).Fork("paging").Chance(PagingWorkload.Share)))
+            settings = PagingWorkload.Into(settings, new SeededRandom(seed).Fork("paging settings"));
         if (ordered is { } commands)
             settings = settings with { Ordered = commands };
         if (cache)

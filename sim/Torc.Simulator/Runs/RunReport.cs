@@ -19,7 +19,7 @@ public static class RunReport
     }
 
     /// <summary>Counts that show what a run exercised.</summary>
-    public static string Details(RunResult result) => $"  faults: {Join(result.Faults)}\n  asked for: {Join(result.Changes)}; {result.Maps} maps, {result.ChangesEnded} changes came to an end\n  {result.Units}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; {result.Watched.Answers} answers to watchers, {result.Watched.Resets} from the start; {result.Waits}; {result.LedgerCalls} ledger calls; {result.PipelineReads} reads of pipelined writes; counted {result.Counted}; {result.Conflicts} reads found siblings\n  hot keys spared {result.Tamed.Reads} reads, {result.Tamed.Writes} writes, {result.Tamed.Increments} increments\n  {Homes(result)}\n  node events: {Join(result.NodeEvents)}";
+    public static string Details(RunResult result) => $"  faults: {Join(result.Faults)}\n  asked for: {Join(result.Changes)}; {result.Maps} maps, {result.ChangesEnded} changes came to an end\n  {result.Units}; {result.FoundEvicted} keys found evicted; {result.Queries} queries; {result.Watched.Answers} answers to watchers, {result.Watched.Resets} from the start; {result.Waits}; {result.LedgerCalls} ledger calls; {result.PipelineReads} reads of pipelined writes; counted {result.Counted}; {result.Conflicts} reads found siblings\n  hot keys spared {result.Tamed.Reads} reads, {result.Tamed.Writes} writes, {result.Tamed.Increments} increments\n  {Homes(result)}\n  {result.Paging}\n  node events: {Join(result.NodeEvents)}";
 
     public static string Violations(RunResult result)
     {

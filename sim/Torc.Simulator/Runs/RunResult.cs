@@ -3,6 +3,7 @@ using Torc.Node.Replication.HotKeys.Coalescing;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
 using Torc.Simulator.Faults;
+using Torc.Simulator.Paging;
 
 namespace Torc.Simulator.Runs;
 
@@ -47,6 +48,8 @@ public sealed record RunResult(
 
     /// <summary>The calls on the job queue that succeeded.</summary>
     public int QueueMoves { get; init; }
+
+    public PagingCoverage Paging { get; init; } = new();
 
     public EnvelopeCounts Envelopes { get; init; }
 

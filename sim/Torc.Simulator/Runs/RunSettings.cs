@@ -14,6 +14,7 @@ using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Pipelines;
 using Torc.Simulator.Queues;
 using Torc.Simulator.Policies;
@@ -112,6 +113,11 @@ public sealed record RunSettings
 
     /// <summary>What clients do that query indexes; see <see cref="IndexWorkload.Into"/>.</summary>
     public IndexWorkload Indexes { get; init; } = IndexWorkload.None;
+
+    /// <summary>See <see cref="PagingWorkload.Into"/>.</summary>
+    public PagingWorkload Paging { get; init; } = PagingWorkload.None;
+
+    public int CollectionClients => !IsUpgraded && LevelMax >= ClusterLevel.AtomicCommits ? Paging.Clients : 0;
 
     public FaultOptions Faults { get; init; } = new();
 

@@ -17,6 +17,7 @@ using Torc.Simulator.Faults;
 using Torc.Simulator.Indexes;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Network;
+using Torc.Simulator.Paging;
 using Torc.Simulator.Pipelines;
 using Torc.Simulator.Policies;
 using Torc.Simulator.Queues;
@@ -38,6 +39,9 @@ public sealed class SimulationRun
     private const long StepMicros = 100_000;
     private const int ViolationsPerCheckerMax = 4;
     private const int ConvergenceInvariant = 10, WatchInvariant = 19;
+
+    /// <summary>A lease, a pause for readers and a postponed sweep each last up to 30 operation timeouts.</summary>
+    private const int CleanupTimeoutsMax = 100;
     private const int GroupsAtOnce = 50;
     private static readonly CommandTable Commands = CommandFamilies.CreateTable();
 
@@ -64,7 +68,10 @@ public sealed class SimulationRun
     private readonly CacheClients _caches;
     private readonly IndexClients _indexes;
     private readonly SiblingClients _siblings;
+    private readonly CollectionClient[] _collections;
+    private readonly NodeChecker _nodes;
     private readonly List<Violation> _violations = [];
+    private bool _hasCheckedOrphans;
 
     private SimulationRun(RunPlan plan)
     {
@@ -80,6 +87,7 @@ public sealed class SimulationRun
         _observer = new RunObserver(settings, _queue, _history, placements, _injector.IsCorrupted);
         _operator = new Operator(settings, _queue, _machines, placements, _history.Losses, random.Fork("operator"));
         _trees = new TreeSampling(_machines, node => _injector.IsCorrupted(node) || _observer.HasMetDamage(node));
+        _nodes = new NodeChecker(_machines, _injector.IsCorrupted);
         FormationSettings formation = plan.Defect switch
         {
             Defect.HintCountedInStrict => (settings with { Sloppy = true }).Formation,
@@ -89,6 +97,7 @@ public sealed class SimulationRun
         var context = new ClusterContext(settings, formation, _queue, _network, Commands, _observer, plan.Defect)
         {
             Members = () => [.. placements.Newest?.Nodes.Select(node => node.PeerAddress) ?? []],
+            OnOpened = settings.Paging.IsAny ? machine => _nodes.CheckReachable(machine, _queue.NowMicros) : null,
         };
         for (int machine = 0; machine < RunPlan.MachinesOf(settings); machine++)
             _machines.Add(new SimulatedMachine(machine, context, random.Fork($"machine {machine}")));
@@ -106,6 +115,10 @@ public sealed class SimulationRun
         _caches = new CacheClients(settings.Cache, callers, random.Fork("caches"));
         _indexes = new IndexClients(settings.Indexes, callers, random.Fork("indexes"));
         _siblings = new SiblingClients(plan, callers, random.Fork("siblings"));
+        int firstKind = random.Fork("collection kinds").Below(Enum.GetValues<CollectionKind>().Length);
+        _collections = [.. Enumerable.Range(0, settings.CollectionClients).Select(client => new CollectionClient(
+            client, (CollectionKind)((firstKind + client) % Enum.GetValues<CollectionKind>().Length),
+            settings.Paging.PauseMeanMicros, callers, random.Fork($"collection {client}")))];
         _unitChecker = new TransactionChecker((group, since) => TransactionPlan.KeysOf(group).Min(key => HoldsUntil(key, since)));
         foreach (int client in plan.Clients.Where(static client => client < RunPlan.FirstUnitClient))
         {
@@ -159,6 +172,7 @@ public sealed class SimulationRun
         _caches.Start();
         _indexes.Start();
         _siblings.Start();
+        Array.ForEach(_collections, static client => client.Start());
         _injector.Schedule(_plan.Faults);
         _operator.Schedule(_plan.Changes);
         while (_queue.NowMicros < _plan.DurationMicros)
@@ -174,10 +188,13 @@ public sealed class SimulationRun
         _caches.Stop();
         _indexes.Stop();
         _siblings.Stop();
+        Array.ForEach(_collections, static client => client.Stop());
         _injector.HealAll();
         _operator.Heal();
         if (Converge("changes of the cluster did not end", () => _operator.IsDone) && Converge("the cluster did not become whole", IsWhole) && Converge("not every hint was delivered", HasNoHints))
             ReadEverything();
+        if (_plan.Settings.Paging.AwaitsCleanup && _violations.Count == 0)
+            AwaitCleanup();
         _history.ClockErrorMsMax = _injector.ClockErrorMsMax;
         _observer.MarkOperations();
         CheckAll();
@@ -208,6 +225,28 @@ public sealed class SimulationRun
                 _observer.Sample(machine.Id, host);
         }
         _trees.Look(_queue.NowMicros);
+        if (_plan.Settings.Paging.IsAny)
+            _nodes.Sample(_queue.NowMicros);
+    }
+
+    /// <summary>Skips the sampling of <see cref="Step"/>, because this may take several idle minutes.</summary>
+    private void AwaitCleanup()
+    {
+        long timeoutMicros = _plan.Settings.Node.OperationTimeoutMs * Instant.MicrosPerMs;
+        long deadline = _queue.NowMicros + ConvergenceMicrosMax + (CleanupTimeoutsMax * timeoutMicros);
+        while (_nodes.FindPendingCleanup() is { } pending)
+        {
+            if (_queue.NowMicros >= deadline)
+            {
+                _violations.Add(new Violation(NodeChecker.Invariant, $"the cleanup of nodes did not end: {pending}"));
+                return;
+            }
+            _queue.RunUntil(_queue.NowMicros + StepMicros);
+        }
+        foreach (SimulatedMachine machine in _machines.Members)
+            _nodes.CheckReachable(machine, _queue.NowMicros);
+        _nodes.CheckNoOrphans();
+        _hasCheckedOrphans = true;
     }
 
     private bool IsWhole() => _observer.Placements.Newest is { } map && _machines.AreWhole(map);
@@ -221,7 +260,8 @@ public sealed class SimulationRun
                 && Enumerable.Range(0, map.PartitionCount).All(partition =>
                     !map.IsReplica(partition, peer.Node.Id) || view.IsPeerComplete(peer.Node.Id, partition))));
 
-    private bool IsQuiet() => _lists.IsQuiet && _counts.IsQuiet && _siblings.IsQuiet && _pipelines.IsQuiet;
+    private bool IsQuiet() => _lists.IsQuiet && _counts.IsQuiet && _siblings.IsQuiet && _pipelines.IsQuiet
+        && Array.TrueForAll(_collections, static client => client.IsDone);
 
     private bool HasNoLocks() => _machines.Members.All(static machine => machine.Host is { } host
         && host.Shards.All(static shard =>
@@ -313,6 +353,8 @@ public sealed class SimulationRun
             _siblings.Check(mayHaveLost: _history.Losses.Excuses(1, 0, _queue.NowMicros)),
             _caches.Check(key => HasCountedHints ? -1 : HoldsUntil(key, 0)),
             _indexes.Check(key => HoldsUntil(key, 0)),
+            _collections.SelectMany(client => client.Check(key => HoldsUntil(key, 0))),
+            _nodes.Violations,
             _observer.Stamps.Violations,
             _observer.Quorums.Violations,
             _observer.Arrivals.Violations,
@@ -391,6 +433,16 @@ public sealed class SimulationRun
 
     private IEnumerable<Operation> AllOperations => _history.Operations.Concat(_ordered.Operations).Concat(_units.Units);
 
+    private PagingCoverage CountPaging() => _machines.All.Aggregate(
+        new PagingCoverage
+        {
+            CheckedReads = _collections.Sum(static client => client.CheckedReads),
+            OrphanChecks = _hasCheckedOrphans ? 1 : 0,
+            HeightMax = _nodes.HeightMax,
+        },
+        static (sum, machine) =>
+            sum.Plus(machine.Paging).Plus(machine.Host is { } host ? PagingCoverage.Of(host, isCrash: false) : new()));
+
     private RunResult MakeResult() => new(
         _plan,
         _queue.Hash,
@@ -409,6 +461,7 @@ public sealed class SimulationRun
         LedgerCalls = _ledger.Succeeded,
         PipelineReads = _pipelines.Reads,
         QueueMoves = _jobs.Moves,
+        Paging = CountPaging(),
         Envelopes = _observer.Envelopes,
         Conflicts = _siblings.Conflicts,
         Counted = _counts.Acknowledged,

@@ -34,6 +34,7 @@ internal sealed class ChunkSearch(PendingIo task, IChunkStore store, ChunkId[] i
                     continue;
                 Found[index] = bytes;
                 FetchedBytes += bytes.Length;
+                task.Shard.Paging.FetchedNodes += store.HoldsNodes ? 1 : 0;
                 while (keeps && !HasFailedToKeep && !store.TryPut(task, ids[index], bytes, out PendingIoWait wait))
                 {
                     HasFailedToKeep = task.Shard.Chunks.Shortage is not null;

@@ -55,6 +55,7 @@ internal sealed class NodeCollector(Shard shard)
                     Shard.Paging.Scrub.Request(owner.Key.Partition); // it repairs the row, and finds this garbage
                 yield break;
             }
+            Shard.Paging.Sweeps++;
             int leases = owner.Trees.Leases.Count;
             owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.Expired.Count, 1);
             var reader = new BranchReader(this, owner.Trees);

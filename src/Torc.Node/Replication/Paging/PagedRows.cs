@@ -62,6 +62,18 @@ internal sealed class PagedRows
     /// <summary>The commands and replays that had to wait for the disk.</summary>
     public long Faults { get; set; }
 
+    /// <summary>The rows that have become paged since the start.</summary>
+    public long Conversions { get; set; }
+
+    /// <summary>The completed checkpoints of rows that were paged already.</summary>
+    public long Checkpoints { get; set; }
+
+    /// <summary>The times that the expired leases of a key were swept.</summary>
+    public long Sweeps { get; set; }
+
+    /// <summary>The nodes that have come from other replicas.</summary>
+    public long FetchedNodes { get; set; }
+
     /// <summary>Whether a row that is not paged could be.</summary>
     public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 

@@ -105,6 +105,10 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
                 yield break;
         }
         _isStored = true;
+        if (_replay is null)
+            Shard.Paging.Conversions++;
+        else
+            Shard.Paging.Checkpoints++;
     }
 
     /// <summary>No manifest reaches the nodes that were written, so the open row must not rely on them either.</summary>

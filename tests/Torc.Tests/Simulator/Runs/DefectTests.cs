@@ -91,6 +91,9 @@ public class DefectTests
         [Defect.CommittedKeyDropped] = ([12], 1),
         [Defect.HoldsNotConfirmed] = ([21], 1),
         [Defect.HoldsNotReleased] = ([22], 1),
+        [Defect.SweepIgnoresLeases] = ([25], 1),
+        [Defect.SweepIgnoresClaims] = ([25], 1),
+        [Defect.RetiredTreeForgotten] = ([25], 1),
     };
 
     /// <summary>The same for the defects of pipelines and homes.</summary>

@@ -1,0 +1,156 @@
+using Torc.Base;
+using Torc.Protocols.Resp;
+using Torc.Simulator.Checkers;
+using Torc.Simulator.Clients;
+
+namespace Torc.Simulator.Paging;
+
+/// <summary>
+/// The only writer of a collection that lives long enough to become a deep tree. It changes the collection with single
+/// commands and transactions, moves it to other keys, and compares every read with its <see cref="PossibleStates"/>.
+/// </summary>
+internal sealed class CollectionClient
+{
+    private const int OrderInvariant = 5, FirstClient = 2_900;
+    private const long PatienceMicros = 8_000_000, RetryMicros = 300_000;
+
+    private readonly CallerContext _context;
+    private readonly SeededRandom _random;
+    private readonly Caller _caller;
+    private readonly CollectionCommands _commands;
+    private readonly long _pauseMeanMicros;
+    private readonly string _prefix;
+    private readonly List<string> _keys = [];
+    private readonly List<(long AtMicros, string What)> _wrongReplies = [];
+    private PossibleStates _states = new();
+    private bool _isStopped;
+
+    public CollectionClient(
+        int number, CollectionKind kind, long pauseMeanMicros, CallerContext context, SeededRandom random)
+    {
+        _context = context;
+        _random = random;
+        _caller = new Caller(context, FirstClient + number, random.Fork("connections"));
+        _commands = new CollectionCommands(kind, random.Fork("commands"));
+        _pauseMeanMicros = pauseMeanMicros;
+        _prefix = $"tree{number}.{kind}.";
+        _keys.Add(NextKey);
+    }
+
+    /// <summary>It has stopped, and has read its collection one last time.</summary>
+    public bool IsDone { get; private set; }
+
+    public int CheckedReads { get; private set; }
+
+    private string Key => _keys[^1];
+
+    private string NextKey => $"{_prefix}{_keys.Count}";
+
+    public void Start() => Pause(_pauseMeanMicros);
+
+    public void Stop() => _isStopped = true;
+
+    /// <param name="holdsUntil">The time until which no fault can have destroyed acknowledged writes of a key.</param>
+    public IEnumerable<Violation> Check(Func<string, long> holdsUntil) => _wrongReplies
+        .Where(reply => reply.AtMicros <= _keys.Min(holdsUntil))
+        .Select(static reply => new Violation(OrderInvariant, $"at {reply.AtMicros} us: {reply.What}"));
+
+    private static bool IsMissingSeries(RespValue reply) =>
+        reply.IsError && reply.Text.EndsWith("the key does not exist", StringComparison.Ordinal);
+
+    private static bool IsFailure(RespValue reply) => reply.IsError && !IsMissingSeries(reply);
+
+    private static bool IsTimeout(RespValue reply) =>
+        reply.IsError && reply.Text.StartsWith("TIMEOUT", StringComparison.Ordinal);
+
+    private static string TextOf(IEnumerable<Element> elements) =>
+        string.Join(' ', elements.Select(static each => $"{each.Name}={each.Value}"));
+
+    private void Pause(long meanMicros) =>
+        _caller.After((long)_random.Exponential(meanMicros), () => _caller.Connect(PatienceMicros, CallNext));
+
+    private void CallNext()
+    {
+        int choice = _random.Below(100);
+        if (_isStopped || choice < 15)
+            Read(_commands.ReadAll(Key), isLast: _isStopped);
+        else if (_states.IsTooUncertain)
+            Call([["DEL", Key]], _ => TurnToNewKey());
+        else if (choice < 35)
+            Read(_commands.ReadSome(Key), isLast: false);
+        else if (choice == 35 && !_states.MayBeEmpty)
+            Move(_random.Chance(0.5) ? "RENAME" : "COPY");
+        else
+            Write([.. Enumerable.Range(0, choice < 50 ? 3 : 1).Select(_ => _commands.NextWrite(Key))]);
+    }
+
+    private void Read(CollectionRead read, bool isLast) => Call([read.Command], reply =>
+    {
+        if (reply is null || IsFailure(reply))
+            return;
+        Element[] found = reply.IsError ? [] : [.. read.Parse(reply)];
+        CheckedReads++;
+        IsDone = isLast;
+        if (_states.TryNarrow(state => read.Expect(state).SequenceEqual(found)))
+            return;
+        Report($"{string.Join(' ', read.Command)} found [{TextOf(found)}], not [{TextOf(read.Expect(_states.Any))}]");
+        TurnToNewKey();
+    });
+
+    private void Write(CollectionWrite[] writes)
+    {
+        string[][] commands = [.. writes.Select(static write => write.Command)];
+        Call(writes.Length == 1 ? commands : [["MULTI"], .. commands, ["EXEC"]], reply =>
+        {
+            if (reply is null || IsTimeout(reply))
+                _states.OnUnanswered(Apply);
+            else if (reply.Items.Any(IsFailure))
+                TurnToNewKey(); // a value was too large, and only some of the commands have run
+            else if (!IsFailure(reply))
+                _states.OnAcknowledged(Apply);
+        });
+
+        CollectionState Apply(CollectionState state) =>
+            writes.Aggregate(state, static (next, write) => write.Apply(next));
+    }
+
+    private void Move(string command) => Call([[command, Key, NextKey]], reply =>
+    {
+        if (reply is null || IsTimeout(reply))
+        {
+            _keys.Add(NextKey); // the value may still arrive there
+            TurnToNewKey();
+        }
+        else if (!reply.IsError)
+        {
+            _keys.Add(NextKey);
+            _states.OnMoved();
+        }
+    });
+
+    private void TurnToNewKey()
+    {
+        _keys.Add(NextKey);
+        _states = new PossibleStates();
+    }
+
+    private void Report(string what) => _wrongReplies.Add((_context.Queue.NowMicros, what));
+
+    private void Call(string[][] commands, Action<RespValue?> onLastReply) =>
+        _caller.Call(commands, PatienceMicros, replies => OnAnswered(commands[^1][0], replies?[^1], onLastReply));
+
+    private void OnAnswered(string command, RespValue? last, Action<RespValue?> onLastReply)
+    {
+        if (last?.Items.Prepend(last).FirstOrDefault(IsUnexpected) is { } error)
+            Report($"{command} on {Key} was answered {error}");
+        onLastReply(last);
+        bool hasFailed = last is null || IsFailure(last);
+        if (hasFailed || _random.Chance(0.05))
+            _caller.Leave();
+        if (!IsDone)
+            Pause(hasFailed ? RetryMicros : _pauseMeanMicros);
+    }
+
+    private static bool IsUnexpected(RespValue reply) => IsFailure(reply) && !IsTimeout(reply)
+        && !ReplyReading.IsRefused(reply) && !reply.Text.StartsWith("EXECABORT", StringComparison.Ordinal);
+}

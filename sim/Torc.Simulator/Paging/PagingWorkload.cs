@@ -1,0 +1,85 @@
+using Torc.Base;
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Simulator.Faults;
+using Torc.Simulator.Runs;
+
+namespace Torc.Simulator.Paging;
+
+/// <summary>What a run does to its paged collections, besides choosing tiny <see cref="PagingOptions"/>.</summary>
+public sealed record PagingWorkload
+{
+    /// <summary>The share of ordinary runs that page their collections.</summary>
+    public const double Share = 0.7;
+
+    private const int SegmentBytesMin = 1 << 15;
+
+    public static PagingWorkload None { get; } = new();
+
+    public bool IsAny => this != None;
+
+    /// <summary>The number of <see cref="CollectionClient"/>s.</summary>
+    public int Clients { get; init; }
+
+    public long PauseMeanMicros { get; init; } = 40_000;
+
+    /// <summary>The chance that a read which must not wait misses the operating system's cache.</summary>
+    public double MissChance { get; init; }
+
+    /// <summary>The chance that a shard loses some of its clean nodes after a turn.</summary>
+    public double DropChance { get; init; }
+
+    /// <summary>Kills and power losses wait until their machine is running a checkpoint or a sweep.</summary>
+    public bool AimsCrashes { get; init; }
+
+    /// <summary>The run continues until all leases have ended, and then no orphaned node may remain.</summary>
+    public bool AwaitsCleanup { get; init; }
+
+    /// <summary>Makes a run page even its shortest collections. Each replica decides by itself when it does.</summary>
+    public static RunSettings Into(RunSettings settings, SeededRandom random)
+    {
+        var workload = new PagingWorkload
+        {
+            Clients = (int)random.Between(2, 7),
+            PauseMeanMicros = random.Between(10_000, 80_000),
+            MissChance = random.Chance(0.2) ? 0 : random.Unit(),
+            DropChance = random.Chance(0.2) ? 0 : random.Unit() / 4,
+            AimsCrashes = random.Chance(0.6),
+            AwaitsCleanup = random.Chance(0.25),
+        };
+        bool isCold = random.Chance(0.7);
+        int rowBytesMin = (int)random.Between(16, random.Chance(0.6) ? 64 : 300);
+        return settings with
+        {
+            Paging = workload,
+            Node = settings.Node with
+            {
+                Paging = DrawOptions(rowBytesMin, random),
+                ChunkedRowBytesMin = (int)random.Between(16, 400),
+                ChunkBytes = (int)random.Between(32, 200),
+            },
+            Storage = settings.Storage with
+            {
+                SegmentBytes = isCold ? SegmentBytesMin : Math.Max(settings.Storage.SegmentBytes, SegmentBytesMin),
+                ResidentBytesMax = isCold ? 64 << 10 : settings.Storage.ResidentBytesMax,
+                LargeRows = new LargeCollections((int)random.Between(8, rowBytesMin + 1)),
+            },
+            Faults = workload.AimsCrashes ? WithCrashes(settings.Faults) : settings.Faults,
+        };
+    }
+
+    private static PagingOptions DrawOptions(int rowBytesMin, SeededRandom random) => new()
+    {
+        RowBytesMin = rowBytesMin,
+        UnpagedBytesMax = rowBytesMin << random.Below(5),
+        Shape = new TreeShape(LeafBytesMax: 4 << random.Below(5), ChildrenMax: (int)random.Between(4, 9)),
+        MemoryBytesMax = (long)((4 << 10) * Math.Pow(2, 8 * random.Unit())),
+    };
+
+    private static FaultOptions WithCrashes(FaultOptions faults) => faults with
+    {
+        Kinds = [.. faults.Kinds, FaultKind.Kill, FaultKind.PowerLoss, FaultKind.PowerLoss],
+        IntervalMeanMicros = Math.Min(faults.IntervalMeanMicros, 2_000_000),
+    };
+}

@@ -1,0 +1,133 @@
+using System.Text;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
+using Torc.Core.Maps;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
+using Torc.Simulator.Disks;
+using Torc.Storage;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Simulator.Paging;
+
+/// <summary>A node of a paged value, and the key that it belongs to.</summary>
+internal readonly record struct StoredNode(ushort Partition, byte Keyspace, string Key, ChunkId Id)
+{
+    public RecordKey RowKey => new(Keyspace, Partition, Encoding.Latin1.GetBytes(Key));
+
+    public RecordKey RecordKey =>
+        new(KeyspaceSettings.NodesId, Partition, (byte[])[.. Id.ToArray(), Keyspace, .. Encoding.Latin1.GetBytes(Key)]);
+}
+
+/// <summary>Walks the trees of a shard straight from its store, between two turns.</summary>
+internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
+{
+    private const int RecordsPerScan = 1024;
+
+    public HashSet<StoredNode> Reached { get; } = [];
+
+    /// <summary>Describes each node that was reached and is not stored.</summary>
+    public List<string> Gaps { get; } = [];
+
+    public int HeightMax { get; private set; }
+
+    /// <summary>Walks the trees of all rows that no flush covers.</summary>
+    public StoredTrees WalkRows()
+    {
+        for (ushort partition = 0; partition < shard.ClusterPartitionCount; partition++)
+        {
+            for (byte keyspace = 0; keyspace < KeyspaceSettings.UserKeyspacesMax; keyspace++)
+            {
+                if (shard.Store.Counts(keyspace, partition).Records > 0)
+                    WalkRows(keyspace, partition);
+            }
+        }
+        return this;
+    }
+
+    /// <summary>Walks the leased trees that the shard believes to be complete.</summary>
+    public StoredTrees WalkLeases()
+    {
+        foreach (ChunkOwner owner in shard.Chunks.Owners)
+        {
+            string name = Encoding.Latin1.GetString(owner.Key.Key);
+            var key = new StoredNode(owner.Key.Partition, owner.Key.Keyspace, name, default);
+            foreach (OwnedTrees.Lease lease in owner.Trees.Leases.Where(static lease => lease.IsComplete))
+                Walk(key, lease.Roots, "a lease");
+        }
+        return this;
+    }
+
+    /// <summary>The stored nodes that the walks have not reached.</summary>
+    public List<StoredNode> Unreached()
+    {
+        List<StoredNode> nodes = [];
+        for (ushort partition = 0; partition < shard.ClusterPartitionCount; partition++)
+        {
+            ushort current = partition;
+            Scan(KeyspaceSettings.NodesId, partition, (in RecordView record) => nodes.Add(new StoredNode(
+                current, record.Key[ChunkId.Bytes], Encoding.Latin1.GetString(record.Key[ChunkOwner.NameAt..]),
+                ChunkId.Read(record.Key))));
+        }
+        return [.. nodes.Except(Reached)];
+    }
+
+    private void WalkRows(byte keyspace, ushort partition)
+    {
+        Version flushed = shard.FlushWatermarkOf(keyspace, partition);
+        List<(string Key, TreeRoots Roots)> rows = [];
+        Scan(keyspace, partition, (in RecordView record) =>
+        {
+            if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Parts?.Trees is { } roots
+                && row.MaxVersion > flushed)
+                rows.Add((Encoding.Latin1.GetString(record.Key), roots));
+        });
+        foreach ((string key, TreeRoots roots) in rows)
+            Walk(new StoredNode(partition, keyspace, key, default), roots, "the manifest");
+    }
+
+    private void Walk(StoredNode key, TreeRoots roots, string origin) => disk.ReadAside(() =>
+    {
+        var unvisited = new Stack<NodeAddress>(roots.Nodes);
+        while (unvisited.TryPop(out NodeAddress next))
+        {
+            StoredNode node = key with { Id = next.Id };
+            HeightMax = Math.Max(HeightMax, next.Level + 1);
+            if (!Reached.Add(node))
+                continue;
+            if (shard.Store.ReadNow(node.RecordKey, next.Id.Length, mayBlock: true, out ReadOnlySpan<byte> bytes)
+                == FindOutcome.Found)
+                Array.ForEach(NodeCodec.ChildrenOf(bytes), unvisited.Push);
+            else
+                Gaps.Add($"{origin} of {key.Keyspace}:{key.Key} reaches a missing node of level {next.Level}");
+        }
+    });
+
+    private void Scan(byte keyspace, ushort partition, RecordAction action)
+    {
+        var visitor = new Visitor(action);
+        ulong from = 0;
+        ColdRead? finished = null;
+        do
+        {
+            ScanOutcome outcome = shard.Store.Scan(
+                keyspace, partition, from, RecordsPerScan, finished, visitor, out ulong end, out ColdRead? cold);
+            finished = outcome == ScanOutcome.Cold ? cold : null;
+            if (finished is null)
+                from = end;
+            else
+                disk.ReadAside(() => cold!.Run(disk));
+        }
+        while (from != 0 || finished is not null);
+    }
+
+    private delegate void RecordAction(in RecordView record);
+
+    private sealed class Visitor(RecordAction action) : IScanVisitor
+    {
+        public void Visit(in RecordView record) => action(record);
+    }
+}

@@ -1,0 +1,30 @@
+using Torc.Simulator.Paging;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Simulator.Runs;
+
+public sealed class PagingRunTests
+{
+    private const long DurationMicros = 8_000_000;
+    private const ulong SeedsMax = 30;
+
+    [Fact]
+    public void Runs_that_page_exercise_every_part_of_paging_and_pass()
+    {
+        var total = new PagingCoverage();
+        for (ulong seed = 1; seed <= SeedsMax && !IsComplete(total); seed++)
+        {
+            RunResult result = SimulationRun.Run(RunPlan.Draw(seed, DurationMicros, paging: true));
+            result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+            total = total.Plus(result.Paging);
+        }
+
+        IsComplete(total).ShouldBeTrue(total.ToString());
+    }
+
+    private static bool IsComplete(PagingCoverage total) => total is
+    {
+        Conversions: > 0, Checkpoints: > 0, Faults: > 0, Evictions: > 0, Sweeps: > 0, FetchedNodes: > 0,
+        CrashesInCheckpoints: > 0, CheckedReads: > 0, OrphanChecks: > 0, HeightMax: >= 3,
+    };
+}
