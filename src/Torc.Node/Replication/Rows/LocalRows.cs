@@ -585,7 +585,7 @@ internal sealed class LocalRows(
             trees.Changed(key, before, after);
             if (isObserved)
                 Observers.OnStored(key, row, hasSameContent);
-            if (row.Large is not LargeEdit)
+            if (row.Large is not LargeEdit edit || edit.Row != current.Large) // an edit may build on a peer's row
                 parted.OnReplaced(key, current.Large);
             promises.OnWritten(key, row.MaxVersion);
             awaited.OnStored(key, row.Kind);
