@@ -409,6 +409,8 @@ public sealed class LargeRow : LargeValue
         length = summary.Length + Content.Length;
         if (!pieces.IsValid || !IsSummary(version, summary, out int count) || (_parts is null && Reorders(summary)))
             return false;
+        if (IsOrderedByName && !NameOrder.IsFlagged(Kind, HeaderIn(summary)))
+            return false; // the row was rewritten in one piece elsewhere, and its elements have lost their order
         int found = Count;
         while (pieces.MoveNext(Content.Length))
         {

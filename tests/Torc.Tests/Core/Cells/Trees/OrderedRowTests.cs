@@ -1,0 +1,29 @@
+using Torc.Base;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Version = Torc.Core.Clocks.Version;
+
+namespace Torc.Tests.Core.Cells.Trees;
+
+public sealed class OrderedRowTests
+{
+    /// <summary>A coordinator that keeps the set in one piece appends a member, and drops the flag.</summary>
+    [Fact]
+    public void A_row_in_name_order_does_not_take_an_edit_that_ends_the_order()
+    {
+        using ByteWriter unordered = new(), ordered = new(), stored = new(), header = new();
+        ElementWriter.Header(unordered, 1);
+        ElementWriter.Bytes(unordered, "first"u8);
+        NameOrder.Write(ordered, RowKind.Set, unordered.Written);
+        RowWriter.Value(stored, new Version(1, 1), RowKind.Set, ordered.Written, 0);
+        LargeRow.TryMake(new RowView(new Version(1, 1), stored.Written), out LargeRow? row).ShouldBeTrue();
+        ElementWriter.Header(header, 2);
+
+        LargeEdit edit = row.Edit;
+        edit.Begin();
+        edit.InsertElement(row.ContentLength, "second"u8);
+        edit.End(new Version(2, 1), 0, header.Written);
+
+        row.Fits(new Version(2, 1), edit.Difference).ShouldBeFalse();
+    }
+}
