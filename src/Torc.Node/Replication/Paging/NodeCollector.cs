@@ -1,3 +1,4 @@
+using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Shards;
@@ -60,12 +61,15 @@ internal sealed class NodeCollector(Shard shard)
             owner.Trees.GarbageBytes = owner.Trees.GarbageBytes * leases / Math.Max(leases + marks.Expired.Count, 1);
             var reader = new BranchReader(this, owner.Trees);
             var doomed = new Stack<NodeAddress>(marks.Expired.SelectMany(static lease => lease.Roots.Nodes));
+            HashSet<ChunkId> visited = [];
             while (doomed.TryPop(out NodeAddress node))
             {
-                if (marks.Reaches(node.Id))
+                if (marks.Reaches(node.Id) || (node.Level > 0 && !visited.Add(node.Id)))
                     continue;
                 foreach (PendingIoWait wait in node.Level > 0 ? reader.Read(node.Id) : [])
                     yield return wait;
+                if (node.Level > 0 && reader.Children.Length == 0)
+                    Shard.Paging.Scrub.Request(owner.Key.Partition); // only a scrub can find its children now
                 Array.ForEach(node.Level > 0 ? reader.Children : [], doomed.Push);
                 while (!marks.Keeps(node.Id) && !owner.Trees.TryDelete(this, node.Id, out PendingIoWait wait))
                     yield return wait;

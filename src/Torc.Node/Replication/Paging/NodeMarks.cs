@@ -20,12 +20,14 @@ internal sealed class NodeMarks : IDisposable
 {
     private readonly ChunkOwner _owner;
     private readonly NodeSet _reached;
+    private readonly long _createdMicros;
     private readonly HashSet<ulong> _claimed = [];
 
     public NodeMarks(ChunkOwner owner)
     {
         _owner = owner;
-        _reached = new NodeSet((ulong)Shard.Now.MonotonicMicros);
+        _createdMicros = Shard.Now.MonotonicMicros;
+        _reached = new NodeSet((ulong)_createdMicros);
         owner.Trees.Marks.Add(this);
     }
 
@@ -41,7 +43,10 @@ internal sealed class NodeMarks : IDisposable
     /// <summary>The trees of the row, or null.</summary>
     public TreeRoots? Current { get; private set; }
 
-    /// <summary>The leases that had ended when the walk began. They have been removed from the owner.</summary>
+    /// <summary>
+    /// The leases that had ended when this object was created, which the walk has removed from the owner. A fetch that
+    /// began since may rely on any later tree without claiming its nodes.
+    /// </summary>
     public List<OwnedTrees.Lease> Expired { get; } = [];
 
     public int ReachedCount => _reached.Count;
@@ -65,7 +70,7 @@ internal sealed class NodeMarks : IDisposable
         if (found == FindOutcome.Damaged || isBlocked() || Shard.Now.MonotonicMicros < _owner.Trees.InUseUntilMicros)
             yield break;
         List<OwnedTrees.Lease> leases = _owner.Trees.Leases;
-        Expired.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < Shard.Now.MonotonicMicros));
+        Expired.AddRange(leases.Where(lease => expiresLeases && lease.UntilMicros < _createdMicros));
         leases.RemoveAll(Expired.Contains);
         NodeAddress[] leased = [.. leases.SelectMany(static lease => lease.Roots.Nodes)];
         HashSet<ChunkId> visited = [];
