@@ -1,5 +1,7 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Large;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
@@ -64,6 +66,7 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         request.Arguments.Add(spec.NameBytes);
         request.Arguments.Add(owner.Key.Key);
         request.RouteByKey(1, Shard.View.Map!);
+        request.WriteLevel = LevelFor(Shard.View.Map!, owner.Key.Keyspace);
         request.Owner = this;
         Shard.RunHere(request);
         while (!_isAnswered)
@@ -73,6 +76,16 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         if (owner.Row is { NeedsNameOrder: true })
             owner.Trees.PagesFromMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
     }
+
+    /// <summary>
+    /// The ordered row replaces any write that it has not read. A quorum may lack writes that were acknowledged within
+    /// one data center or by few replicas, and no client expects a conflict with a command that it has not sent.
+    /// </summary>
+    private static ConsistencyLevel LevelFor(ClusterMap map, byte keyspace) =>
+        map.DataCentreCount > 1
+        || map.KeyspaceOf(keyspace)?.Write is ConsistencyLevel.One or ConsistencyLevel.LocalOne or ConsistencyLevel.Two
+            ? ConsistencyLevel.All
+            : ConsistencyLevel.Quorum;
 
     private static bool MayCoordinate(ChunkOwner owner) => owner.Shard.View.Refusal is null
         && owner.Shard.IsReplicaOf(owner.Key.Partition) && owner.Shard.IsInSync(owner.Key.Partition);

@@ -1,0 +1,76 @@
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
+using Torc.Tests.Node.Replication.Chunks;
+
+namespace Torc.Tests.Node.Replication.Paging;
+
+/// <summary>Paging while the replicas of a collection differ.</summary>
+public sealed class PagedReplicaTests
+{
+    [Fact]
+    public void Ordering_a_hash_does_not_overwrite_a_write_that_only_another_data_center_has()
+    {
+        LoopCluster cluster = HashInThreeDataCenters();
+        cluster.Ask(2, "TORC.CONSISTENCY", "READ", "LOCAL_QUORUM", "WRITE", "LOCAL_QUORUM").ShouldBe("+OK");
+        (int From, int To)[] links = [(0, 2), (1, 2), (2, 0), (2, 1)];
+        Array.ForEach(links, link => cluster.Cut(link.From, link.To));
+        cluster.Ask(2, "SET", "h", "kept").ShouldBe("+OK");
+
+        cluster.ShardOf(1).Eviction.BytesMax = 512 << 10;
+        for (int read = 0; read < 20; read++)
+        {
+            cluster.Ask(1, "HGET", "h", "field7");
+            cluster.Elapse(1_000);
+        }
+        Array.ForEach(links, link => cluster.Heal(link.From, link.To));
+        cluster.RestartLinks(2);
+        cluster.Elapse(20_000);
+
+        cluster.Ask(1, "GET", "h").ShouldBe("$4 kept");
+    }
+
+    [Fact]
+    public void A_hash_is_ordered_while_all_data_centers_can_be_reached()
+    {
+        LoopCluster cluster = HashInThreeDataCenters();
+
+        cluster.ShardOf(1).Eviction.BytesMax = 512 << 10;
+        cluster.Elapse(2_000);
+
+        cluster.RowOf(1, "h")!.NeedsNameOrder.ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_coordinator_that_builds_on_the_row_of_a_peer_deletes_the_nodes_of_its_own()
+    {
+        LoopCluster cluster = PagedCluster.Of(3);
+        int away = cluster[0].ReplicasOf("l")[0], other = (away + 1) % 3;
+        Push(cluster, other, "old");
+        cluster.Elapse(20_000);
+        cluster.Kill(away);
+        Push(cluster, other, "new");
+        cluster.Ask(other, "LTRIM", "l", "200", "-1").ShouldBe("+OK");
+        cluster.Elapse(4_000);
+
+        cluster.RestartLinks(away);
+        cluster.Ask(away, "EXPIRE", "l", "100000").ShouldBe(":1");
+        cluster.Elapse(150_000);
+
+        cluster.StoredNodes(away).ShouldBe(cluster.ReachableNodes(away, "l"));
+    }
+
+    private static LoopCluster HashInThreeDataCenters()
+    {
+        var storage = new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections() };
+        var cluster = new LoopCluster(nodes: 3, partitions: 1, shards: 1, dataCentres: 3, copies: 1, storage: storage);
+        cluster.FillHash("h", 20);
+        cluster.Elapse(1_000);
+        return cluster;
+    }
+
+    private static void Push(LoopCluster cluster, int node, string prefix)
+    {
+        foreach (int[] numbers in Enumerable.Range(0, 200).Chunk(20))
+            cluster.Ask(node, ["RPUSH", "l", .. numbers.Select(number => $"{prefix} item {number}")]).ShouldStartWith(":");
+    }
+}
