@@ -21,7 +21,8 @@ namespace Torc.Storage;
 /// The log is the data. A put appends a record to the active segment in memory and points the directory at it; a flush group
 /// writes what was appended. The directory holds, for each key, the address of the record that is last in the log, and
 /// compaction copies such records to the tail before it removes their segment: so "last in the log wins" is all that recovery
-/// needs. Only <see cref="Forget(in RecordKey)"/> and <see cref="DropPartition"/> take keys out; a delete is a row like any other.
+/// needs. Only <see cref="Forget(in RecordKey)"/> and <see cref="DropPartition"/> take keys out; a delete is a row like
+/// any other.
 /// </para>
 /// </summary>
 public sealed unsafe class ShardStore : IDisposable
@@ -157,7 +158,9 @@ public sealed unsafe class ShardStore : IDisposable
     /// </summary>
     /// <param name="key">The record's key.</param>
     /// <param name="rowLength">The length of its row.</param>
-    /// <param name="mayBlock">Wait for the disk. Otherwise the outcome is Cold unless the system has the record cached.</param>
+    /// <param name="mayBlock">
+    /// Wait for the disk. Otherwise the outcome is Cold unless the system has the record cached.
+    /// </param>
     /// <param name="row">Valid until the next call.</param>
     public FindOutcome ReadNow(scoped in RecordKey key, int rowLength, bool mayBlock, out ReadOnlySpan<byte> row)
     {
@@ -170,7 +173,9 @@ public sealed unsafe class ShardStore : IDisposable
         return outcome;
     }
 
-    /// <summary>Like <see cref="Forget(in RecordKey)"/>, for a record that <see cref="ReadNow"/> finds without waiting.</summary>
+    /// <summary>
+    /// Like <see cref="Forget(in RecordKey)"/>, for a record that <see cref="ReadNow"/> finds without waiting.
+    /// </summary>
     public bool TryForgetNow(in RecordKey key, int rowLength) =>
         _suspects.IsEmpty && _partitions.Get(key.Keyspace, key.Partition) is { } partition
         && _immediate.Find(partition, key, rowLength, mayBlock: false, out Located old) == FindOutcome.Found

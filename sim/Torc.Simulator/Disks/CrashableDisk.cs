@@ -34,7 +34,9 @@ public sealed class CrashableDisk : IDisk
     /// <summary>Called before each call that changes the disk or makes a change durable: the place to take crash clones.</summary>
     public Action<CrashableDisk>? BeforeMutation { get; set; }
 
-    /// <summary>Decides whether a read that must not wait finds its bytes in the page cache. Null means always.</summary>
+    /// <summary>
+    /// Decides whether a read that must not wait finds its bytes in the page cache. Null means always.
+    /// </summary>
     public Func<bool>? IsCached { get; set; }
 
     /// <summary>Syncs of files say they are done and do nothing, as broken disks do: to see that checkers notice.</summary>

@@ -18,7 +18,9 @@ internal struct Element
 
     public long DeadlineMs;
 
-    /// <summary>Its <see cref="FoundElement.Place"/> in a large row. Of a new element, the bytes that follow it.</summary>
+    /// <summary>
+    /// Its <see cref="FoundElement.Place"/> in a large row. Of a new element, the bytes that follow it.
+    /// </summary>
     public long OldPlace;
 
     /// <summary>Its length in a large row, or 0 if it is new.</summary>

@@ -209,7 +209,9 @@ public ref struct ElementReader
         return rank;
     }
 
-    /// <summary>Of a series: the ranks to search for the block with a time. Fewer than all if the series is paged.</summary>
+    /// <summary>
+    /// Of a series: the ranks to search for the block with a time. Fewer than all if the series is paged.
+    /// </summary>
     public readonly (int First, int Count) RanksAround(long time) => _paged?.RanksAround(time) ?? (0, Left);
 
     private bool MoveToPaged(ReadOnlySpan<byte> name)
@@ -229,7 +231,8 @@ public ref struct ElementReader
 
     private bool MoveToLarge(ReadOnlySpan<byte> name)
     {
-        bool isThere = _large!.TryLocate(name, out LargePlace place) && (_left == _large.Count || place.Rank >= _large.Count - Left);
+        bool isThere = _large!.TryLocate(name, out LargePlace place)
+            && (_left == _large.Count || place.Rank >= _large.Count - Left);
         GoTo(isThere ? place : default, isThere ? _large.Count - 1 : _large.Count);
         if (!isThere)
             return false;

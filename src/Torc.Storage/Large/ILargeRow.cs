@@ -46,7 +46,9 @@ public interface ILargeRowMaker
     /// <summary>Such a row can be changed only as a large one, however short it is (<see cref="ILargeRow.IsStub"/>).</summary>
     bool IsStub(ReadOnlySpan<byte> row) => false;
 
-    /// <summary>Whether a keyspace holds the records that stubs name. Their reader caches them, so the store need not.</summary>
+    /// <summary>
+    /// Whether a keyspace holds the records that stubs name. Their reader caches them, so the store need not.
+    /// </summary>
     bool HoldsChunks(byte keyspace) => false;
 
     /// <summary>Rows of other keyspaces are read where they lie.</summary>

@@ -185,7 +185,8 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="header">Of a record of the row.</param>
     /// <param name="key">Of the record.</param>
     /// <param name="letsGo">It is to be read there from now on.</param>
-    private long WriteWhole(LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool letsGo)
+    private long WriteWhole(
+        LogTail log, LargeRecord record, in RecordHeader header, ReadOnlySpan<byte> key, bool letsGo)
     {
         RecordHeader whole = header with { Kind = RecordKind.Put, RowLength = record.Row.Length };
         long address = log.AppendLarge(whole, key, record.Row);

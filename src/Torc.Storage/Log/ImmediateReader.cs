@@ -16,7 +16,8 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
     private byte[] _buffer = [];
 
     /// <summary>The record's bytes are valid until the next call. The outcome is never Damaged.</summary>
-    public FindOutcome Find(PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out Located located)
+    public FindOutcome Find(
+        PartitionState partition, scoped in RecordKey key, int rowLength, bool mayBlock, out Located located)
     {
         int size = (int)RecordCodec.SizeOf(key.Key.Length, rowLength);
         FindOutcome outcome = FindOutcome.NotFound;
@@ -34,7 +35,8 @@ internal sealed class ImmediateReader(SegmentTable segments, ulong logId)
                 || !RecordCodec.Key(record).SequenceEqual(key.Key)
                 || (!isHeld && !RecordCodec.IsIntact(record, RecordCodec.Seed(logId, segment.Sequence, offset))))
                 continue;
-            located = new Located { Address = address, Segment = segment, Offset = offset, Record = record, Header = header };
+            located =
+                new Located { Address = address, Segment = segment, Offset = offset, Record = record, Header = header };
             return FindOutcome.Found;
         }
         return outcome;

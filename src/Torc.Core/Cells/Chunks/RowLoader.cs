@@ -30,8 +30,11 @@ public sealed class RowLoader
     /// <summary>Of checkpoint and journal.</summary>
     public long TakenBytes { get; private set; }
 
-    /// <summary>The journal still has the change that orders the row by name, which takes long. Ask on the row's thread.</summary>
-    public bool HasToSort => _content is LargeElements { IsOrderedByName: false } && NameOrder.IsFlagged(_content.Kind, _row.Header);
+    /// <summary>
+    /// The journal still has the change that orders the row by name, which takes long. Ask on the row's thread.
+    /// </summary>
+    public bool HasToSort =>
+        _content is LargeElements { IsOrderedByName: false } && NameOrder.IsFlagged(_content.Kind, _row.Header);
 
     /// <summary>The next part, or bytes of the tail.</summary>
     public void Take(ReadOnlySpan<byte> bytes)
@@ -73,7 +76,8 @@ public sealed class RowLoader
             _content.Replace(patch.Offset + moved, patch.Removed, patch.Added);
         }
         (_content as LargeStream)?.Settle(patch.Header);
-        if (_content is LargeElements { IsOrderedByName: false } elements && NameOrder.IsFlagged(_content.Kind, patch.Header))
+        if (_content is LargeElements { IsOrderedByName: false } elements
+            && NameOrder.IsFlagged(_content.Kind, patch.Header))
             _content = elements.OrderByName();
         return true;
     }

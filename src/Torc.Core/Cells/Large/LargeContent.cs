@@ -33,7 +33,9 @@ internal abstract class LargeContent
         return offset >= 0 && removed >= 0 && offset <= Length - removed;
     }
 
-    /// <summary>Takes the next bytes during a load, and returns how many it took. The rest must be given again.</summary>
+    /// <summary>
+    /// Takes the next bytes during a load, and returns how many it took. The rest must be given again.
+    /// </summary>
     /// <param name="bytes">They may end in the middle of an element.</param>
     /// <param name="isLast">No more follow.</param>
     public virtual int Append(ReadOnlySpan<byte> bytes, bool isLast) => throw NotInMemory();

@@ -162,7 +162,8 @@ public sealed class LargeEdit : LargeValue
     }
 
     /// <summary>Becomes a change that another copy has made.</summary>
-    internal void Take(Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, long length, out RowView made)
+    internal void Take(
+        Version version, ReadOnlySpan<byte> difference, ReadOnlySpan<byte> summary, long length, out RowView made)
     {
         Begin();
         _difference.Write(difference);

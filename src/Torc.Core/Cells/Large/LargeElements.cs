@@ -88,7 +88,8 @@ internal sealed class LargeElements : ElementContent
     /// <param name="header">The header of the value.</param>
     /// <param name="elements">The result.</param>
     public static bool TryMake(
-        RowKind kind, ReadOnlySpan<byte> packed, ReadOnlySpan<byte> header, [NotNullWhen(true)] out LargeElements? elements)
+        RowKind kind, ReadOnlySpan<byte> packed, ReadOnlySpan<byte> header,
+        [NotNullWhen(true)] out LargeElements? elements)
     {
         int count = LargeRow.CountOf(kind, header);
         var made = new LargeElements(kind, count, NameOrder.IsFlagged(kind, header));

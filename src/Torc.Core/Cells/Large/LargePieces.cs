@@ -23,7 +23,8 @@ internal ref struct LargePieces
         if (difference.Length < sizeof(int))
             return;
         _rest = difference[sizeof(int)..];
-        int lengthMax = Math.Max(BinaryPrimitives.ReadInt32LittleEndian(difference), summary.Length + difference.Length);
+        int lengthMax =
+            Math.Max(BinaryPrimitives.ReadInt32LittleEndian(difference), summary.Length + difference.Length);
         IsValid = TryReadSummary(summary, lengthMax, out ReadOnlySpan<byte> made);
         Summary = made;
     }

@@ -52,7 +52,8 @@ public sealed class LargeRow : LargeValue
 
     /// <summary>That it takes, about.</summary>
     public long MemoryBytes => Content.MemoryBytes + _all.Capacity + (Journal?.StubBytes ?? 0) + (Feed?.Bytes ?? 0)
-        + (Unsorted?.MemoryBytes ?? 0) + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
+        + (Unsorted?.MemoryBytes ?? 0)
+        + (Paged is { } paged ? PagedOverheadBytes + paged.DirtyBytes + paged.PinnedBytes : 0);
 
     /// <summary>What a row has in front of its elements. By itself it is the row of a collection without any.</summary>
     public ReadOnlySpan<byte> Summary => _summary;
@@ -207,7 +208,9 @@ public sealed class LargeRow : LargeValue
         return step;
     }
 
-    /// <summary>Turns a short paged row back into one record. It may throw a page fault, and then changes nothing.</summary>
+    /// <summary>
+    /// Turns a short paged row back into one record. It may throw a page fault, and then changes nothing.
+    /// </summary>
     /// <param name="tryWrite">Writes the row to the log. If that fails, the row stays paged.</param>
     public bool TryUnpage(Func<bool> tryWrite)
     {

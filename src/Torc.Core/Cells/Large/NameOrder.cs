@@ -59,7 +59,9 @@ public static class NameOrder
         return (hash >> PartShift << 32) | (uint)hash;
     }
 
-    /// <summary>The lowest key that a scan still has to visit. Returns false if the cursor is beyond all keys.</summary>
+    /// <summary>
+    /// The lowest key that a scan still has to visit. Returns false if the cursor is beyond all keys.
+    /// </summary>
     internal static bool TryKeyOfCursor(ulong cursor, out ulong key)
     {
         key = (cursor >> 32 << PartShift) | ((ulong)Reverse((uint)cursor) << PlaceShift);

@@ -21,7 +21,8 @@ public readonly record struct StreamHeader
         LastId = parts.Id();
         RemovedId = parts.Id();
         (Count, Bytes) = ((int)count, parts.At);
-        if ((BlocksLength | LastBlock) < 0 || count > (ulong)Math.Min(BlocksLength, int.MaxValue) || LastBlock > Math.Max(BlocksLength - 1, 0))
+        if ((BlocksLength | LastBlock) < 0 || count > (ulong)Math.Min(BlocksLength, int.MaxValue)
+            || LastBlock > Math.Max(BlocksLength - 1, 0))
             throw PackedParts.Malformed();
     }
 

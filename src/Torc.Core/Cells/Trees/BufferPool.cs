@@ -4,7 +4,9 @@ namespace Torc.Core.Cells.Trees;
 /// Reuses the arrays of evicted nodes. A cached node survives several garbage collections, so without reuse every
 /// cache miss would leave garbage that only a full collection frees.
 /// </summary>
-/// <remarks>A returned array is reused only after <see cref="EndTurn"/>, because a handler may still look at it.</remarks>
+/// <remarks>
+/// A returned array is reused only after <see cref="EndTurn"/>, because a handler may still look at it.
+/// </remarks>
 /// <param name="unit">Array lengths are multiples of this.</param>
 /// <param name="itemBytes">The size of one item.</param>
 internal sealed class BufferPool<T>(int unit, int itemBytes)

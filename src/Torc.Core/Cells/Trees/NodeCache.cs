@@ -25,7 +25,9 @@ public sealed class NodeCache(TreeShape shape)
 
     public long BytesMax { get; private set; } = long.MaxValue;
 
-    /// <summary>Dirty nodes have used up their memory, so changes wait in the journal until a checkpoint has run.</summary>
+    /// <summary>
+    /// Dirty nodes have used up their memory, so changes wait in the journal until a checkpoint has run.
+    /// </summary>
     public bool DefersChanges { get; set; }
 
     /// <summary>The most memory that one command may use for its reply, or for the nodes that it changes.</summary>

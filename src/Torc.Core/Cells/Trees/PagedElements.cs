@@ -54,7 +54,9 @@ internal sealed class PagedElements : PagedValue
         Side.Replace(isThere ? old.Place : TreeElements.Before(Side, 0, name).Offset, old.Packed.Length, member);
     }
 
-    /// <summary>Removes the side entries of the members that a patch removes, and continues where it left off.</summary>
+    /// <summary>
+    /// Removes the side entries of the members that a patch removes, and continues where it left off.
+    /// </summary>
     private bool TryUnindex(ValuePatch patch)
     {
         int count = 0;

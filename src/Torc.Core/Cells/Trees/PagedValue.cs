@@ -49,7 +49,9 @@ public abstract class PagedValue
     public static bool Supports(RowKind kind) => kind
         is RowKind.Hash or RowKind.Set or RowKind.SortedSet or RowKind.List or RowKind.Stream or RowKind.Series;
 
-    /// <summary>Whether an edit's new nodes, and those of the draft so far, each fit the limit for one command.</summary>
+    /// <summary>
+    /// Whether an edit's new nodes, and those of the draft so far, each fit the limit for one command.
+    /// </summary>
     public bool HasRoomFor(LargeEdit edit)
     {
         long splices = Main.Layout.Order == TreeOrder.Score ? 2L * edit.Splices : edit.Splices;

@@ -4,7 +4,9 @@ using Torc.Core.Cells.Large;
 
 namespace Torc.Core.Cells.Trees;
 
-/// <summary>Builds the stored nodes of a tree from elements in order, and keeps only the rightmost path in memory.</summary>
+/// <summary>
+/// Builds the stored nodes of a tree from elements in order, and keeps only the rightmost path in memory.
+/// </summary>
 /// <param name="layout">The tree's layout.</param>
 /// <param name="shape">The sizes of its nodes.</param>
 /// <param name="store">Receives each node, children before their parents.</param>

@@ -17,7 +17,9 @@ internal enum TreeOrder
     /// <summary>The first ID of a stream's block.</summary>
     StreamId,
 
-    /// <summary>The first time of a series' block. The last element is the series' head, whose key means nothing.</summary>
+    /// <summary>
+    /// The first time of a series' block. The last element is the series' head, whose key means nothing.
+    /// </summary>
     Time,
 }
 
@@ -116,7 +118,8 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
         MoveNext(ref element, packed);
         while (MoveNext(ref element, packed))
         {
-            bool isCandidate = element.Start >= packed.Length / 4 && element.Start <= packed.Length - (packed.Length / 8);
+            bool isCandidate = element.Start >= packed.Length / 4
+                && element.Start <= packed.Length - (packed.Length / 8);
             ulong priority = isCandidate ? StableHash.Hash64(element.Name(packed), seed: 1) | 1 : 0;
             (ulong, int) rank = (priority, -Math.Abs(element.Start - (packed.Length / 2)));
             if (rank.CompareTo(best) <= 0)

@@ -2,7 +2,9 @@ using Torc.Core.Cells.Chunks;
 
 namespace Torc.Core.Cells.Trees;
 
-/// <summary>The position of an element in its tree's order. Some layouts need the element itself to break a tie.</summary>
+/// <summary>
+/// The position of an element in its tree's order. Some layouts need the element itself to break a tie.
+/// </summary>
 internal readonly record struct TreeKey(ulong High, ulong Low)
 {
     public int Compare(in TreeKey other) => High != other.High ? High.CompareTo(other.High) : Low.CompareTo(other.Low);
@@ -18,7 +20,9 @@ internal struct NodeRef
     /// <summary>The key of the first element.</summary>
     public TreeKey Key;
 
-    /// <summary>The node, unless it has never been read through this reference. It may have been evicted since.</summary>
+    /// <summary>
+    /// The node, unless it has never been read through this reference. It may have been evicted since.
+    /// </summary>
     public TreeNode? Node;
 
     /// <summary>Valid only while <see cref="Node"/> is null.</summary>

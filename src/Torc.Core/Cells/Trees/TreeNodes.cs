@@ -14,7 +14,9 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
 
     public int Generation { get; set; } = 1;
 
-    /// <summary>The memory of the nodes that were created since the last checkpoint began, dead ones included.</summary>
+    /// <summary>
+    /// The memory of the nodes that were created since the last checkpoint began, dead ones included.
+    /// </summary>
     public long DirtyBytes { get; set; }
 
     /// <summary>The changes will be undone, so the nodes that they replace are still needed.</summary>

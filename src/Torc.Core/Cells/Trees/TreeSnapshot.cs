@@ -16,7 +16,9 @@ public interface INodeSequence
     bool MoveNext();
 }
 
-/// <summary>The dirty nodes of a frozen value. Each becomes clean, and moves to the cache, when it has been stored.</summary>
+/// <summary>
+/// The dirty nodes of a frozen value. Each becomes clean, and moves to the cache, when it has been stored.
+/// </summary>
 internal sealed class TreeSnapshot : INodeSequence
 {
     private readonly PagedValue _value;

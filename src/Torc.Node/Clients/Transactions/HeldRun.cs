@@ -230,7 +230,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             Take(_asked[index], reply);
         if (_answered < _asked.Count)
             return;
-        if (_phase == Phase.Evaluating && !_error.AsSpan().StartsWith("ERR"u8) && !_error.AsSpan().StartsWith("DAMAGED"u8))
+        if (_phase == Phase.Evaluating && !_error.AsSpan().StartsWith("ERR"u8)
+            && !_error.AsSpan().StartsWith("DAMAGED"u8))
             ContinueOrRunAgain(_stillHeld == _asked.Count, transaction.RunOnHeldRows);
         else if (_error is not null)
             OnRoundFailed(_error);

@@ -59,7 +59,8 @@ internal sealed class TransactionChunks(PlanContext context)
 
     public void Advance()
     {
-        while (Error is null && _asked.Count < _inFlightMax && (_waiting.TryDequeue(out Part part) || _nodes.TryPop(out part)))
+        while (Error is null && _asked.Count < _inFlightMax
+            && (_waiting.TryDequeue(out Part part) || _nodes.TryPop(out part)))
             Ask(part);
     }
 

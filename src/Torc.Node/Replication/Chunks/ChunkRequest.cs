@@ -43,7 +43,8 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         if (isAnswered)
             yield break;
         var search = new ChunkSearch(this, _store, [_part]);
-        foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.ForAll) ? search.AskOthers(keeps: false) : [])
+        foreach (PendingIoWait wait in ChunkCommand.Has(request, ChunkFlags.ForAll)
+            ? search.AskOthers(keeps: false) : [])
             yield return wait;
         if (search.Found[0] is { } bytes)
             Shard.Replies.Begin(request).Bulk(bytes);

@@ -202,7 +202,9 @@ internal sealed class ChunkedRows(Shard shard)
     {
         if (!row.IsLoaded)
             Load(owner.Key);
-        bool canRun = row.IsPaged ? row.Replay is { IsBroken: false } && Shortage is null && !owner.IsDamaged : row.IsLoaded;
+        bool canRun = row.IsPaged
+            ? row.Replay is { IsBroken: false } && Shortage is null && !owner.IsDamaged
+            : row.IsLoaded;
         if (!canRun || owner.IsCheckpointing)
             return null;
         PendingIo checkpoint = row.IsPaged ? new TreeCheckpoint(owner, row) : new RowCheckpoint(owner, row);
@@ -266,7 +268,8 @@ internal sealed class ChunkedRows(Shard shard)
 
     private bool IsCheckpointDue(in RecordKey key, LargeRow row) => row.IsPaged
         ? row.Paged is not null && TreeCheckpoint.IsDue(row, BytesMin, shard.Paging.Options)
-        : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key.Key))) && RowCheckpoint.IsDue(row, BytesMin);
+        : (row.Journal is not null || (row.Length >= BytesMin && MayChunk(key.Key)))
+            && RowCheckpoint.IsDue(row, BytesMin);
 
     private ChunkOwner? Find(in RecordKey key)
     {

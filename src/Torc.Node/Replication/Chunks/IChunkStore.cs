@@ -2,14 +2,18 @@ using Torc.Core.Cells.Chunks;
 
 namespace Torc.Node.Replication.Chunks;
 
-/// <summary>The chunks or the tree nodes of one key. A method returns false if the task must wait and ask again.</summary>
+/// <summary>
+/// The chunks or the tree nodes of one key. A method returns false if the task must wait and ask again.
+/// </summary>
 internal interface IChunkStore
 {
     ChunkOwner Owner { get; }
 
     bool HoldsNodes { get; }
 
-    /// <summary>The bytes are empty if the chunk is missing or unreadable, and valid until the store is next called.</summary>
+    /// <summary>
+    /// The bytes are empty if the chunk is missing or unreadable, and valid until the store is next called.
+    /// </summary>
     bool TryView(PendingIo task, ChunkId id, out ReadOnlySpan<byte> bytes, out PendingIoWait wait);
 
     bool TryPut(PendingIo task, ChunkId id, ReadOnlySpan<byte> bytes, out PendingIoWait wait);

@@ -28,7 +28,8 @@ internal sealed class RowCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo(
 
     protected override IEnumerable<PendingIoWait> Run()
     {
-        if (owner.Row != row || !row.IsLoaded || (row.Length < Shard.Chunks.BytesMin / 2 && row.TryStoreIn(null, owner.TryRewrite)))
+        if (owner.Row != row || !row.IsLoaded
+            || (row.Length < Shard.Chunks.BytesMin / 2 && row.TryStoreIn(null, owner.TryRewrite)))
         {
             owner.DueMicros = 0;
             yield break;

@@ -7,8 +7,8 @@ namespace Torc.Node.Replication.Chunks;
 
 /// <summary>
 /// Loads a chunked row into memory, doing the expensive work outside of the shard's turns, or has a paged row replay
-/// its journal (<see cref="TreeLoad"/>). Edits that arrive in the meantime are picked up from the journal. An unreadable
-/// chunk is fetched from another replica (<see cref="ChunkSearch"/>).
+/// its journal (<see cref="TreeLoad"/>). Edits that arrive in the meantime are picked up from the journal. An
+/// unreadable chunk is fetched from another replica (<see cref="ChunkSearch"/>).
 /// </summary>
 internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
 {

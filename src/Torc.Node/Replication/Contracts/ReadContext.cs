@@ -96,7 +96,9 @@ public ref struct ReadContext(Request request, Instant now, ByteWriter reply)
         return true;
     }
 
-    /// <summary>Runs the command's handler. Returns a fault, and writes no reply, if it has to run again later.</summary>
+    /// <summary>
+    /// Runs the command's handler. Returns a fault, and writes no reply, if it has to run again later.
+    /// </summary>
     internal readonly PageFaultException? Run(in PageFaults faults)
     {
         if (_row.Large is LargeRow { Paged: { } paged })

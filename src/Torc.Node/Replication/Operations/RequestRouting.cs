@@ -75,7 +75,8 @@ internal sealed class RequestRouting(Shard shard)
     /// rewriting the entire row would keep only one of them.
     /// </summary>
     public static bool SupportsAtomicUpdate(ClusterMap map, Request request) =>
-        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request) && request.Owner is null or OrderCommand
+        map.Level >= ClusterLevel.ExactChanges && !StaysInDataCenter(map, request)
+            && request.Owner is null or OrderCommand
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax && request.Policy != KeyspacePolicy.Siblings;
 
     /// <summary>

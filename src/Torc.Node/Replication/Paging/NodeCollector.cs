@@ -35,7 +35,8 @@ internal sealed class NodeCollector(Shard shard)
     {
         OwnedTrees trees = owner.Trees;
         long oldest = trees.Leases.Min(static lease => lease.UntilMicros), now = shard.Now.MonotonicMicros;
-        bool pays = trees.GarbageBytes >= trees.Leases[^1].Roots.Length / GarbageOneIn || shard.Chunks.Shortage is not null;
+        bool pays = trees.GarbageBytes >= trees.Leases[^1].Roots.Length / GarbageOneIn
+            || shard.Chunks.Shortage is not null;
         return now >= trees.InUseUntilMicros && oldest < (pays ? now : shard.Deadline(-ChunkSweep.UnusedMs(shard)));
     }
 

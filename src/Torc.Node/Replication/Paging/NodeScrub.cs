@@ -9,8 +9,8 @@ namespace Torc.Node.Replication.Paging;
 
 /// <summary>
 /// Compares all node records of a partition with the rows, after a start, a flush or an abandoned checkpoint. It
-/// deletes the nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a row lacks. It has to read
-/// every node, so it goes slowly while it finds no garbage.
+/// deletes the nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a row lacks. It has to
+/// read every node, so it goes slowly while it finds no garbage.
 /// </summary>
 internal sealed class NodeScrub(Shard shard)
 {
@@ -57,7 +57,8 @@ internal sealed class NodeScrub(Shard shard)
             {
                 ulong end;
                 while (Shard.Store.Scan(
-                    KeyspaceSettings.NodesId, partition, from, NodesPerStep, Finished, this, out end, out ColdRead? cold)
+                    KeyspaceSettings.NodesId, partition, from, NodesPerStep, Finished, this, out end,
+                    out ColdRead? cold)
                     == ScanOutcome.Cold)
                     yield return new PendingIoWait(cold);
                 from = end;
@@ -100,7 +101,9 @@ internal sealed class NodeScrub(Shard shard)
                 yield return wait;
         }
 
-        /// <summary>Not all nodes were seen. Usually a sweep has deleted some meanwhile, but they may also be lost.</summary>
+        /// <summary>
+        /// Not all nodes were seen. Usually a sweep has deleted some meanwhile, but they may also be lost.
+        /// </summary>
         private IEnumerable<PendingIoWait> Complete(ChunkOwner owner)
         {
             while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)

@@ -18,7 +18,9 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
 {
     public const string Name = "torc.order";
 
-    /// <summary>Replicas usually want the order at the same moment, so each gives those before it this much time.</summary>
+    /// <summary>
+    /// Replicas usually want the order at the same moment, so each gives those before it this much time.
+    /// </summary>
     private const int StaggerMs = 100;
 
     private bool _isAnswered;
@@ -62,11 +64,12 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         if (owner.Row is not { NeedsNameOrder: true } || !MayCoordinate(owner))
             yield break;
         CommandSpec spec = Shard.Commands.Find(Name)!;
-        var request = new Request { Spec = spec, Kind = spec.Kind, Keyspace = owner.Key.Keyspace, Protocol = RespProtocol.Resp2 };
+        var request =
+            new Request { Spec = spec, Kind = spec.Kind, Keyspace = owner.Key.Keyspace, Protocol = RespProtocol.Resp2 };
         request.Arguments.Add(spec.NameBytes);
         request.Arguments.Add(owner.Key.Key);
         request.RouteByKey(1, Shard.View.Map!);
-        request.WriteLevel = LevelFor(Shard.View.Map!, owner.Key.Keyspace);
+        request.WriteLevel = ChooseLevel(Shard.View.Map!);
         request.Owner = this;
         Shard.RunHere(request);
         while (!_isAnswered)
@@ -78,14 +81,18 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
     }
 
     /// <summary>
-    /// The ordered row replaces any write that it has not read. A quorum may lack writes that were acknowledged within
-    /// one data center or by few replicas, and no client expects a conflict with a command that it has not sent.
+    /// The ordered row replaces any write that it has not read, and no client expects a conflict with a command that it
+    /// has not sent. So all replicas are read, unless one is down and the database's writes reach a quorum.
     /// </summary>
-    private static ConsistencyLevel LevelFor(ClusterMap map, byte keyspace) =>
-        map.DataCentreCount > 1
-        || map.KeyspaceOf(keyspace)?.Write is ConsistencyLevel.One or ConsistencyLevel.LocalOne or ConsistencyLevel.Two
-            ? ConsistencyLevel.All
-            : ConsistencyLevel.Quorum;
+    private ConsistencyLevel ChooseLevel(ClusterMap map)
+    {
+        bool isOneDown = false;
+        foreach (ushort replica in map.ReplicasOf(owner.Key.Partition))
+            isOneDown |= !Shard.View.IsUp(replica);
+        bool reachesQuorum = map.DataCentreCount == 1 && map.KeyspaceOf(owner.Key.Keyspace)?.Write
+            is not (ConsistencyLevel.One or ConsistencyLevel.LocalOne or ConsistencyLevel.Two);
+        return isOneDown && reachesQuorum ? ConsistencyLevel.Quorum : ConsistencyLevel.All;
+    }
 
     private static bool MayCoordinate(ChunkOwner owner) => owner.Shard.View.Refusal is null
         && owner.Shard.IsReplicaOf(owner.Key.Partition) && owner.Shard.IsInSync(owner.Key.Partition);

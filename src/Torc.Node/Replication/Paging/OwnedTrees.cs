@@ -20,7 +20,9 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private readonly Dictionary<ChunkId, NodeLoad> _loads = [];
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
 
-    /// <summary>Keeps all nodes of some trees until a time. After that, those that no other tree has are garbage.</summary>
+    /// <summary>
+    /// Keeps all nodes of some trees until a time. After that, those that no other tree has are garbage.
+    /// </summary>
     /// <param name="Roots">The trees.</param>
     /// <param name="UntilMicros">The end of the lease.</param>
     /// <param name="IsComplete">No node is known to be missing.</param>
@@ -38,10 +40,14 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>An estimate of the garbage, which decides when a sweep pays.</summary>
     public long GarbageBytes { get; set; }
 
-    /// <summary>Until then nothing is deleted, because another node is reading or writing a tree node by node.</summary>
+    /// <summary>
+    /// Until then nothing is deleted, because another node is reading or writing a tree node by node.
+    /// </summary>
     public long InUseUntilMicros { get; set; }
 
-    /// <summary>An attempt to page the row is under way or has failed, so the next one has to wait until then.</summary>
+    /// <summary>
+    /// An attempt to page the row is under way or has failed, so the next one has to wait until then.
+    /// </summary>
     public long PagesFromMicros { get; set; }
 
     /// <summary>The node for which the row counts as damaged.</summary>
@@ -85,7 +91,8 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
         wait = default;
         if (Shard.Store.ReadNow(_source.KeyOf(node), node.Length, mayBlock: false, out bytes) == FindOutcome.Found)
             return true;
-        FindOutcome found = Shard.Store.Find(_source.KeyOf(node), task.Finished, out RecordView record, out ColdRead? cold);
+        FindOutcome found =
+            Shard.Store.Find(_source.KeyOf(node), task.Finished, out RecordView record, out ColdRead? cold);
         bytes = found == FindOutcome.Found ? record.Row : default;
         wait = new PendingIoWait(cold);
         return found != FindOutcome.Cold;

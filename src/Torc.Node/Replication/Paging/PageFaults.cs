@@ -7,8 +7,8 @@ namespace Torc.Node.Replication.Paging;
 
 /// <summary>
 /// The page faults of one request so far. The default is its first attempt. Each attempt repeats the work of the one
-/// before, so ranges read further ahead each time. A request that still does not get through, or whose nodes are evicted
-/// before it can use them, finally waits for the disk within its turn.
+/// before, so ranges read further ahead each time. A request that still does not get through, or whose nodes are
+/// evicted before it can use them, finally waits for the disk within its turn.
 /// </summary>
 internal struct PageFaults
 {

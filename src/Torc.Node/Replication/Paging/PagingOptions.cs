@@ -5,7 +5,9 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>When collections are paged, and how. Tests and the simulator choose tiny values.</summary>
 public sealed record PagingOptions
 {
-    /// <summary>From this size on, a collection is paged when memory is short. Below half of it, it is one record.</summary>
+    /// <summary>
+    /// From this size on, a collection is paged when memory is short. Below half of it, it is one record.
+    /// </summary>
     public int RowBytesMin { get; init; } = 64 << 10;
 
     /// <summary>From this size on a collection is always paged, because loading it whole would take too long.</summary>

@@ -82,7 +82,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         _releases.RemoveAll(static release => release.Work.IsOver);
         bool wasFull = IsFull;
         // An order command is a write itself, so it may be queued behind a write that waits for memory.
-        cache.DefersChanges = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
+        cache.DefersChanges = Rows.Bytes > budget
+            && _releases.Exists(static release => release.Work is not OrderCommand);
         if (_wakesWaiters || (wasFull && !IsFull))
         {
             _wakesWaiters = false;
@@ -142,7 +143,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
 
     /// <summary>An operation or a transaction that is under way would have to load the row again.</summary>
     private bool IsInUse(in RecordKey key) => shard.Chunks.IsBusy(key)
-        || shard.Gate.HolderOf(Promises.GateOf(key)) is not null || shard.Locks.HolderOf(Promises.GateOf(key)) is not null;
+        || shard.Gate.HolderOf(Promises.GateOf(key)) is not null
+        || shard.Locks.HolderOf(Promises.GateOf(key)) is not null;
 
     /// <summary>A checkpoint that is already running releases memory too.</summary>
     private PendingIo? Adopt(ChunkOwner owner) => owner.Tasks.FirstOrDefault(task =>

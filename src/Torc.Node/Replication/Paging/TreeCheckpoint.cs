@@ -26,7 +26,8 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
     /// <param name="journalBytesMin">Shorter journals are not worth a checkpoint.</param>
     /// <param name="options">They say when the row becomes one record again.</param>
     public static bool IsDue(LargeRow row, int journalBytesMin, PagingOptions options) =>
-        AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax) || IsShort(row, options);
+        AppliedBytes(row) > Math.Max(journalBytesMin, row.Paged!.DirtyBytes / AmplificationMax)
+            || IsShort(row, options);
 
     public static bool CanConvert(LargeRow row) => row.IsLoaded || row.Unsorted?.BelongsTo(row.Parts) == true;
 
@@ -111,7 +112,9 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
             Shard.Paging.Checkpoints++;
     }
 
-    /// <summary>No manifest reaches the nodes that were written, so the open row must not rely on them either.</summary>
+    /// <summary>
+    /// No manifest reaches the nodes that were written, so the open row must not rely on them either.
+    /// </summary>
     private void Abandon()
     {
         if (_replay is not null && row.Replay == _replay)

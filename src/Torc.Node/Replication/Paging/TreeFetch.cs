@@ -27,7 +27,8 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
     {
         List<NodeAddress> fresh = [.. wanted.Nodes], known = [.. complete?.Nodes ?? []];
         var knownLeaves = new NodeSet((ulong)Shard.Now.MonotonicMicros);
-        for (int level = fresh.Concat(known).Select(static node => node.Level).DefaultIfEmpty().Max(); level > 0; level--)
+        int height = fresh.Concat(known).Select(static node => node.Level).DefaultIfEmpty().Max();
+        for (int level = height; level > 0; level--)
         {
             HashSet<ChunkId> ours = TakeLevel(known, level), theirs = TakeLevel(fresh, level);
             ChunkId[] replaced = [.. ours.Except(theirs)], added = [.. theirs.Except(ours)];
@@ -61,7 +62,9 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
         }
     }
 
-    /// <summary>Fetches branches, and lists their children. Given the known leaves, it fetches the others at once.</summary>
+    /// <summary>
+    /// Fetches branches, and lists their children. Given the known leaves, it fetches the others at once.
+    /// </summary>
     private IEnumerable<PendingIoWait> FetchBranches(ChunkId[] branches, List<NodeAddress> next, NodeSet? knownLeaves)
     {
         foreach (ChunkId[] some in branches.Chunk(AskedTogether))

@@ -39,7 +39,8 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
             using PageFaults.Scope scope = _faults.Enter(Paging.Cache, reply: null);
             ReplayStep step = row.StepReplay();
             _faults = default;
-            return step == ReplayStep.NeedsChunk ? LoadChunk() : step == ReplayStep.Done ? [] : [PendingIoWait.ForOthers];
+            return step == ReplayStep.NeedsChunk ? LoadChunk()
+                : step == ReplayStep.Done ? [] : [PendingIoWait.ForOthers];
         }
         catch (PageFaultException fault)
         {

@@ -11,10 +11,14 @@ namespace Torc.Node.Replication.Rows;
 /// <summary>Adapts a <see cref="LargeRow"/> to the store's interface.</summary>
 internal sealed class LargeCollection(LargeRow row) : ILargeRow
 {
-    /// <summary>A chunked row that has to be loaded whole stays this long after its last use, if memory allows.</summary>
+    /// <summary>
+    /// A chunked row that has to be loaded whole stays this long after its last use, if memory allows.
+    /// </summary>
     private const int StaysMs = 5_000;
 
-    /// <summary>It stays this long after a task has worked on it, so that those who waited for a load get their turn.</summary>
+    /// <summary>
+    /// It stays this long after a task has worked on it, so that those who waited for a load get their turn.
+    /// </summary>
     private const int PinnedMs = 250;
 
     private Shard? _shard;

@@ -308,7 +308,8 @@ internal sealed class ReplicaRequests(Shard shard)
             || !RowView.TryDecode(edit.Version, _edited.Written, out delta))
             return false;
         // The edit that orders a hash only sets a flag, so it needs a journal.
-        return !edit.IsLarge || !NameOrder.IsFlagged(delta.Kind, delta.Value) || NameOrder.IsFlagged(row.Kind, row.Value);
+        return !edit.IsLarge || !NameOrder.IsFlagged(delta.Kind, delta.Value)
+            || NameOrder.IsFlagged(row.Kind, row.Value);
     }
 
     private void AnswerApplied(ushort from, in PeerMessage message, ulong operation, in ApplyResult applied)

@@ -110,7 +110,9 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>A command has missed a page, so its reply is a placeholder, and the run has to be discarded.</summary>
     public PageFaultException? Fault { get; private set; }
 
-    /// <summary>The draft of a paged row has used so much of a command's memory that no other transaction should join.</summary>
+    /// <summary>
+    /// The draft of a paged row has used so much of a command's memory that no other transaction should join.
+    /// </summary>
     public bool IsDraftLarge => _draft?.Paged?.IsDraftLarge == true;
 
     /// <summary>The changes that INFO counts: one for each command, or one in all if they ran elsewhere.</summary>
@@ -266,7 +268,8 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The log would refuse it, in parts too, while other keys of the unit are changed.</summary>
     public bool IsTooLongFor(Shard limits) =>
         NeedsChunks(limits) && (_isPatch || Head.HasFieldDeadlines || Head.Kind == RowKind.Json || (Head.IsChunked && IsBeyondRecord(limits))
-            || (Manifest?.Trees is null && Head.Length + Key.Length + ChunkedRows.HeadBytes > limits.Chunks.BytesMaxOf(Key)));
+            || (Manifest?.Trees is null
+                && Head.Length + Key.Length + ChunkedRows.HeadBytes > limits.Chunks.BytesMaxOf(Key)));
 
     /// <summary>Makes the row a stub.</summary>
     /// <param name="parts">Of its <see cref="Content"/>.</param>
@@ -355,7 +358,8 @@ internal sealed class TransactionRow : ITurnRow
     }
 
     /// <summary>Runs a command that reads or changes this key; gives what subscribers are to be told of it. One that has to be tried first finds no key.</summary>
-    public KeyEventList Run(Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults = default)
+    public KeyEventList Run(
+        Request request, Instant now, Shard limits, ByteWriter reply, in PageFaults faults = default)
     {
         if (_draft?.Paged is not { } paged)
             return RunCommand(request, now, limits, reply, faults);

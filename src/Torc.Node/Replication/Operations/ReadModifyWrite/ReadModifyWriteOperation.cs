@@ -116,7 +116,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         && Request.RequestId.Node != RequestId.ByClient && !IsRewriteCommand;
 
     private bool IsRewriteCommand =>
-        ReferenceEquals(Request.Spec.Name, LockCommands.Rewrite) || ReferenceEquals(Request.Spec.Name, OrderCommand.Name);
+        ReferenceEquals(Request.Spec.Name, LockCommands.Rewrite)
+            || ReferenceEquals(Request.Spec.Name, OrderCommand.Name);
 
     protected override void Reset()
     {
@@ -546,7 +547,9 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
         Send(stamp, _row, applied, follows);
     }
 
-    /// <summary>Clears the previous attempt. Returns true if the row has recorded the request, and takes its reply.</summary>
+    /// <summary>
+    /// Clears the previous attempt. Returns true if the row has recorded the request, and takes its reply.
+    /// </summary>
     private bool BeginChange(scoped in RowView row, out ReadOnlySpan<byte> answer)
     {
         Delta.Clear();

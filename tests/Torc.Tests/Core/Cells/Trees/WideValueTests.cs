@@ -22,7 +22,8 @@ public sealed class WideValueTests
         coordinator.Length.ShouldBeGreaterThan(1L << 32);
 
         Replicate(coordinator.Push(new Version(2, 1), 0, atHead: false, "last"u8), new Version(2, 1), replica);
-        Replicate(coordinator.Replace(new Version(3, 1), 0, Count - 9, 1, [3, .. "mid"u8], 1), new Version(3, 1), replica);
+        Replicate(
+            coordinator.Replace(new Version(3, 1), 0, Count - 9, 1, [3, .. "mid"u8], 1), new Version(3, 1), replica);
         Replicate(coordinator.Keep(new Version(4, 1), 0, Count - 10, 11), new Version(4, 1), replica);
 
         foreach (LargeRow row in (LargeRow[])[coordinator, replica, Open(replica.Encoded.ToArray())])
@@ -93,7 +94,8 @@ public sealed class WideValueTests
         using ByteWriter header = new(), summary = new(), stub = new();
         ElementWriter.Header(header, Count);
         RowWriter.Value(summary, new Version(1, 1), RowKind.List, header.Written, 0);
-        var roots = new TreeRoots(new TreeRoot(new NodeAddress(node.Id, 3), node.Length, node.Count, node.Sum), default);
+        var roots =
+            new TreeRoots(new TreeRoot(new NodeAddress(node.Id, 3), node.Length, node.Count, node.Sum), default);
         new ChunkManifest().With(header.Written.ToArray(), roots, 0).WriteStub(stub, summary.Written, node.Length);
         return stub.Written.ToArray();
     }

@@ -11,7 +11,9 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node.Replication.Paging;
 
-/// <summary>Clusters that page every collection of a few hundred bytes, in tiny nodes, with almost no memory for them.</summary>
+/// <summary>
+/// Clusters that page every collection of a few hundred bytes, in tiny nodes, with almost no memory for them.
+/// </summary>
 internal static class PagedCluster
 {
     public static PagingOptions Tiny { get; } = new()

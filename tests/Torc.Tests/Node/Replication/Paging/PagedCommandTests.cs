@@ -32,7 +32,8 @@ public sealed class PagedCommandTests
                 paged.Crash(crashed, random);
                 paged.MakeCold(crashed, random.Fork("disk"), missChance: 0.3);
             }
-            string[] commands = [.. Enumerable.Range(0, random.Chance(0.1) ? 4 : 1).Select(_ => Draw(types, random, step))];
+            string[] commands =
+                [.. Enumerable.Range(0, random.Chance(0.1) ? 4 : 1).Select(_ => Draw(types, random, step))];
             Run(paged, random.Below(nodes), commands)
                 .ShouldBe(Run(model, 0, commands), $"step {step}: {string.Join(" | ", commands)}");
             if (step % 10 == 0)
@@ -50,7 +51,8 @@ public sealed class PagedCommandTests
         if (commands is [string only])
             return Normalize(only, cluster.Ask(node, only.Split(' ')));
         cluster.Ask(node, "MULTI");
-        foreach (string command in commands.Where(static command => !DependsOnOrder(command) && !command.StartsWith("COPY")))
+        foreach (string command in commands
+            .Where(static command => !DependsOnOrder(command) && !command.StartsWith("COPY")))
             cluster.Ask(node, command.Split(' '));
         return cluster.Ask(node, "EXEC");
     }
@@ -75,7 +77,8 @@ public sealed class PagedCommandTests
         int time = random.Below((step + 1) * 10);
         return random.Below(12) switch
         {
-            < 5 => "TS.MADD" + string.Concat(Enumerable.Range(0, 5).Select(i => $" t {(step * 10) + i} {random.Below(9_999)}")),
+            < 5 => "TS.MADD"
+                + string.Concat(Enumerable.Range(0, 5).Select(i => $" t {(step * 10) + i} {random.Below(9_999)}")),
             5 => $"TS.ADD t {time} {random.Below(99)} ON_DUPLICATE LAST",
             6 => $"TS.RANGE t {time} {time + 300}",
             7 => $"TS.REVRANGE t - {time} COUNT 5",

@@ -71,6 +71,7 @@ public sealed class PagedReplicaTests
     private static void Push(LoopCluster cluster, int node, string prefix)
     {
         foreach (int[] numbers in Enumerable.Range(0, 200).Chunk(20))
-            cluster.Ask(node, ["RPUSH", "l", .. numbers.Select(number => $"{prefix} item {number}")]).ShouldStartWith(":");
+            cluster.Ask(node, ["RPUSH", "l", .. numbers.Select(number => $"{prefix} item {number}")])
+                .ShouldStartWith(":");
     }
 }

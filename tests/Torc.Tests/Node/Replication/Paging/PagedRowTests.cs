@@ -184,11 +184,13 @@ public sealed class PagedRowTests
     [Fact]
     public void A_command_that_would_not_fit_is_refused_and_changes_nothing()
     {
-        LoopCluster cluster = ChunkedCluster.Of(1, paging: Paging with { MemoryBytesMax = 1 << 20, CommandBytesMin = 1 });
+        LoopCluster cluster =
+            ChunkedCluster.Of(1, paging: Paging with { MemoryBytesMax = 1 << 20, CommandBytesMin = 1 });
         for (int field = 0; field < 20_000; field += 20)
             cluster.Ask(0, ["HSET", "h", .. Pairs(field, 20, "old")]).ShouldBe(":20");
 
-        foreach (string[] command in (string[][])[["HGETALL", "h"], ["DUMP", "h"], ["HSET", "h", .. Pairs(0, 2_000, "new")]])
+        string[][] refused = [["HGETALL", "h"], ["DUMP", "h"], ["HSET", "h", .. Pairs(0, 2_000, "new")]];
+        foreach (string[] command in refused)
             cluster.Ask(0, command).ShouldStartWith("-ERR this command needs more than the 262144 bytes of memory");
         cluster.Ask(0, "HGET", "h", "field0").ShouldBe("$3 old");
 
