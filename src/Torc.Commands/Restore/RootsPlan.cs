@@ -16,7 +16,8 @@ internal sealed class RootsPlan : CommandPlan
 {
     public const int PartitionAt = 2, HorizonAt = 3, KeyspacesAt = 4;
 
-    private const int PatienceMs = 600_000;
+    /// <summary>One partition can have values of many gigabytes, and a second attempt starts over.</summary>
+    private const int PatienceMs = 6 * 3_600_000;
 
     private ushort[] _replicas = [];
     private TaskReply[] _answers = [];

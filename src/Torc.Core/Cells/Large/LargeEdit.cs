@@ -27,6 +27,9 @@ public sealed class LargeEdit : LargeValue
 
     public override long Length => _summary.Length + _length;
 
+    /// <summary>Whether the elements take more bytes after the edit.</summary>
+    public bool Grows => _length > _row.Content.Length;
+
     /// <summary>The number of separate places that it changes.</summary>
     public int Splices { get; private set; }
 

@@ -20,6 +20,23 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
     /// <summary>For so long after a part was not to be had, all that waits for parts of the key is refused.</summary>
     private const int RefusalMs = 200;
 
+    /// <summary>A replica that refuses further writes of the key catches up with another, shorter fetch.</summary>
+    private const int WaitingBytesMax = 16 << 20;
+
+    private long _waitingBytes;
+    private bool _hasAll;
+
+    /// <summary>Whatever waits for the row need not look again yet.</summary>
+    public bool IsTransferring => !IsOver && !_hasAll;
+
+    /// <summary>Counts a write that waits for this fetch. Returns false if too many bytes are waiting already.</summary>
+    public bool TryAddWaiter(int bytes)
+    {
+        bool hasRoom = _waitingBytes < WaitingBytesMax;
+        _waitingBytes += bytes;
+        return hasRoom;
+    }
+
     protected override IEnumerable<PendingIoWait> Run()
     {
         foreach (ChunkId[] lacking in parts.Distinct().Where(part => !owner.Chunks.ContainsKey(part)).Chunk(AskedTogether))
@@ -47,6 +64,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
         if (trees is not null)
             owner.Trees.AddLease(trees, ChunkSweep.UnusedMs(Shard));
         Array.ForEach([.. parts.Where(owner.Chunks.ContainsKey)], owner.Retain);
+        _hasAll = true;
         yield return PendingIoWait.Later; // it ends when what waited for it goes on, so that no later message comes in between
     }
 }

@@ -110,6 +110,9 @@ internal sealed class ChunkedRows(Shard shard)
 
     public bool IsFetching(in RecordKey key) => Find(key) is { } owner && owner.Runs<ChunkFetch>();
 
+    public ChunkFetch? TransferOf(in RecordKey key) =>
+        Find(key)?.Tasks.OfType<ChunkFetch>().FirstOrDefault(static fetch => fetch.IsTransferring);
+
     public bool IsDamaged(in RecordKey key) => Find(key) is { IsDamaged: true };
 
     public bool IsBusy(in RecordKey key) => Find(key) is { } owner && owner.Runs<PendingIo>();

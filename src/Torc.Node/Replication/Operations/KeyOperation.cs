@@ -241,12 +241,14 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     protected virtual bool IsUnstarted => !Request.MayBeApplied;
 
     /// <summary>
-    /// Times out, unless the key's chunks are still loading. In that case a local client keeps waiting as if it had
-    /// just asked, and a forwarded request is refused, because its sender would not wait that long.
+    /// Times out, unless the key's chunks are still loading or large rows have had to wait for memory. In that case a
+    /// local client keeps waiting as if it had just asked, and a forwarded request is refused, because its sender would
+    /// not wait that long.
     /// </summary>
     public override void OnDeadline()
     {
-        if (!IsUnstarted || (HoldsKey && !IsParked) || !Shard.Chunks.IsComing(RecordKey))
+        bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Paging.Memory.HasDelayedRequests;
+        if (!IsUnstarted || (HoldsKey && !IsParked) || !isExcused)
         {
             OnTimeout();
         }

@@ -1,5 +1,6 @@
 using Torc.Core.Cells;
 using Torc.Core.Cells.Counting;
+using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
 using Torc.Node.Cluster.Messages;
@@ -429,7 +430,8 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// <summary>
     /// Whether the new value is larger than the old one. Request IDs in the row are temporary and do not count.
     /// </summary>
-    protected static bool IsLonger(in RowView delta, in RowView row) => !row.HasValue || delta.ValueLength > row.ValueLength;
+    protected static bool IsLonger(in RowView delta, in RowView row) => !row.HasValue
+        || (delta.Large is LargeEdit { Row.IsPaged: true } edit ? edit.Grows : delta.ValueLength > row.ValueLength);
 
     /// <summary>
     /// Whether the level can be met without the replicas that report being full. Otherwise a growing write would be

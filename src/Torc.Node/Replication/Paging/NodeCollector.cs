@@ -77,6 +77,8 @@ internal sealed class NodeCollector(Shard shard)
                 if (++_deletes % DeletesPerTurn == 0)
                     yield return PendingIoWait.ForOthers;
             }
+            if (marks.IsStale)
+                Shard.Paging.Scrub.Request(owner.Key.Partition);
         }
     }
 }

@@ -18,6 +18,8 @@ namespace Torc.Node.Replication.Paging;
 /// </remarks>
 internal sealed class NodeMarks : IDisposable
 {
+    private const int ClaimsMax = 1 << 17;
+
     private readonly ChunkOwner _owner;
     private readonly NodeSet _reached;
     private readonly long _createdMicros;
@@ -49,15 +51,23 @@ internal sealed class NodeMarks : IDisposable
     /// </summary>
     public List<OwnedTrees.Lease> Expired { get; } = [];
 
+    /// <summary>Too many nodes were claimed to remember them all, so nothing more may be deleted.</summary>
+    public bool IsStale => _claimed.Count >= ClaimsMax;
+
     public int ReachedCount => _reached.Count;
 
     private Shard Shard => _owner.Shard;
 
-    public void Claim(ChunkId node) => _claimed.Add(_reached.HashOf(node));
+    public void Claim(ChunkId node)
+    {
+        if (!IsStale)
+            _claimed.Add(_reached.HashOf(node));
+    }
 
     public bool Reaches(ChunkId node) => _reached.Contains(node);
 
-    public bool Keeps(ChunkId node) => !IsComplete || Reaches(node) || _claimed.Contains(_reached.HashOf(node));
+    public bool Keeps(ChunkId node) =>
+        !IsComplete || IsStale || Reaches(node) || _claimed.Contains(_reached.HashOf(node));
 
     public IEnumerable<PendingIoWait> Walk(PendingIo task, bool expiresLeases)
     {
@@ -116,6 +126,8 @@ internal sealed class NodeMarks : IDisposable
         while (unvisited.TryPop(out NodeAddress node))
         {
             _reached.Add(node.Id);
+            if (_reached.HasDoubled)
+                yield return PendingIoWait.Aside(_reached.Seal); // leased trees share most of their leaves
             if (node.Level == 0 || !visited.Add(node.Id))
                 continue;
             foreach (PendingIoWait wait in reader.Read(node.Id))

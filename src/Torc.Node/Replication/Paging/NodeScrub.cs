@@ -88,10 +88,11 @@ internal sealed class NodeScrub(Shard shard)
             ChunkId node = ChunkId.Read(name);
             ChunkOwner owner =
                 Shard.Chunks.OwnerOf(new RecordKey(name[ChunkId.Bytes], partition, name.AsSpan(ChunkOwner.NameAt)));
-            if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known))
+            if (!_keys.TryGetValue(owner, out (NodeMarks Marks, int Seen) known) || known.Marks.IsStale)
             {
-                known = (new NodeMarks(owner), 0);
-                _keys.Add(owner, known);
+                known.Marks?.Dispose();
+                known = (new NodeMarks(owner), known.Seen);
+                _keys[owner] = known;
                 foreach (PendingIoWait wait in known.Marks.Walk(this, expiresLeases: false))
                     yield return wait;
             }

@@ -8,9 +8,15 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 internal sealed class NodeSet(ulong salt)
 {
+    private const int UnsealedMin = 1 << 16;
+
     private readonly List<ulong> _hashes = [];
+    private int _sealedCount;
 
     public int Count => _hashes.Count;
+
+    /// <summary>Enough IDs were added since the last <see cref="Seal"/> that dropping duplicates pays.</summary>
+    public bool HasDoubled => _hashes.Count > (2 * _sealedCount) + UnsealedMin;
 
     public ulong HashOf(ChunkId node)
     {
@@ -32,6 +38,7 @@ internal sealed class NodeSet(ulong salt)
                 _hashes[kept++] = _hashes[index];
         }
         _hashes.RemoveRange(kept, _hashes.Count - kept);
+        _sealedCount = kept;
     }
 
     public bool Contains(ChunkId node) => _hashes.BinarySearch(HashOf(node)) >= 0;

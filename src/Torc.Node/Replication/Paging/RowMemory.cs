@@ -27,11 +27,15 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     private long _evictions;
     private long _evictingUntilMicros;
     private long _loadWaitsUntilMicros;
+    private long _explainsDelaysUntilMicros;
     private bool _wakesWaiters;
     private int _hand;
 
     /// <summary>Writes that add to large rows have to wait.</summary>
     public bool IsFull => paging.Cache.DefersChanges;
+
+    /// <summary>A request that reaches its deadline now may have spent its time waiting for memory.</summary>
+    public bool HasDelayedRequests => shard.Now.MonotonicMicros < _explainsDelaysUntilMicros;
 
     /// <summary>Rows are leaving memory, so none should be loaded in advance.</summary>
     public bool IsShort { get; private set; }
@@ -84,6 +88,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         // An order command is a write itself, so it may be queued behind a write that waits for memory.
         cache.DefersChanges = Rows.Bytes > budget
             && _releases.Exists(static release => release.Work is not OrderCommand);
+        if (IsFull)
+            _explainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         if (_wakesWaiters || (wasFull && !IsFull))
         {
             _wakesWaiters = false;

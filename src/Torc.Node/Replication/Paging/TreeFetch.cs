@@ -16,6 +16,8 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
     private const int AskedTogether = 64;
     private const int AskedBytesMax = 1 << 20;
 
+    private long _nextReminderMicros = owner.Shard.Deadline(owner.Shard.Options.OperationTimeoutMs / 2);
+
     /// <summary>A node that no replica had.</summary>
     public ChunkId? Missing { get; private set; }
 
@@ -79,6 +81,21 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
         }
     }
 
+    /// <summary>
+    /// A peer keeps its replaced trees only while it is asked for nodes. The nearest one is asked first, but the trees
+    /// may have come from another, so every peer is asked for one node now and then.
+    /// </summary>
+    private IEnumerable<PendingIoWait> RemindPeers(ChunkId node)
+    {
+        if (Shard.Now.MonotonicMicros < _nextReminderMicros)
+            yield break;
+        _nextReminderMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 2);
+        ChunkCall[] calls = [.. ChunkCall.NodesOf(owner).TakeWhile(_ => !Shard.Operations.IsFull)
+            .Select(peer => new ChunkCall(task, peer, owner.Trees, node))];
+        while (Array.Exists(calls, static call => !call.IsOver))
+            yield return PendingIoWait.ForPeers;
+    }
+
     private IEnumerable<PendingIoWait> Fetch(List<ChunkId> nodes, List<NodeAddress>? children)
     {
         for (int start = 0, end; start < nodes.Count && Missing is null; start = end)
@@ -88,8 +105,14 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
                 bytes += nodes[end].Length;
             ChunkId[] asked = [.. nodes[start..end]];
             Array.ForEach(asked, owner.Trees.Claim);
-            while (!Shard.RepairBudget.HasRoom)
+            while (true)
+            {
+                foreach (PendingIoWait wait in task is ChunkFetch ? RemindPeers(asked[0]) : [])
+                    yield return wait;
+                if (Shard.RepairBudget.HasRoom)
+                    break;
                 yield return PendingIoWait.Later;
+            }
             var search = new ChunkSearch(task, owner.Trees, asked);
             foreach (PendingIoWait wait in search.Run(keeps: true))
                 yield return wait;

@@ -278,6 +278,13 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         Advance();
     }
 
+    /// <summary>The chunks of a row are arriving, so the exchange has not stalled.</summary>
+    public void OnRowInTransfer(PartitionExchange exchange)
+    {
+        if (exchange == _exchange)
+            Wait();
+    }
+
     /// <summary>A row could not be had: the peer is asked again from the beginning, or another one.</summary>
     public void OnRowFailed(PartitionExchange exchange)
     {

@@ -1,5 +1,6 @@
 using Torc.Core.Repair;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
@@ -17,6 +18,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
     private readonly byte _keyspace = exchange.Keyspace;
     private readonly ByteWriter _row = new();
     private Version _version;
+    private ChunkFetch? _transfer;
 
     public void Begin()
     {
@@ -47,6 +49,12 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
 
     public void Resume(ColdRead? finished)
     {
+        if (_transfer is { IsTransferring: true })
+        {
+            owner.OnRowInTransfer(exchange);
+            Shard.Park(this, null);
+            return;
+        }
         if (!Shard.IsMemberOf(owner.Partition))
         {
             Finish(merged: false); // it has moved away meanwhile, and what is left of the copy goes
@@ -61,6 +69,7 @@ internal sealed class FetchOperation(ExchangeOperation owner, PartitionExchange 
             throw new InvariantException("a fetched row does not decode");
         var key = new RecordKey(_keyspace, owner.Partition, _key);
         ApplyResult applied = Shard.Restore(key, row, owner.DoubtedBelow(exchange), finished);
+        _transfer = applied.Outcome == ApplyOutcome.Stalled ? Shard.Chunks.TransferOf(key) : null;
         if (applied.Outcome is ApplyOutcome.Cold or ApplyOutcome.Stalled)
             Shard.Park(this, applied.Cold);
         else

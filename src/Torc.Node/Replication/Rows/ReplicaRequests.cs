@@ -3,6 +3,7 @@ using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Core.Repair;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Hints;
@@ -545,10 +546,12 @@ internal sealed class ReplicaRequests(Shard shard)
     /// </summary>
     public bool TryPark(ushort from, in PeerMessage message, ColdRead? cold)
     {
-        if (Parked >= shard.Options.ParkedMessagesMax)
+        ChunkFetch? transfer = cold is null && message.Kind is PeerMessageKind.Write or PeerMessageKind.Edit
+            && TryKeyOf(message, out RecordKey key, out _) ? shard.Chunks.TransferOf(key) : null;
+        if (Parked >= shard.Options.ParkedMessagesMax || transfer?.TryAddWaiter(message.Body.Length) == false)
             return false;
         Parked++;
-        shard.Park(new ParkedMessage(shard, from, message), cold);
+        shard.Park(new ParkedMessage(shard, from, message) { Transfer = transfer }, cold);
         return true;
     }
 }

@@ -1,4 +1,5 @@
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Commits;
 using Torc.Storage;
 
@@ -16,11 +17,19 @@ internal sealed class ParkedMessage(Shard shard, ushort from, in PeerMessage mes
     private readonly ulong _epoch = message.Epoch;
     private readonly byte[] _body = message.Body.ToArray();
 
+    /// <summary>The fetch that it waits for, if any. That can take minutes, so it is not handled again before.</summary>
+    public ChunkFetch? Transfer { get; init; }
+
     /// <summary>Who sent it does not wait any more.</summary>
     public void GiveUp() => shard.Replicas.Parked--;
 
     public void Resume(ColdRead? finished)
     {
+        if (Transfer is { IsTransferring: true })
+        {
+            shard.Park(this, null);
+            return;
+        }
         shard.Replicas.Parked--;
         shard.Replicas.Handle(from, new PeerMessage(_kind, _partition, _epoch, _body), finished);
         shard.Contacts.OnHandled(from);

@@ -13,7 +13,7 @@ namespace Torc.Server.Cli.Restore;
 internal sealed class RestoreTarget : IDisposable
 {
     /// <summary>More than a node lets a replica take for a root.</summary>
-    private const int ReplyLimitMs = 11 * 60_000;
+    private const int ReplyLimitMs = ((6 * 60) + 1) * 60_000;
 
     private const int AttemptsMax = 30, PauseMs = 1_000;
 

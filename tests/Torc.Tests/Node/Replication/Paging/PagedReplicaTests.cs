@@ -1,3 +1,4 @@
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Chunks;
@@ -57,6 +58,35 @@ public sealed class PagedReplicaTests
         cluster.Elapse(150_000);
 
         cluster.StoredNodes(away).ShouldBe(cluster.ReachableNodes(away, "l"));
+    }
+
+    [Fact]
+    public void A_fetch_that_takes_minutes_under_writes_finishes_and_parks_few_of_them()
+    {
+        var paging = new PagingOptions { UnpagedBytesMax = 128 << 10 };
+        var cluster = new LoopCluster(
+            nodes: 3, partitions: 1, shards: 1,
+            options: new() { ChunkedRowBytesMin = 64 << 10, Paging = paging, RepairBytesPerSecondMax = 25_000 },
+            storage: new StorageOptions { SegmentBytes = 1 << 20, LargeRows = new LargeCollections() });
+        int writer = cluster[0].ReplicasOf("h")[0], away = cluster[0].ReplicasOf("h")[2];
+        cluster.Kill(away);
+        cluster.Elapse(10_000);
+        cluster.FillHash("h", 100);
+        cluster.Elapse(4_000);
+        cluster.RestartLinks(away);
+
+        int parkedMax = 0;
+        for (int write = 0; write < 1_200; write++)
+        {
+            cluster.Ask(writer, "HSET", "h", "long", ChunkedCluster.Text(40_000, (ulong)write)).ShouldStartWith(":");
+            cluster.Elapse(100);
+            parkedMax = Math.Max(parkedMax, cluster.ShardOf(away).Replicas.Parked);
+        }
+        cluster.Ask(writer, "HSET", "h", "last", "1").ShouldBe(":1");
+        cluster.Elapse(40_000);
+
+        parkedMax.ShouldBeInRange(100, 450, "16 MB hold 420 writes");
+        cluster.RowOf(away, "h")!.Count.ShouldBe(100_002);
     }
 
     private static LoopCluster HashInThreeDataCenters()

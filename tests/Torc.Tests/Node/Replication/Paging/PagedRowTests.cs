@@ -70,6 +70,32 @@ public sealed class PagedRowTests
     }
 
     [Fact]
+    public void A_write_that_waits_for_memory_does_not_time_out()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: new PagingOptions { MemoryBytesMax = 128 << 10 });
+        Queue<(int Shard, ColdRead Read)> held = cluster[0].HeldReads = new();
+        string element = new('v', 4_000);
+        int length = 0;
+        while (++length < 100 && cluster[0].Send("RPUSH", "l", element) + Wait(40) is not "")
+        {
+        }
+        length.ShouldBeLessThan(100, "a write waits while the list cannot be paged");
+
+        Wait(10_000).ShouldBe("");
+        cluster[0].HeldReads = null;
+        while (held.TryDequeue(out (int Shard, ColdRead Read) next))
+            cluster[0].Read(next.Shard, next.Read);
+
+        Wait(1_000).ShouldBe($":{length}");
+
+        string Wait(int ms)
+        {
+            cluster.Elapse(ms);
+            return cluster[0].TakeOutput();
+        }
+    }
+
+    [Fact]
     public void A_value_can_outgrow_the_limit_of_values_that_are_not_paged()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
