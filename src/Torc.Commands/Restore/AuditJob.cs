@@ -1,3 +1,4 @@
+using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
@@ -15,6 +16,7 @@ internal enum AuditState : byte
     Incomplete,
     Unsupported,
     Malformed,
+    GroupsTooLarge,
 }
 
 /// <summary>
@@ -51,46 +53,83 @@ internal sealed class AuditJob : ShardJob
 
     private AuditState Poll()
     {
-        if (!PagedLoad.CanPage(Shard, Shard.View.Map!) || !Shard.Chunks.MayChunk(Arguments[PagedLoad.KeyAt]))
-            return AuditState.Unsupported;
-        ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(Keyspace, Partitions[0], Arguments[PagedLoad.KeyAt]));
+        ReadOnlySpan<byte> key = Arguments[PagedLoad.KeyAt];
         TreeRoots roots = _row.Parts!.Trees!;
-        if (owner.Trees.HasComplete(roots))
-        {
-            owner.Trees.AddLease(roots, ChunkSweep.UnusedMs(Shard)); // other replicas may take much longer
-            return AuditState.Passed;
-        }
-        if (owner.Tasks.OfType<Audit>().FirstOrDefault(audit => audit.Roots == roots) is { } running)
-            return running.State;
+        if (!PagedLoad.CanPage(Shard, Shard.View.Map!) || !Shard.Chunks.MayChunk(key))
+            return AuditState.Unsupported;
+        if (roots.Nodes.Any(root => root.Id.Length > Shard.RecordBytesMax))
+            return AuditState.Malformed;
+        if (_row.Kind == RowKind.Stream && StreamAudit.GroupsLengthOf(_row) > Shard.Chunks.BytesMaxOf(key))
+            return AuditState.GroupsTooLarge;
+        ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(Keyspace, Partitions[0], key));
+        if (owner.Tasks.OfType<Audit>().FirstOrDefault(audit => audit.IsOf(_row)) is { } started)
+            return started.Report();
         owner.Start(new Audit(owner, _row));
         return AuditState.Running;
     }
 
-    /// <summary>Reads every node, and fetches those that this replica has missed.</summary>
+    /// <summary>
+    /// Reads every node, fetches those that this replica has missed, and then stays for later jobs to find its result.
+    /// A lease alone is no proof, because the same trees may be invalid for another type or with another header.
+    /// </summary>
     private sealed class Audit(ChunkOwner owner, LargeRow row) : PendingIo(owner.Shard)
     {
         private const int NodesPerStep = 64;
         private const int BytesPerStep = 1 << 20;
 
-        public TreeRoots Roots => row.Parts!.Trees!;
+        private AuditState _state = AuditState.Running;
 
-        public AuditState State { get; private set; } = AuditState.Running;
+        private TreeRoots Roots => row.Parts!.Trees!;
+
+        private bool IsLeased => owner.Trees.Leases.Exists(lease =>
+            lease.IsComplete && lease.Roots == Roots && Shard.Now.MonotonicMicros < lease.UntilMicros);
+
+        public bool IsOf(LargeRow other) =>
+            other.Kind == row.Kind && other.Parts!.Trees == Roots && other.ContentLength == row.ContentLength
+            && other.Header.SequenceEqual(row.Header);
+
+        /// <summary>Renews the lease of trees that have passed, because other replicas may take much longer.</summary>
+        public AuditState Report()
+        {
+            if (_state != AuditState.Passed)
+                return _state;
+            if (!IsLeased)
+                return AuditState.Running; // this audit is about to end, and the next poll starts another
+            owner.Trees.AddLease(Roots, ChunkSweep.UnusedMs(Shard));
+            return AuditState.Passed;
+        }
 
         protected override IEnumerable<PendingIoWait> Run()
         {
-            var audit = new TreeAudit(row.Kind, Roots);
-            while (State == AuditState.Running && audit.Next(NodesPerStep, BytesPerStep) is [_, ..] nodes)
+            foreach (PendingIoWait wait in CheckAll())
+                yield return wait;
+            if (_state == AuditState.Running)
             {
-                foreach (PendingIoWait wait in Check(audit, nodes))
-                    yield return wait;
-            }
-            if (State == AuditState.Running)
-            {
+                _state = AuditState.Passed;
                 owner.Trees.AddLease(Roots, ChunkSweep.UnusedMs(Shard));
+                while (IsLeased) // the write of the manifest shortens the lease
+                    yield return PendingIoWait.Later;
                 yield break;
             }
             for (long until = Shard.Deadline(ChunkSweep.FormerMs(Shard)); Shard.Now.MonotonicMicros < until;)
                 yield return PendingIoWait.Later; // so that the next job finds the failure
+        }
+
+        private IEnumerable<PendingIoWait> CheckAll()
+        {
+            IContentAudit? content = row.Kind switch
+            {
+                RowKind.List => null,
+                RowKind.Stream => new StreamAudit(row),
+                RowKind.Series => new SeriesAudit(row.Count),
+                _ => new OrderAudit(row.Kind, Roots),
+            };
+            var audit = new TreeAudit(row, content, Shard.RecordBytesMax);
+            while (_state == AuditState.Running && audit.Next(NodesPerStep, BytesPerStep) is [_, ..] nodes)
+            {
+                foreach (PendingIoWait wait in Check(audit, nodes))
+                    yield return wait;
+            }
         }
 
         private IEnumerable<PendingIoWait> Check(TreeAudit audit, ChunkId[] nodes)
@@ -104,13 +143,13 @@ internal sealed class AuditJob : ShardJob
                 Shard.Paging.Scrub.Request(owner.Key.Partition); // no manifest may ever refer to those nodes
             if (search.HasFailedToKeep || Array.IndexOf(search.Found, null) >= 0)
             {
-                State = AuditState.Incomplete;
+                _state = AuditState.Incomplete;
                 yield break;
             }
             bool isRight = false;
             yield return PendingIoWait.Aside(() => isRight = audit.TryAccept(search.Found!));
             if (!isRight)
-                State = AuditState.Malformed;
+                _state = AuditState.Malformed;
         }
     }
 }

@@ -98,6 +98,10 @@ internal sealed class PagedLoad : CommandPlan
             case AuditState.Unsupported:
                 context.Reply.Error(UnsupportedError);
                 break;
+            case AuditState.GroupsTooLarge:
+                context.Reply.Error("ERR the consumer groups of this stream are too large: the limit is 1 GB, or less "
+                    + "if segment-bytes is below 16 MB. Use larger segments, or remove pending entries at the source");
+                break;
             default:
                 context.Reply.Error(RestoreCommands.ValueError);
                 break;

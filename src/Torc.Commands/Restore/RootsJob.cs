@@ -97,11 +97,11 @@ internal sealed class RootsJob : ShardJob
             yield return wait;
     }
 
-    private IEnumerable<PendingIoWait> AddPaged(PagedReader reader)
+    private IEnumerable<PendingIoWait> AddPaged(PagedContentCopier copier)
     {
-        foreach (PendingIoWait wait in reader.Run(_hasher.Append))
+        foreach (PendingIoWait wait in copier.Run(_hasher.Append))
             yield return wait;
-        if (reader.HasFailed)
+        if (copier.HasFailed)
             Fail(Unreadable);
         _root += _hasher.End();
     }
@@ -143,7 +143,7 @@ internal sealed class RootsJob : ShardJob
             if (row.Large is LargeRow { IsPaged: true } paged)
             {
                 _hasher.Append(paged.Header);
-                rest = AddPaged(new PagedReader(this, key, row.MaxVersion, paged.ContentLength));
+                rest = AddPaged(new PagedContentCopier(this, key, row.MaxVersion, paged.ContentLength));
             }
             else
             {

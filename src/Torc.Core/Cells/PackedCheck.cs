@@ -74,7 +74,7 @@ public static class PackedCheck
 
     /// <param name="block">Of a stream.</param>
     /// <param name="last">The id of the entry in front of it; then that of its own last one.</param>
-    private static bool IsBlock(in StreamBlock block, ref StreamId last)
+    internal static bool IsBlock(in StreamBlock block, ref StreamId last)
     {
         if (block.FirstId <= last)
             return false;
@@ -90,7 +90,7 @@ public static class PackedCheck
         return count > 0 && count == block.Count;
     }
 
-    private static bool AreGroups(StreamGroups groups)
+    internal static bool AreGroups(StreamGroups groups)
     {
         for (ReadOnlySpan<byte> before = default; groups.MoveNext(); before = groups.Name)
         {

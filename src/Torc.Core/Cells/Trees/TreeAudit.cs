@@ -5,23 +5,47 @@ using Torc.Core.Cells.Streams;
 namespace Torc.Core.Cells.Trees;
 
 /// <summary>
-/// Checks trees that came from a client, depth first: every leaf has whole elements, and every node has the level and
-/// the totals that its parent claims. It checks neither the order of the elements nor what is inside them.
+/// Checks trees that came from a client: every leaf has whole elements, and every node has the level, the totals and
+/// the first key that its parent claims. An <see cref="IContentAudit"/> checks the elements themselves.
 /// </summary>
+/// <remarks>
+/// The walk is depth first, and each step reads neighbors of one level. The leaves therefore arrive in order, and the
+/// memory that the walk needs depends only on the height of the tree.
+/// </remarks>
 public sealed class TreeAudit
 {
+    /// <summary>Twice the height of a binary tree with the most elements. It leaves a tree room to grow.</summary>
+    private const int LevelMax = 64;
+
+    /// <summary>A tree that a node has built needs a few thousand for each level.</summary>
+    private const int UnreadNodesMax = 1 << 16;
+
     private readonly Stack<Claim> _unread = [];
     private readonly List<Claim> _asked = [];
+    private readonly RowKind _kind;
+    private readonly IContentAudit? _content;
+    private readonly int _nodeBytesMax;
 
-    public TreeAudit(RowKind kind, TreeRoots roots)
+    /// <param name="row">A result of <see cref="ReadStub"/>.</param>
+    /// <param name="content">Null if any elements are valid, as in a list.</param>
+    /// <param name="nodeBytesMax">No branch may refer to a longer node.</param>
+    public TreeAudit(LargeRow row, IContentAudit? content, int nodeBytesMax)
     {
+        _kind = row.Kind;
+        _content = content;
+        _nodeBytesMax = nodeBytesMax;
+        TreeRoots roots = row.Parts!.Trees!;
         if (!roots.Side.IsEmpty)
-            _unread.Push(new Claim(TreeLayout.SideOf(kind), roots.Side));
+            _unread.Push(new Claim(roots.Side, IsSide: true, FirstKey: null));
         if (!roots.Main.IsEmpty)
-            _unread.Push(new Claim(TreeLayout.MainOf(kind), roots.Main));
+            _unread.Push(new Claim(roots.Main, IsSide: false, FirstKey: null));
     }
 
-    private readonly record struct Claim(TreeLayout Layout, TreeRoot Subtree);
+    /// <summary>What a parent says about a subtree. A manifest has no first key for a root.</summary>
+    private readonly record struct Claim(TreeRoot Subtree, bool IsSide, TreeKey? FirstKey)
+    {
+        public int Level => Subtree.Node.Level;
+    }
 
     /// <summary>Reads the stub of a paged row without a journal. Null unless its header fits its roots.</summary>
     public static LargeRow? ReadStub(ReadOnlySpan<byte> stub)
@@ -42,16 +66,35 @@ public sealed class TreeAudit
     public ChunkId[] Next(int countMax, int bytesMax)
     {
         _asked.Clear();
-        for (long bytes = 0; _asked.Count < countMax && bytes < bytesMax && _unread.TryPop(out Claim claim);)
+        long bytes = 0;
+        while (_asked.Count < countMax && bytes < bytesMax && _unread.TryPeek(out Claim next)
+            && (_asked.Count == 0 || next.Level == _asked[0].Level))
         {
-            _asked.Add(claim);
-            bytes += claim.Subtree.Node.Id.Length;
+            _asked.Add(_unread.Pop());
+            bytes += next.Subtree.Node.Id.Length;
         }
         return [.. _asked.Select(static claim => claim.Subtree.Node.Id)];
     }
 
     /// <summary>Any one thread may call it.</summary>
-    public bool TryAccept(IEnumerable<byte[]> nodes) => _asked.Zip(nodes, IsAsClaimed).All(static isRight => isRight);
+    public bool TryAccept(IReadOnlyList<byte[]> nodes)
+    {
+        try
+        {
+            for (int step = 0; step < _asked.Count; step++)
+            {
+                // Branches go from right to left, so that the leftmost child ends up on top of the stack.
+                int index = _asked[0].Level == 0 ? step : _asked.Count - 1 - step;
+                if (!IsAsClaimed(_asked[index], nodes[index]))
+                    return false;
+            }
+            return _unread.Count > 0 || _content is null || _content.TryEnd();
+        }
+        catch (Exception malformed) when (malformed is InvariantException or PageFaultException)
+        {
+            return false; // the decoders throw these if their bytes end too early
+        }
+    }
 
     private static bool Fits(LargeRow row)
     {
@@ -60,46 +103,58 @@ public sealed class TreeAudit
             return false;
         if (row.Kind == RowKind.Stream)
             return new StreamHeader(row.Header).BlocksLength == roots.Main.Length && !roots.Side.IsEmpty;
-        return row.Count > 0 && row.Count == roots.Main.Count && row.ContentLength == roots.Main.Length
+        return row.Count > 0 && HasHeaderFor(row, roots.Main.Count) && row.ContentLength == roots.Main.Length
             && roots.Side.IsEmpty == (row.Kind != RowKind.SortedSet);
     }
 
-    private static bool Fits(TreeRoot root) => root.IsEmpty ? root.Count == 0 : root.Node.Id.Length > 0;
+    private static bool Fits(TreeRoot root) =>
+        root.IsEmpty ? root == default : root.Node is { Id.Length: > 0, Level: <= LevelMax };
+
+    /// <summary>Compares all bits, because <see cref="LargeRow.Count"/> ignores the high ones.</summary>
+    private static bool HasHeaderFor(LargeRow row, int count)
+    {
+        ReadOnlySpan<byte> header = row.Header;
+        ulong flag = NameOrder.AppliesTo(row.Kind) ? NameOrder.HeaderFlag : 0;
+        return Varint.TryRead(ref header, out ulong number) && count > 0 && number == (((ulong)count << 1) | flag);
+    }
 
     private bool IsAsClaimed(Claim claim, byte[] node)
     {
-        TreeRoot claimed = claim.Subtree;
-        if (node.Length <= NodeCodec.HeaderBytes || node[0] != claimed.Node.Level)
+        if (node.Length <= NodeCodec.HeaderBytes || node[0] != claim.Level)
             return false;
-        NodeRef total = node[0] == 0 ? Measure(claim.Layout, node) : Descend(claim.Layout, node);
+        NodeRef total = claim.Level == 0 ? AcceptLeaf(claim, node) : Descend(claim, node);
+        TreeRoot claimed = claim.Subtree;
         return total.Count > 0 && total.Length == claimed.Length && total.Count == claimed.Count
-            && total.Sum == claimed.Sum;
+            && total.Sum == claimed.Sum && (claim.FirstKey is null || claim.FirstKey == total.Key);
     }
 
-    private static NodeRef Measure(TreeLayout layout, byte[] leaf)
+    /// <summary>Returns the leaf's totals, which are zero if its content is refused.</summary>
+    private NodeRef AcceptLeaf(Claim claim, byte[] leaf)
     {
-        try
-        {
-            (int count, ulong sum) = layout.Measure(leaf.AsSpan(NodeCodec.HeaderBytes));
-            return new NodeRef { Length = leaf.Length - NodeCodec.HeaderBytes, Count = count, Sum = sum };
-        }
-        catch (PageFaultException)
-        {
+        ReadOnlyMemory<byte> packed = leaf.AsMemory(NodeCodec.HeaderBytes);
+        TreeLayout layout = claim.IsSide ? TreeLayout.SideOf(_kind) : TreeLayout.MainOf(_kind);
+        NodeRef total = layout.Summarize(packed.Span);
+        return _content is null || _content.TryAccept(packed, claim.IsSide) ? total : default;
+    }
+
+    /// <summary>Returns the branch's totals, which are zero if it is malformed.</summary>
+    private NodeRef Descend(Claim claim, byte[] branch)
+    {
+        int count = NodeCodec.ChildCountOf(branch);
+        if (count == 0 || count > UnreadNodesMax - _unread.Count)
             return default;
-        }
-    }
-
-    private NodeRef Descend(TreeLayout layout, byte[] branch)
-    {
-        var children = new NodeRef[NodeCodec.ChildCountOf(branch)];
+        var children = new NodeRef[count];
         NodeCodec.ReadBranch(branch, children);
-        if (children.Length == 0 || Array.Exists(children, static child => child.Id.Length <= 0))
-            return default;
+        long elements = 0; // lists may repeat a subtree, so a few nodes can overflow a count of 32 bits
         foreach (NodeRef child in Enumerable.Reverse(children))
         {
-            var address = new NodeAddress(child.Id, branch[0] - 1);
-            _unread.Push(new Claim(layout, new TreeRoot(address, child.Length, child.Count, child.Sum)));
+            if (child.Id.Length <= 0 || child.Id.Length > _nodeBytesMax)
+                return default;
+            elements += child.Count;
+            var address = new NodeAddress(child.Id, claim.Level - 1);
+            var subtree = new TreeRoot(address, child.Length, child.Count, child.Sum);
+            _unread.Push(new Claim(subtree, claim.IsSide, child.Key));
         }
-        return NodeCodec.Summarize(children);
+        return elements == claim.Subtree.Count ? NodeCodec.Summarize(children) : default;
     }
 }

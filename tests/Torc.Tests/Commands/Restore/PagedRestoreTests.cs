@@ -33,6 +33,8 @@ public sealed class PagedRestoreTests
         "XADD stream 999-1 a 1", "XRANGE stream - +", "XPENDING stream group", "TS.RANGE series - +",
     ];
 
+    public static TheoryData<string> Defects => [.. TreeDefects.All.Keys];
+
     [Theory]
     [InlineData(0)]
     [InlineData(1 << 20)]
@@ -53,6 +55,21 @@ public sealed class PagedRestoreTests
         }
 
         source.RootOf(0).ShouldBe(saved.Root());
+        ShouldBeCopyOf(target, source);
+    }
+
+    [Fact]
+    public void Trees_that_removals_have_reshaped_pass_the_audit()
+    {
+        LoopCluster source = Source(), target = Cluster(3);
+        for (int at = 0; at < Elements; at += 3)
+            source.Do($"HDEL hash field{at}", $"SREM set member{at}", $"ZADD sorted -{at % 5} member{at}");
+        source.Do("ZREMRANGEBYRANK sorted 20 150", "LTRIM list 40 -30", "XTRIM stream MAXLEN 170");
+        source.Do("XDEL stream 20-201", "TS.DEL series 0 20000");
+
+        foreach (SavedValue value in ValuesOf(source, flatBytesMax: 0))
+            Upload(target, value);
+
         ShouldBeCopyOf(target, source);
     }
 
@@ -169,6 +186,41 @@ public sealed class PagedRestoreTests
         target.Ask(0, "EXISTS", "list").ShouldBe(":0");
     }
 
+    /// <summary>The valid twin goes first, to show that the defect is the cause and that a lease hides none.</summary>
+    [Theory]
+    [MemberData(nameof(Defects))]
+    public void A_tree_with_a_defect_is_refused_and_the_key_keeps_its_value(string defect)
+    {
+        LoopCluster target = Cluster(1);
+        Send(target, TreeDefects.All[defect](false)).ShouldBe("1");
+        string root = target.RootOf(0);
+
+        Send(target, TreeDefects.All[defect](true)).ShouldBe(RestoreCommands.ValueError);
+
+        root.ShouldStartWith(":1 ");
+        target.RootOf(0).ShouldBe(root);
+    }
+
+    [Fact]
+    public void Consumer_groups_that_are_too_large_to_load_are_refused_unread() =>
+        Send(Cluster(1), TreeDefects.Stream() with { ContentLength = 1L << 31 })
+            .ShouldContain("consumer groups of this stream are too large");
+
+    [Fact]
+    public void A_value_can_be_sent_again_and_its_audit_ends_after_the_write()
+    {
+        LoopCluster target = Cluster(1);
+
+        foreach (int waitMs in (int[])[0, 10_000, 10_000])
+        {
+            Send(target, TreeDefects.Stream()).ShouldBe("1");
+            target.Elapse(waitMs);
+        }
+
+        target.Ask(0, "XLEN", "key").ShouldBe(":2");
+        target.ShardOf(0).Chunks.Owners.SelectMany(static owner => owner.Tasks).ShouldBeEmpty();
+    }
+
     [Fact]
     public void An_export_in_pieces_is_the_same_file_and_a_stream_over_the_limit_is_named()
     {
@@ -250,6 +302,16 @@ public sealed class PagedRestoreTests
 
     private static void Upload(LoopCluster cluster, SavedValue value) =>
         new PagedUpload(new Channel(cluster).Call, 0, value).Run();
+
+    /// <summary>Returns the error or the number with which the cluster answers the manifest.</summary>
+    private static string Send(LoopCluster cluster, TestValue trees)
+    {
+        var value = new SavedValue("key"u8.ToArray(), new ValueHead(trees.Kind, 0), []);
+        foreach (byte[] node in trees.Nodes)
+            new Channel(cluster).Require(0, "TORC.RESTORE", "NODES", value.Key, node);
+        RespValue reply = Commit(cluster, value, trees.Stub());
+        return reply.IsError ? reply.Text : $"{reply.Integer}";
+    }
 
     private static RespValue Commit(LoopCluster cluster, SavedValue value, byte[] stub)
     {

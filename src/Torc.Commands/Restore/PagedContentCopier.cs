@@ -10,10 +10,10 @@ using Torc.Storage;
 namespace Torc.Commands.Restore;
 
 /// <summary>
-/// Reads the content of one version of a paged row for a job, one piece in each turn. Checkpoints in between do not
+/// Copies the content of one version of a paged row for a job, one piece in each turn. Checkpoints in between do not
 /// matter, because they do not change the bytes.
 /// </summary>
-internal sealed class PagedReader(ShardJob job, byte[] key, Version version, long contentLength)
+internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version version, long contentLength)
 {
     private const int PieceBytes = 256 << 10;
 

@@ -1,0 +1,49 @@
+using Torc.Commands.TimeSeries.Samples;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+
+namespace Torc.Commands.Restore;
+
+/// <summary>Applies the rules of <see cref="SeriesRow.IsRight"/> to a paged time series, one block at a time.</summary>
+/// <param name="elements">The number of blocks, plus one for the head that follows them.</param>
+internal sealed class SeriesAudit(int elements) : IContentAudit
+{
+    private readonly List<Sample> _samples = [];
+    private int _accepted;
+    private long _lastTime = -1;
+
+    public bool TryAccept(ReadOnlyMemory<byte> packed, bool isSide)
+    {
+        for (ReadOnlySpan<byte> rest = packed.Span; !rest.IsEmpty;)
+        {
+            ReadOnlySpan<byte> element = rest[..PackedElements.FirstLength(RowKind.Series, rest)];
+            _accepted++;
+            if (!(_accepted < elements ? TryAcceptBlock(element) : IsHead(element)))
+                return false;
+            rest = rest[element.Length..];
+        }
+        return true;
+    }
+
+    public bool TryEnd() => _accepted == elements;
+
+    /// <summary>A head by itself is a series without samples.</summary>
+    private static bool IsHead(ReadOnlySpan<byte> element)
+    {
+        using var series = new ByteWriter();
+        ElementWriter.Header(series, count: 1);
+        series.Write(element);
+        return SeriesRow.IsRight(series.WrittenMemory);
+    }
+
+    private bool TryAcceptBlock(ReadOnlySpan<byte> element)
+    {
+        var block = new SampleBlock(PackedElements.Read(RowKind.Series, element).Name);
+        _samples.Clear();
+        if (!block.TryRead(_samples) || block.First <= _lastTime)
+            return false;
+        _lastTime = block.Last;
+        return true;
+    }
+}

@@ -1,0 +1,52 @@
+using Torc.Base;
+using Torc.Commands.Restore;
+using Torc.Core.Cells;
+using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Trees;
+
+namespace Torc.Tests.Commands.Restore;
+
+/// <summary>A tree that a test builds node by node. Its totals and keys are correct, whatever the elements.</summary>
+internal sealed record TestTree(NodeRef Top, int Level, byte[][] Nodes)
+{
+    public TreeRoot Root => new(new NodeAddress(Top.Id, Level), Top.Length, Top.Count, Top.Sum);
+
+    /// <summary>One leaf, or a branch above several.</summary>
+    public static TestTree Of(TreeLayout layout, params byte[][] leaves) =>
+        leaves is [byte[] only] ? Leaf(layout, only) : Branch([.. leaves.Select(leaf => Leaf(layout, leaf))]);
+
+    public static TestTree Branch(params TestTree[] children)
+    {
+        NodeRef[] references = [.. children.Select(static child => child.Top)];
+        int level = children[0].Level + 1;
+        using var branch = new ByteWriter();
+        NodeCodec.WriteBranch(branch, level, references);
+        byte[] node = branch.Written.ToArray();
+        NodeRef top = NodeCodec.Summarize(references) with { UnreadId = ChunkId.Of(node) };
+        return new TestTree(top, level, [node, .. children.SelectMany(static child => child.Nodes).Distinct()]);
+    }
+
+    private static TestTree Leaf(TreeLayout layout, byte[] packed)
+    {
+        byte[] node = [0, .. packed];
+        return new TestTree(layout.Summarize(packed) with { UnreadId = ChunkId.Of(node) }, 0, [node]);
+    }
+}
+
+/// <summary>The arguments of TORC.RESTORE NODES and TORC.RESTORE PAGED for such trees.</summary>
+internal sealed record TestValue(RowKind Kind, byte[] Header, long ContentLength, TestTree Main, TestTree? Side)
+{
+    public IEnumerable<byte[]> Nodes => Main.Nodes.Concat(Side?.Nodes ?? []);
+
+    /// <summary>Any collection other than a stream, with the header that fits its main tree.</summary>
+    public static TestValue Of(RowKind kind, TestTree main, TestTree? side = null)
+    {
+        using var header = new ByteWriter();
+        ElementWriter.Header(header, main.Top.Count);
+        return new TestValue(kind, NameOrder.WithFlag(kind, header.Written), main.Top.Length, main, side);
+    }
+
+    public byte[] Stub() =>
+        ValueTrees.StubOf(Kind, Header, new TreeRoots(Main.Root, Side?.Root ?? default), ContentLength);
+}
