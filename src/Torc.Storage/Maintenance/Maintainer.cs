@@ -252,7 +252,8 @@ internal sealed class Maintainer : IDisposable
     {
         if (IsMemoryOnly)
             return null;
-        bool isEager = Pace(now) != CompactionPace.Lazy;
+        // Eviction soon empties every segment, and its writers wait for the tasks that a hint would delay.
+        bool isEager = _limit.Evicts ? IsIdle(now) : Pace(now) != CompactionPace.Lazy;
         foreach (Segment segment in _segments.Ordered)
         {
             if (!segment.IsSealed || segment.IsHintTried || segment.IsDamaged || segment.IsReplaced || segment.WrittenEnd != segment.End)

@@ -32,7 +32,10 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
     private readonly int _leafBytesMax = layout.LeafBytesMax(nodes.Cache.Shape);
     private NodeRef _root = new()
     {
-        UnreadId = stored.Node.Id, Length = stored.Length, Count = stored.Count, Sum = stored.Sum,
+        UnreadId = stored.Node.Id,
+        Length = stored.Length,
+        Count = stored.Count,
+        Sum = stored.Sum,
     };
     private int _height = stored.Node.Level;
 
