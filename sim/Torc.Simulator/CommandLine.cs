@@ -30,6 +30,7 @@ public sealed record CommandLine
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query and watch them while they change their documents
           --paging            page collections in every run, instead of in seven out of ten
+          --no-paging         page them in no run, which is several times faster
           --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
@@ -79,8 +80,8 @@ public sealed record CommandLine
     /// <summary>The nodes of every run evict keys.</summary>
     public bool Cache { get; init; }
 
-    /// <summary>Every run pages its collections.</summary>
-    public bool Paging { get; init; }
+    /// <summary>Whether every run pages its collections, or none. By default, each seed decides.</summary>
+    public bool? Paging { get; init; }
 
     /// <summary>Every run has indexes, and clients that query them.</summary>
     public bool Indexes { get; init; }
@@ -170,6 +171,7 @@ public sealed record CommandLine
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
         "--paging" => this with { Paging = true },
+        "--no-paging" => this with { Paging = false },
         "--policies" => this with { Policies = true },
         "--healthy" => this with { Healthy = true },
         "--units" => this with { Units = true },

@@ -54,14 +54,14 @@ public sealed record RunPlan
 
     public static RunPlan Draw(
         ulong seed, long durationMicros, Defect defect = Defect.None, bool changes = false, OrderedCommands? ordered = null, bool units = false, bool cache = false, bool indexes = false, bool policies = false,
-        bool paging = false)
+        bool? paging = null)
     {
         RunSettings settings = Provocation.Of(defect, RunSettings.Draw(new SeededRandom(seed), changes, units, mayHaveHotKeys: defect == Defect.None));
         if (defect == Defect.None)
             settings = WithMixedShardsAndLedger(settings, new SeededRandom(seed));
-        if (paging)
+        if (paging == true)
             settings = settings with { IsUpgraded = false }; // few upgrades reach the level that pages
-        if (paging || (defect == Defect.None && new SeededRandom(seed).Fork("paging").Chance(PagingWorkload.Share)))
+        if (paging ?? (defect == Defect.None && new SeededRandom(seed).Fork("paging").Chance(PagingWorkload.Share)))
             settings = PagingWorkload.Into(settings, new SeededRandom(seed).Fork("paging settings"));
         if (ordered is { } commands)
             settings = settings with { Ordered = commands };
