@@ -103,7 +103,7 @@ internal sealed class NodeScrub(Shard shard)
         }
 
         /// <summary>
-        /// Not all nodes were seen. Usually a sweep has deleted some meanwhile, but they may also be lost.
+        /// Fetches the row's missing nodes. Usually there are none, and a concurrent sweep only deleted old ones.
         /// </summary>
         private IEnumerable<PendingIoWait> Complete(ChunkOwner owner)
         {

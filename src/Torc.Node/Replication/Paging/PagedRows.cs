@@ -78,8 +78,8 @@ internal sealed class PagedRows
     public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 
     /// <summary>
-    /// Whether a record that has been read from disk should be paged. Only one is at a time, because the others can be
-    /// read in full meanwhile, whereas many conversions at once would delay all requests.
+    /// Whether a record that has been read from disk should be paged. Only one record is converted at a time,
+    /// because many conversions at once would delay all requests. The others are still read in full.
     /// </summary>
     public bool IsWorthPaging(in RecordKey key, in RowView row, ColdRead read) =>
         MayPage(key.Key, row.Kind, row.Length) && _rereads.Note(key, read)

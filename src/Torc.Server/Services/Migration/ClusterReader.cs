@@ -82,7 +82,7 @@ internal sealed class ClusterReader(ICommandChannel cluster, ReadLimits? limits 
                 + "once, and changed while it was being read. Stop writing to it, and try again"));
     }
 
-    /// <summary>Returns null if the key changes meanwhile.</summary>
+    /// <summary>Returns null if the key changes during the read.</summary>
     private SavedValue? Join(int database, SavedValue start, Piece first)
     {
         if (first.Total == start.Bytes.Length)
