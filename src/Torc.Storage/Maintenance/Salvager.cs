@@ -2,16 +2,16 @@ using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Edits;
 using Torc.Storage.Log;
-using Torc.Storage.Memory;
 using Torc.Storage.Records;
 using Torc.Storage.Segments;
 
 namespace Torc.Storage.Maintenance;
 
 /// <summary>
-/// Empties damaged segments, so that they can go. It reads one whole, looks for records behind the damage, and copies what lives and can be read to the tail, in
-/// bounded steps. Otherwise the segment, and every forget and drop record behind it, would stay as long as anything in it lives, and each start would meet the damage
-/// again.
+/// Empties damaged segments, so that they can be deleted. It walks a segment's file, also beyond the damage, and copies
+/// the live records that are readable to the tail, in steps that bound both time and memory. Otherwise the segment, and
+/// every forget and drop record after it, would stay for as long as any of its records is live, and each start would
+/// meet the damage again.
 /// </summary>
 /// <remarks>
 /// What lives and cannot be read keeps its segment until it is replaced, or until the next start, which finds a directory without it: the hint file is removed, so that this start reads the segment itself and tells of the
@@ -19,11 +19,11 @@ namespace Torc.Storage.Maintenance;
 /// </remarks>
 internal sealed class Salvager(StorageOptions options, SegmentTable segments, LogTail log, Compactor compactor, EditedRows edited) : IDisposable
 {
-    private readonly List<int> _intact = []; // offsets of what can be read
+    private readonly Queue<(int Offset, RecordHeader Header, byte[] Record)> _intact = []; // read and not yet copied
     private Segment? _source;
-    private NativeBuffer? _bytes;
-    private int _next, _controlsCarried;
-    private bool _hasBad;
+    private FileWalker? _walker;
+    private int _controlsCarried;
+    private bool _hasBad, _isAtEnd;
 
     /// <summary>Others hold what is lost here. Of an only copy the damaged file is kept, for people to look at.</summary>
     public bool IsAllowed { get; set; }
@@ -38,7 +38,7 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
         _source ??= Choose();
         if (_source == null || log.Reserve(RecordCodec.HeaderBytes, AppendUse.Compaction) != PutOutcome.Done)
             return null;
-        return _bytes == null ? new ReadTask(this, _source) : new CopyTask(this, _source);
+        return new StepTask(this, _source);
     }
 
     public void Dispose() => Drop();
@@ -55,15 +55,16 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
 
     private void Read(IDisk disk, Segment source)
     {
-        _bytes = new NativeBuffer(source.End);
-        SegmentFile.ReadLeniently(source.File!, _bytes.Span);
-        var walker = new RecordWalker(_bytes.Span, SegmentHeader.Bytes, log.LogId, source.Sequence);
-        for (WalkStep step = walker.Next(); step != WalkStep.End; step = walker.Next())
+        if (_intact.Count > 0)
+            return; // the log had no room for them in the last step
+        _walker ??= new FileWalker(source.File!, source.End, log.LogId, source.Sequence);
+        for (int start = _walker.End; !_isAtEnd && _walker.End - start < options.MaintenanceStepBytes;)
         {
+            WalkStep step = _walker.Next();
             if (step == WalkStep.Record)
-                _intact.Add(walker.Offset);
-            else
-                _hasBad = true;
+                _intact.Enqueue((_walker.Offset, _walker.Header, _walker.Record.ToArray()));
+            _hasBad |= step == WalkStep.Bad;
+            _isAtEnd = step == WalkStep.End;
         }
         if (_hasBad && source.HasHint)
         {
@@ -75,19 +76,16 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
     private void Copy(Segment source, Instant now)
     {
         int used = 0;
-        for (; _next < _intact.Count && used < options.MaintenanceStepBytes; _next++)
+        for (; _intact.Count > 0; _intact.Dequeue())
         {
-            int offset = _intact[_next];
-            ReadOnlySpan<byte> rest = _bytes!.Span[offset..];
-            Check.That(RecordCodec.TryReadHeader(rest, rest.Length, out RecordHeader header));
-            ReadOnlySpan<byte> record = rest[..header.Size];
+            (int offset, RecordHeader header, byte[] record) = _intact.Peek();
             if (!compactor.TryKeep(source, offset, record, header, StableHash.Hash64(RecordCodec.Key(record))))
                 break;
             _controlsCarried += header.Kind is RecordKind.Forget or RecordKind.Drop ? 1 : 0;
             used += header.Size;
         }
         compactor.Charge(used, now);
-        if (_next == _intact.Count)
+        if (_isAtEnd && _intact.Count == 0)
             Finish(source);
     }
 
@@ -102,27 +100,23 @@ internal sealed class Salvager(StorageOptions options, SegmentTable segments, Lo
 
     private void Drop()
     {
-        _bytes?.Dispose();
-        _bytes = null;
+        _walker?.Dispose();
+        _walker = null;
         _source = null;
         _intact.Clear();
-        (_next, _controlsCarried, _hasBad) = (0, 0, false);
+        _controlsCarried = 0;
+        _hasBad = false;
+        _isAtEnd = false;
     }
 
-    private sealed class ReadTask(Salvager salvager, Segment source) : MaintenanceTask
+    private sealed class StepTask(Salvager salvager, Segment source) : MaintenanceTask
     {
         public override void Run(IDisk disk) => salvager.Read(disk, source);
 
-        internal override void End(Instant now) => source.HasHint &= !salvager._hasBad;
-    }
-
-    private sealed class CopyTask(Salvager salvager, Segment source) : MaintenanceTask
-    {
-        public override void Run(IDisk disk)
+        internal override void End(Instant now)
         {
-            // The bytes were read in the first step.
+            source.HasHint &= !salvager._hasBad;
+            salvager.Copy(source, now);
         }
-
-        internal override void End(Instant now) => salvager.Copy(source, now);
     }
 }

@@ -53,6 +53,36 @@ public class SalvageTests
     }
 
     [Fact]
+    public void A_step_reads_only_a_part_of_a_large_segment()
+    {
+        const int segmentBytes = 4 << 20, keys = 300;
+        StorageOptions options = Options with { SegmentBytes = segmentBytes };
+        using (var writer = new StoreHarness(_disk, options))
+        {
+            for (int key = 0; key < keys; key++)
+                writer.Put(NameOf(key), LongRowOf(key));
+            writer.Settle();
+            writer.CloseClean();
+        }
+        string segment = Turn("<row 200>");
+        using var harness = new StoreHarness(_disk, options);
+        harness.Settle();
+        harness.Store.MaySalvage = true;
+
+        long start = _disk.Calls.BytesRead;
+        harness.Maintain(1);
+        (_disk.Calls.BytesRead - start).ShouldBeInRange(1, segmentBytes / 4);
+
+        harness.Put(NameOf(200), LongRowOf(200));
+        harness.Settle();
+        Files().ShouldNotContain(segment);
+        for (int key = 0; key < keys; key++)
+            harness.Get(NameOf(key)).ShouldBe(LongRowOf(key));
+
+        static Row LongRowOf(int key) => new(RecordFlags.None, 1, $"<row {key:d3}>{new string('x', 16_000)}");
+    }
+
+    [Fact]
     public void Of_an_only_copy_the_damaged_file_stays_as_it_is()
     {
         Fill();
