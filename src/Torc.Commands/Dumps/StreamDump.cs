@@ -57,9 +57,42 @@ internal static class StreamDump
     public static bool TryRead(ref DumpReader parts, DumpType type, ByteWriter value)
     {
         using var stream = new StreamBuilder();
+        using var entries = new ByteWriter();
+        if (!TryReadBlocks(ref parts, stream, entries))
+            return false;
+        var totals = new EntryTotals(stream.Count, new StreamView(entries.Written).FirstId, stream.LastId);
+        return TryReadEnd(ref parts, type, totals, stream, value);
+    }
+
+    /// <summary>Reads a number of listpacks and nothing else, and packs them as a stream without groups.</summary>
+    public static bool TryReadBatch(ref DumpReader parts, ByteWriter value)
+    {
+        using var stream = new StreamBuilder();
+        return TryReadBlocks(ref parts, stream, value) && parts.IsComplete;
+    }
+
+    /// <summary>Reads everything after the listpacks, and packs it as a stream without entries.</summary>
+    public static bool TryReadEnd(ref DumpReader parts, DumpType type, EntryTotals entries, ByteWriter value)
+    {
+        using var stream = new StreamBuilder();
+        return TryReadEnd(ref parts, type, entries, stream, value);
+    }
+
+    private static bool TryReadBlocks(ref DumpReader parts, StreamBuilder stream, ByteWriter value)
+    {
+        for (int left = parts.Count(); left > 0; left--)
+        {
+            if (parts.Text() is not { Length: IdBytes } first || !TryReadEntries(parts.Text(), IdOf(first), stream))
+                return false;
+        }
+        stream.Pack(value, stream.LastId, StreamId.Zero, stream.Count);
+        return true;
+    }
+
+    private static bool TryReadEnd(
+        ref DumpReader parts, DumpType type, EntryTotals entries, StreamBuilder stream, ByteWriter value)
+    {
         bool isRight = true;
-        for (int left = parts.Count(); left > 0 && isRight; left--)
-            isRight = parts.Text() is { Length: IdBytes } first && TryReadEntries(parts.Text(), IdOf(first), stream);
         ulong count = parts.Number();
         StreamId lastId = ReadId(ref parts), removedId = StreamId.Zero;
         ulong added = count;
@@ -69,21 +102,18 @@ internal static class StreamDump
             removedId = ReadId(ref parts);
             added = parts.Number();
         }
-        using var withoutGroups = new ByteWriter();
-        stream.Pack(withoutGroups, lastId, removedId, (long)added);
-        var progress = new StreamProgress(new StreamView(withoutGroups.Written));
         bool hasReleased = false;
         for (int left = parts.Count(); left > 0 && isRight && !parts.Failed; left--)
         {
             byte[] name = parts.Text();
-            StreamGroup group = ReadGroup(ref parts, type, progress);
+            StreamGroup group = ReadGroup(ref parts, type, entries, lastId);
             hasReleased |= group.ReleasedEntries().Length > 0;
             isRight = stream.TryAddGroup(name, group);
         }
         using var producers = new ByteWriter();
         IdempotencyHeader header =
             type >= DumpType.StreamWithProducers ? ReadProducers(ref parts, producers) : IdempotencyHeader.Default;
-        isRight &= count == (ulong)stream.Count && stream.LastId <= lastId && added <= long.MaxValue;
+        isRight &= count == (ulong)entries.Count && entries.LastId <= lastId && added <= long.MaxValue;
         if (!isRight || !parts.IsComplete || !header.IsValid)
             return false;
         stream.Pack(value, lastId, removedId, (long)added);
@@ -245,10 +275,11 @@ internal static class StreamDump
             WriteRawId(to, pending.Id);
     }
 
-    private static StreamGroup ReadGroup(ref DumpReader parts, DumpType type, in StreamProgress progress)
+    private static StreamGroup ReadGroup(ref DumpReader parts, DumpType type, EntryTotals entries, StreamId streamEnd)
     {
         StreamId lastId = ReadId(ref parts);
-        var group = StreamGroup.Create(lastId, type == DumpType.OldStream ? progress.ReadUpTo(lastId) : unchecked((long)parts.Number()));
+        long read = type == DumpType.OldStream ? entries.CountUpTo(lastId, streamEnd) : unchecked((long)parts.Number());
+        var group = StreamGroup.Create(lastId, read);
         var deliveries = new Dictionary<StreamId, (long Ms, long Count)>();
         for (int left = parts.Count(); left > 0 && !parts.Failed; left--)
         {
@@ -304,4 +335,14 @@ internal static class StreamDump
 
     private static StreamId IdOf(ReadOnlySpan<byte> raw) =>
         raw.Length == IdBytes ? new StreamId(BinaryPrimitives.ReadUInt64BigEndian(raw), BinaryPrimitives.ReadUInt64BigEndian(raw[8..])) : StreamId.Zero;
+
+    /// <summary>The number of a stream's entries, and the IDs of the first and the last.</summary>
+    public readonly record struct EntryTotals(int Count, StreamId FirstId, StreamId LastId)
+    {
+        /// <summary>How many entries a group at an ID has read, which dumps before Redis 7.0 do not say.</summary>
+        public long CountUpTo(StreamId id, StreamId streamEnd) =>
+            Count == 0 || id == streamEnd ? Count
+            : id > FirstId ? StreamGroup.ReadUnknown
+            : id == FirstId ? 1 : 0;
+    }
 }

@@ -1,18 +1,19 @@
 using System.Buffers.Binary;
 using Torc.Commands.Dumps;
 using Torc.Commands.Types;
+using Torc.Core.Cells;
 
 namespace Torc.Commands.Migration;
 
 /// <summary>
-/// Reads an RDB file of Redis or Valkey, holding one key in memory at a time:
+/// Reads an RDB file of Redis or Valkey, one key at a time:
 /// <code>
 ///  "REDIS" and four digits, or "VALKEY" and three | items | 255 | since version 5: CRC-64, or 0 for none
 ///  item: an <see cref="RdbOpcode"/> and its operands, or a <see cref="DumpType"/>, a key and its value
 /// </code>
 /// A newer version is read as long as all of its items are known. Failures are those of <see cref="SourceInput"/>.
 /// </summary>
-public sealed class RdbReader(SourceInput input) : IDisposable
+public sealed class RdbReader(SourceInput input, SpoolOptions? spool = null) : IDisposable
 {
     private const int HeaderBytes = 9, FirstVersionWithChecksum = 5, MetadataClassBytes = 4;
 
@@ -22,6 +23,7 @@ public sealed class RdbReader(SourceInput input) : IDisposable
     private readonly RdbScanner _scanner = new(input);
     private readonly ByteWriter _payload = new();
     private readonly long _start = input.Offset;
+    private RdbSpooler? _spooler;
     private ulong _checksum;
     private long _database, _deadlineMs;
     private bool _isValkey, _isFromServer, _hasSlots;
@@ -43,6 +45,7 @@ public sealed class RdbReader(SourceInput input) : IDisposable
     public IEnumerable<SourceRecord> Read()
     {
         input.Release();
+        _spooler = spool is null ? null : new RdbSpooler(input, _scanner, spool, Release);
         int version = ReadHeader();
         for (RdbOpcode opcode = BeginItem(); opcode != RdbOpcode.End; opcode = BeginItem())
         {
@@ -58,7 +61,11 @@ public sealed class RdbReader(SourceInput input) : IDisposable
             throw new InvalidDataException("the checksum is wrong, so the data is damaged");
     }
 
-    public void Dispose() => _payload.Dispose();
+    public void Dispose()
+    {
+        _payload.Dispose();
+        _spooler?.Dispose();
+    }
 
     private int ReadHeader()
     {
@@ -69,10 +76,16 @@ public sealed class RdbReader(SourceInput input) : IDisposable
             : throw new InvalidDataException("the data does not begin with an RDB header");
     }
 
-    private RdbOpcode BeginItem()
+    private void Release()
     {
         _checksum = DumpChecksum.Of(input.Retained, _checksum);
         input.Release();
+    }
+
+    private RdbOpcode BeginItem()
+    {
+        Release();
+        _spooler?.Dispose();
         Offset = input.Offset - _start;
         IsInValue = false;
         return (RdbOpcode)input.ReadByte();
@@ -155,7 +168,12 @@ public sealed class RdbReader(SourceInput input) : IDisposable
         IsInValue = true;
         long deadlineMs = _deadlineMs;
         _deadlineMs = 0;
-        ReadPayload(type);
+        if (!TryReadPayload(type))
+        {
+            return _spooler!.Finish(Key, deadlineMs) is { } spooled
+                ? new KeyRecord(_database, spooled)
+                : new UnsupportedRecord(_database, Key, RdbValues.DamagedProblem);
+        }
         if (RdbValues.TryDecode(Key, deadlineMs, _payload.Written, out string problem) is { } value)
             return new KeyRecord(_database, value);
         return ValueDump.IsEmptyCollection(_payload.Written)
@@ -163,8 +181,10 @@ public sealed class RdbReader(SourceInput input) : IDisposable
             : new UnsupportedRecord(_database, Key, problem);
     }
 
-    /// <summary>Copies the value to the payload, in a form that RESTORE accepts.</summary>
-    private void ReadPayload(DumpType type)
+    /// <summary>
+    /// Copies the value to the payload, in a form that RESTORE accepts. Returns false if the spooler has taken it over.
+    /// </summary>
+    private bool TryReadPayload(DumpType type)
     {
         int start = input.Retained.Length;
         _payload.Clear();
@@ -180,10 +200,14 @@ public sealed class RdbReader(SourceInput input) : IDisposable
         }
         else
         {
-            _scanner.SkipValue(type);
+            if (_spooler is null || RdbSpooler.KindOf(type) == RowKind.None)
+                _scanner.SkipValue(type);
+            else if (_spooler.TryBegin(type))
+                return false;
             _payload.WriteByte((byte)type);
         }
         _payload.Write(input.Retained[start..]);
+        return true;
     }
 
     private long ReadInt64() => BinaryPrimitives.ReadInt64LittleEndian(input.Take(sizeof(long)));

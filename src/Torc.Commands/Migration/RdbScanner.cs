@@ -14,6 +14,8 @@ internal sealed class RdbScanner(SourceInput input)
     /// <summary>This length of a score and the two above it stand for NaN and the infinities.</summary>
     private const byte FirstSpecialScore = 253;
 
+    private long _savedBytes; // by compression
+
     private enum ModuleItem : ulong
     {
         End,
@@ -23,6 +25,12 @@ internal sealed class RdbScanner(SourceInput input)
         Double,
         Text,
     }
+
+    /// <summary>The input's offset as if no string were compressed.</summary>
+    public long UncompressedOffset => input.Offset + _savedBytes;
+
+    public static bool IsStream(DumpType type) => type is DumpType.OldStream or DumpType.Stream
+        or DumpType.StreamWithActivity or DumpType.StreamWithProducers or DumpType.StreamWithReleased;
 
     public ulong ReadNumber() => NumberFrom(input.ReadByte());
 
@@ -71,9 +79,9 @@ internal sealed class RdbScanner(SourceInput input)
                 input.Take(sizeof(long));
                 SkipElements(type);
                 break;
-            case DumpType.OldStream or DumpType.Stream or DumpType.StreamWithActivity or DumpType.StreamWithProducers
-                or DumpType.StreamWithReleased:
-                SkipStream(type);
+            case var _ when IsStream(type):
+                SkipElements(type);
+                SkipStreamEnd(type);
                 break;
             case DumpType.Module:
                 ReadNumber();
@@ -114,26 +122,23 @@ internal sealed class RdbScanner(SourceInput input)
         }
     }
 
-    private void SkipElements(DumpType type)
+    /// <summary>Skips an element, a list's node, or the ID and the listpack of a stream's block.</summary>
+    public void SkipElement(DumpType type)
     {
-        for (ulong left = ReadNumber(); left > 0; left--)
-        {
-            if (type is DumpType.ListPacks or DumpType.HashWithDeadlines)
-                ReadNumber();
+        if (type is DumpType.ListPacks or DumpType.HashWithDeadlines)
+            ReadNumber();
+        SkipText();
+        if (type is DumpType.Hash or DumpType.HashWithDeadlines or DumpType.ValkeyHashWithDeadlines || IsStream(type))
             SkipText();
-            if (type is DumpType.Hash or DumpType.HashWithDeadlines or DumpType.ValkeyHashWithDeadlines)
-                SkipText();
-            if (type is DumpType.SortedSet or DumpType.ValkeyHashWithDeadlines)
-                input.Take(sizeof(long));
-            if (type == DumpType.OldSortedSet && input.ReadByte() is < FirstSpecialScore and var length)
-                input.Take(length);
-        }
+        if (type is DumpType.SortedSet or DumpType.ValkeyHashWithDeadlines)
+            input.Take(sizeof(long));
+        if (type == DumpType.OldSortedSet && input.ReadByte() is < FirstSpecialScore and var length)
+            input.Take(length);
     }
 
-    /// <summary><see cref="StreamDump"/> draws this format.</summary>
-    private void SkipStream(DumpType type)
+    /// <summary>Skips everything after a stream's blocks. <see cref="StreamDump"/> draws this format.</summary>
+    public void SkipStreamEnd(DumpType type)
     {
-        SkipElements(DumpType.Hash); // pairs of an ID and a listpack
         SkipNumbers(type == DumpType.OldStream ? 3 : 8);
         for (ulong groups = ReadNumber(); groups > 0; groups--)
             SkipGroup(type);
@@ -150,6 +155,12 @@ internal sealed class RdbScanner(SourceInput input)
             }
         }
         SkipNumbers(2);
+    }
+
+    private void SkipElements(DumpType type)
+    {
+        for (ulong left = ReadNumber(); left > 0; left--)
+            SkipElement(type);
     }
 
     private void SkipGroup(DumpType type)
@@ -188,8 +199,8 @@ internal sealed class RdbScanner(SourceInput input)
             DumpReader.Compressed => ReadNumber(),
             _ => NumberFrom(first),
         };
-        if (first == DumpReader.Compressed)
-            ReadNumber();
+        if (first == DumpReader.Compressed && ReadNumber() is var expanded && expanded > length)
+            _savedBytes += (long)Math.Min(expanded - length, SourceInput.RecordBytesMax);
         input.Take(length);
     }
 

@@ -10,6 +10,8 @@ namespace Torc.Commands.Migration;
 /// <summary>Converts between stored values and Redis's encoding of them, outside a node.</summary>
 public static class RdbValues
 {
+    internal const string DamagedProblem = "the value is damaged or empty";
+
     /// <summary>Decodes a payload of DUMP. Returns null, with the reason, if Torc cannot store it.</summary>
     public static SavedValue? TryRestore(byte[] key, long deadlineMs, ReadOnlySpan<byte> dump, out string problem)
     {
@@ -46,7 +48,7 @@ public static class RdbValues
             return new SavedValue(key, new ValueHead(kind, deadlineMs), value.Written.ToArray());
         problem = ValueDump.UnsupportedType(encoded) is { } type
             ? $"Torc does not support {type}"
-            : "the value is damaged or empty";
+            : DamagedProblem;
         return null;
     }
 }

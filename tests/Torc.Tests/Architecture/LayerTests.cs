@@ -26,6 +26,7 @@ public sealed class LayerTests
     {
         ["Clocks"] = [],
         ["Cells"] = ["Clocks"],
+        ["Spooling"] = ["Cells"],
         ["Replication"] = ["Clocks"],
         ["Maps"] = ["Replication"],
         ["Placement"] = ["Maps"],

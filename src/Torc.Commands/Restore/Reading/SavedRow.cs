@@ -7,8 +7,8 @@ namespace Torc.Commands.Restore.Reading;
 /// <summary>The saved contents of one key.</summary>
 public sealed record SavedValue(byte[] Key, ValueHead Head, byte[] Bytes)
 {
-    /// <summary>The content of a paged value in a backup. <see cref="Bytes"/> then has only its header.</summary>
-    public SavedTrees? Trees { get; init; }
+    /// <summary>The content of a value that is not in memory. <see cref="Bytes"/> then has only its header.</summary>
+    public IPagedContent? Trees { get; init; }
 
     public long Length => Bytes.Length + (Trees?.ContentLength ?? 0);
 }

@@ -9,7 +9,7 @@ namespace Torc.Commands.Restore.Reading;
 /// A paged value in a backup. Opening it replays its journal, so it holds the nodes that the journal changes, as the
 /// source node did, and a small cache. All other nodes are read from the logs on demand, on one thread at a time.
 /// </summary>
-public sealed class SavedTrees : INodeSource
+public sealed class SavedTrees : IPagedContent, INodeSource
 {
     private const int CacheBytes = 8 << 20;
     private const int PieceBytes = 256 << 10;
@@ -26,10 +26,8 @@ public sealed class SavedTrees : INodeSource
         _parts = parts;
     }
 
-    /// <summary>The bytes that follow the value's header.</summary>
     public long ContentLength => _row.ContentLength;
 
-    /// <summary>Reads the bytes that follow the header. Each piece is valid until the next.</summary>
     /// <exception cref="IOException">A node has become unreadable.</exception>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces()
     {

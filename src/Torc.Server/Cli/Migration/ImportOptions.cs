@@ -27,6 +27,9 @@ internal sealed record ImportOptions(ExistingKeys Existing, bool SkipsUnsupporte
     /// <summary>Whether writes to the source that the import misses are a warning instead of an error.</summary>
     internal bool AllowsWrites { get; init; }
 
+    /// <summary>Where long collections are kept while they are imported.</summary>
+    internal string WorkDirectory { get; init; } = Restore.WorkDirectory.DefaultParent;
+
     /// <summary>Commands may read or delete any key, so they give the same result only in an empty cluster.</summary>
     internal void CheckReplay(ICommandChannel cluster)
     {

@@ -64,7 +64,7 @@ internal sealed class OneTimeImport(
         using var checker = new SnapshotLoader(target, options, LoadMode.Check, _report);
         int database = 0;
         string? replayProblem = null;
-        source.Read("checking", Add, cancelled);
+        source.Read("checking", Add, checker.Spool, cancelled);
         checker.Drain();
 
         void Add(SourceRecord record)
@@ -106,7 +106,7 @@ internal sealed class OneTimeImport(
             target.RequirePermissions([.. Permissions.Flush, .. Permissions.Load]);
         using var loader = new SnapshotLoader(target, options, LoadMode.Load, _report);
         bool hasBegun = false;
-        source.Read("importing", Add, cancelled);
+        source.Read("importing", Add, loader.Spool, cancelled);
         Begin();
         loader.Drain();
         _evictions.Settle();
@@ -153,7 +153,7 @@ internal sealed class OneTimeImport(
         using var replay = new CommandReplay(
             new FailoverChannel(target), target.ArgumentBytes, SlotShare.Everything, start, options, _report);
         long commands = 0;
-        source.Read("importing", Add, cancelled);
+        source.Read("importing", Add, loader.Spool, cancelled);
         replay.Flush();
         sweeps.FinishReplay(source.Name);
         Aftermath = "The import is incomplete. Run it again with --flush.";

@@ -103,7 +103,7 @@ internal sealed class PrimaryFollower(
         _replay.StartAt(begun.Value); // The first follower to get here prepares the cluster.
         _hasKeys = true;
         using var loader = new SnapshotLoader(target, options, LoadMode.BeforeReplay, report);
-        int database = link.ReadSnapshot(loader.Add, source.Shares.Length, stopped);
+        int database = link.ReadSnapshot(loader.Add, loader.Spool, source.Shares.Length, stopped);
         loader.Drain();
         return database;
     }

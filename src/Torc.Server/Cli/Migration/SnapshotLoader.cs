@@ -4,6 +4,7 @@ using Torc.Commands.Migration;
 using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Protocols.Resp;
+using Torc.Server.Cli.Migration.Sources;
 using Torc.Server.Cli.Migration.Target;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Services.Migration;
@@ -43,7 +44,11 @@ internal sealed class SnapshotLoader : IDisposable
         _cluster = new FailoverChannel(cluster);
         _loader = new KeyLoader(cluster);
         _batcher = new KeyBatcher(options, cluster.Limits, OnBatch, OnSkipped);
+        Spool = cluster.Limits.Pages ? new SpoolOptions(() => TryCreateScratchFile(options.WorkDirectory)) : null;
     }
+
+    /// <summary>For the source. It is null if the cluster cannot page, and so takes values only in one piece.</summary>
+    internal SpoolOptions? Spool { get; }
 
     internal void Add(SourceRecord record)
     {
@@ -65,6 +70,8 @@ internal sealed class SnapshotLoader : IDisposable
                 _batcher.Add(record);
                 break;
         }
+        if (record is KeyRecord { Value.Trees: not null })
+            Drain(); // The source deletes the value's scratch file when it continues.
     }
 
     /// <summary>Returns once the cluster has acknowledged everything that was added.</summary>
@@ -78,6 +85,20 @@ internal sealed class SnapshotLoader : IDisposable
     {
         _loader.Dispose();
         _cluster.Dispose();
+    }
+
+    private FileStream? TryCreateScratchFile(string directory)
+    {
+        try
+        {
+            return ScratchFile.Create(directory);
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            _report.WarnOnce($"{directory} is not writable, so large collections are held in memory. Use --work-dir "
+                + "with a writable directory");
+            return null;
+        }
     }
 
     private void OnSkipped(string description)

@@ -49,7 +49,7 @@ internal sealed class SourceComparison : IDisposable
     /// <summary>Prints the differences and a summary, and returns whether both sides are equal.</summary>
     internal bool Run(IImportSource source, CancellationToken cancelled)
     {
-        source.Read("comparing", Add, cancelled);
+        source.Read("comparing", Add, spool: null, cancelled);
         _batcher.Flush();
         foreach (int database in _options.OnlyDatabase is { } only ? [only.Into] : ClusterReader.Databases)
             FindExtraKeys(database, cancelled);

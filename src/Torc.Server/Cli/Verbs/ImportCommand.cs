@@ -51,7 +51,7 @@ internal sealed class ImportCommand
     private readonly Option<bool> _allowPartial = VerbOptions.Switch("--allow-partial",
         "Import files that hold only a part of a Redis Cluster or of an AOF directory.");
     private readonly Option<string> _work = VerbOptions.Text("--work-dir", "DIRECTORY",
-        "Where to keep a temporary copy of a server's snapshot. Default: TMPDIR, or /var/tmp.");
+        "Where to keep temporary copies of a server's snapshot and large collections. Default: TMPDIR, or /var/tmp.");
     private readonly Option<string> _database = VerbOptions.Text("--db", "NUMBER", "Import only this database.");
     private readonly Option<string> _into = VerbOptions.Text("--into", "NUMBER",
         "With --db: the database to import into. Default: the same database.");
@@ -155,9 +155,6 @@ internal sealed class ImportCommand
                 AllowsWrites = parsed.GetValue(_allowWrites),
             };
         }
-        string? work = parsed.GetValue(_work);
-        if (work is not null && !Directory.Exists(work))
-            throw new SettingException($"there is no directory {work}. Use --work-dir with an existing directory.");
         var tls = new ClientTlsOptions
         {
             Authorities = parsed.GetValue(_authorities) ?? "",
@@ -165,8 +162,16 @@ internal sealed class ImportCommand
             Key = parsed.GetValue(_key) ?? "",
         };
         return new RedisSource(
-            url, tls with { IsAsked = tls != new ClientTlsOptions() }, timeoutMs, work ?? WorkDirectory.DefaultParent);
+            url, tls with { IsAsked = tls != new ClientTlsOptions() }, timeoutMs, WorkDirectoryOf(parsed));
     }
+
+    private string WorkDirectoryOf(ParseResult parsed) => parsed.GetValue(_work) switch
+    {
+        null => WorkDirectory.DefaultParent,
+        string work when Directory.Exists(work) => work,
+        string work =>
+            throw new SettingException($"there is no directory {work}. Use --work-dir with an existing directory."),
+    };
 
     private ImportOptions OptionsOf(ParseResult parsed, uint? urlDatabase)
     {
@@ -184,6 +189,7 @@ internal sealed class ImportCommand
             : ExistingKeys.Refuse;
         return new ImportOptions(existing, parsed.GetValue(_skipUnsupported), OnlyDatabaseOf(parsed, urlDatabase))
         {
+            WorkDirectory = WorkDirectoryOf(parsed),
             AllowsEviction = parsed.GetValue(_allowEviction),
             AllowsWrites = parsed.GetValue(_allowWrites),
         };

@@ -19,7 +19,7 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
 
     public bool IsFile => true;
 
-    public void Read(string step, Action<SourceRecord> take, CancellationToken cancelled)
+    public void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled)
     {
         var coverage = new SlotCoverage();
         _versions ??= [.. files.Select(static file => file.ReadVersion())];
@@ -30,7 +30,7 @@ internal sealed class FileSet(IReadOnlyList<FileSource> files, bool allowsPartia
                 throw new MigrationException($"{file.Name} holds only a part of the data that {manifest} lists. Name "
                     + $"the directory or that manifest instead, {PartialAdvice}");
             }
-            file.Read(step, Take, cancelled);
+            file.Read(step, Take, spool, cancelled);
             if (coverage.EndFile() is { } slot)
             {
                 throw new MigrationException($"{file.Name} and an earlier file both have keys in hash slot {slot}. "

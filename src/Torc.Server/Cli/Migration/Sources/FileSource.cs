@@ -28,7 +28,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
     internal string ReadVersion() => string.Join(' ', ListFiles().Select(static name => new FileInfo(name))
         .Select(static file => file.Exists ? $"{file.Length}:{file.LastWriteTimeUtc.Ticks}" : ""));
 
-    public void Read(string step, Action<SourceRecord> take, CancellationToken cancelled)
+    public void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled)
     {
         string[] files = ListFiles();
         if (Array.Find(files, static file => !File.Exists(file)) is { } missing)
@@ -42,7 +42,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
             if (file.Length == 0 && !HasManifest)
                 throw new MigrationException($"{name} is empty");
             long shown = 0;
-            ReadFile(file, name, isIncrement: index > 0, record =>
+            ReadFile(file, name, isIncrement: index > 0, spool, record =>
             {
                 cancelled.ThrowIfCancellationRequested();
                 take(record);
@@ -94,7 +94,8 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
 
     private string[] ListFiles() => HasManifest ? AofManifest.FilesOf(path) : [path];
 
-    private void ReadFile(FileStream file, string name, bool isIncrement, Action<SourceRecord> take)
+    private void ReadFile(
+        FileStream file, string name, bool isIncrement, SpoolOptions? spool, Action<SourceRecord> take)
     {
         byte[] start = new byte[Math.Min(file.Length, 8)];
         file.ReadExactly(start);
@@ -114,7 +115,7 @@ internal sealed class FileSource(string path, FileFormat? format) : IImportSourc
         var input = new SourceInput(file);
         if (hasSnapshot)
         {
-            RdbSnapshot.Read(input, name, isFile: true, take);
+            RdbSnapshot.Read(input, name, isFile: true, take, spool);
             SkipTransferMark(input, file.Length - input.Offset, name);
         }
         ReadCommands(input, name, take);

@@ -11,9 +11,11 @@ internal static class RdbSnapshot
     /// <param name="name">The file or the server.</param>
     /// <param name="isFile">If false, an early end is a lost connection, which the caller may retry.</param>
     /// <param name="take">Receives the records.</param>
-    internal static int Read(SourceInput input, string name, bool isFile, Action<SourceRecord> take)
+    /// <param name="spool">Null if every value has to be in memory.</param>
+    internal static int Read(
+        SourceInput input, string name, bool isFile, Action<SourceRecord> take, SpoolOptions? spool = null)
     {
-        using var reader = new RdbReader(input);
+        using var reader = new RdbReader(input, spool);
         try
         {
             foreach (SourceRecord record in reader.Read())

@@ -70,7 +70,7 @@ internal sealed class RedisSource : IImportSource
 
     internal bool ReplicatesRelativeTtls { get; }
 
-    public void Read(string step, Action<SourceRecord> take, CancellationToken cancelled)
+    public void Read(string step, Action<SourceRecord> take, SpoolOptions? spool, CancellationToken cancelled)
     {
         using var status = new StatusLine();
         long records = 0;
@@ -79,7 +79,7 @@ internal sealed class RedisSource : IImportSource
         {
             using ReplicationLink link = Attach(share, cancelled);
             link.RequestSnapshot();
-            link.ReadSnapshot(Take, snapshotsAtOnce: 1, cancelled);
+            link.ReadSnapshot(Take, spool, snapshotsAtOnce: 1, cancelled);
         }
         Interlocked.Increment(ref _snapshotsRead);
         RequireStableCluster();

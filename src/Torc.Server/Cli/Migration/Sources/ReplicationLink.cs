@@ -84,7 +84,8 @@ internal sealed class ReplicationLink : IDisposable
     }
 
     /// <summary>Returns the database that is selected after the snapshot.</summary>
-    internal int ReadSnapshot(Action<SourceRecord> take, int snapshotsAtOnce, CancellationToken cancelled)
+    internal int ReadSnapshot(
+        Action<SourceRecord> take, SpoolOptions? collections, int snapshotsAtOnce, CancellationToken cancelled)
     {
         string header = ReadReply();
         if (header[0] != '$')
@@ -92,15 +93,17 @@ internal sealed class ReplicationLink : IDisposable
         var body = new SnapshotBody(Input, header);
         using SnapshotSpool spool = SnapshotSpool.In(_spoolDirectory, snapshotsAtOnce, body.Next);
         var snapshot = new SourceInput(spool);
-        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, record =>
-        {
-            cancelled.ThrowIfCancellationRequested();
-            take(record);
-        });
+        int database = RdbSnapshot.Read(snapshot, $"the snapshot of {_address}", isFile: false, Take, collections);
         // Once the spool reports its end, its thread no longer reads from the connection.
         return snapshot.Take((ulong)body.Mark.Length).SequenceEqual(body.Mark) && snapshot.Peek() < 0
             ? database
             : throw new IOException($"the snapshot of {_address} has the wrong length");
+
+        void Take(SourceRecord record)
+        {
+            cancelled.ThrowIfCancellationRequested();
+            take(record);
+        }
     }
 
     /// <summary>

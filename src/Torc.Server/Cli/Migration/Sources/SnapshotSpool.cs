@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using Torc.Server.Platform.Disks;
 
 namespace Torc.Server.Cli.Migration.Sources;
 
@@ -67,7 +66,7 @@ internal sealed class SnapshotSpool : Stream
         {
             long capacityBytes = new DriveInfo(directory).AvailableFreeSpace / 2 / spoolsAtOnce;
             if (capacityBytes > MemoryBytesMax)
-                return new SnapshotSpool(CreateUnnamedFile(directory), capacityBytes, receive, Warn);
+                return new SnapshotSpool(ScratchFile.Create(directory), capacityBytes, receive, Warn);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -114,22 +113,6 @@ internal sealed class SnapshotSpool : Stream
             Monitor.PulseAll(_gate);
         }
         base.Dispose(disposing);
-    }
-
-    private static FileStream CreateUnnamedFile(string directory)
-    {
-        string path = Path.Combine(directory, $"torc-import-{Guid.NewGuid():N}");
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.ReadWrite,
-            BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = DurableFile.OwnerOnly;
-        var file = new FileStream(path, options);
-        File.Delete(path);
-        return file;
     }
 
     private void Receive(Func<ReadOnlySpan<byte>> receive)

@@ -61,10 +61,10 @@ public sealed class SourceFileTests : IDisposable
     {
         string file = Save(Redis70, Hex("00 0161 0162"));
         var source = new FileSet([new FileSource(file, format: null)], allowsPartial: false);
-        source.Read("checking", static _ => { }, CancellationToken.None);
+        source.Read("checking", static _ => { }, spool: null, CancellationToken.None);
         File.AppendAllText(file, "*2\r\n$3\r\nDEL\r\n$1\r\na\r\n");
 
-        Should.Throw<MigrationException>(() => source.Read("importing", static _ => { }, CancellationToken.None))
+        Should.Throw<MigrationException>(() => source.Read("importing", static _ => { }, null, CancellationToken.None))
             .Message.ShouldContain("changed during the import");
     }
 
@@ -118,7 +118,7 @@ public sealed class SourceFileTests : IDisposable
     {
         List<SourceRecord> records = [];
         new FileSet([.. paths.Select(static path => new FileSource(path, format: null))], allowsPartial: false)
-            .Read("reading", records.Add, CancellationToken.None);
+            .Read("reading", records.Add, spool: null, CancellationToken.None);
         return records;
     }
 

@@ -1,0 +1,10 @@
+namespace Torc.Commands.Migration;
+
+/// <summary>
+/// Lets an <see cref="RdbReader"/> keep long collections in a scratch file instead of memory. Such a key has
+/// <see cref="Restore.Reading.SavedValue.Trees"/>, which are valid only until the next record is read.
+/// </summary>
+/// <param name="OpenFile">Returns an empty seekable stream, or null if the value has to stay in memory.</param>
+/// <param name="FlatBytesMax">A collection is spooled if its uncompressed RDB encoding continues beyond this.</param>
+/// <param name="BatchBytes">How much of a spooled collection is decoded at a time.</param>
+public sealed record SpoolOptions(Func<Stream?> OpenFile, int FlatBytesMax = 16 << 20, int BatchBytes = 2 << 20);

@@ -1,0 +1,116 @@
+// Builds the trees of a collection that arrives in batches and may be larger than memory. A tree is built from elements
+// in its own order, which is not the order in which a hash, a set or a sorted set arrives. The batches therefore wait
+// in a scratch file (SortedRuns), and the nodes are produced from there as they are enumerated.
+
+using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
+using Torc.Core.Cells.Streams;
+using Torc.Core.Cells.Trees;
+
+namespace Torc.Core.Spooling;
+
+/// <param name="kind">A list, a set, a sorted set, a stream, or a hash without field TTLs.</param>
+/// <param name="file">A seekable stream that stays open for as long as the collection is used.</param>
+public sealed class SpooledCollection(RowKind kind, Stream file)
+{
+    private readonly SortedRuns _main = new(file, TreeLayout.MainOf(kind));
+    private readonly SortedRuns _byName = new(file, TreeLayout.SideOf(kind)); // only of a sorted set
+    private ReadOnlyMemory<byte> _groups;
+    private long _elementBytes, _lastBlock;
+
+    public RowKind Kind => kind;
+
+    /// <summary>The number of elements, or of a stream's entries.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>The ID of a stream's first entry.</summary>
+    public StreamId FirstId { get; private set; }
+
+    /// <summary>The ID of a stream's last entry.</summary>
+    public StreamId LastId { get; private set; }
+
+    /// <summary>The value's header, once the collection has ended.</summary>
+    public ReadOnlyMemory<byte> Header { get; private set; }
+
+    /// <summary>The bytes that follow the header.</summary>
+    public long ContentLength => _elementBytes + _groups.Length;
+
+    /// <summary>Valid after <see cref="Nodes"/> has been enumerated.</summary>
+    public TreeRoots Roots { get; private set; } = new(default, default);
+
+    /// <summary>Returns false if the elements become too many, or a stream's IDs do not increase.</summary>
+    /// <param name="batch">A valid value of this kind with the next elements.</param>
+    public bool TryAdd(ReadOnlyMemory<byte> batch)
+    {
+        int count = kind == RowKind.Stream
+            ? new StreamHeader(batch.Span).Count
+            : new ElementReader(kind, batch.Span, 0).Left;
+        if (count == 0)
+            return true;
+        if (count > int.MaxValue - Count)
+            return false;
+        ReadOnlyMemory<byte> content = batch[ValuePatch.HeaderBytesOf(kind, batch.Span)..];
+        if (kind == RowKind.Stream)
+        {
+            var stream = new StreamView(batch.Span);
+            if (stream.FirstId <= LastId)
+                return false;
+            FirstId = Count == 0 ? stream.FirstId : FirstId;
+            LastId = stream.LastId;
+            _lastBlock = _elementBytes + stream.LastBlock;
+            content = content[..^stream.Groups.Length];
+        }
+        _main.Add(NameOrder.AppliesTo(kind) ? NameOrder.Sort(kind, [content]) : [content]);
+        if (kind == RowKind.SortedSet)
+            _byName.Add(NameOrder.Sort(kind, [content]));
+        Count += count;
+        _elementBytes += content.Length;
+        return true;
+    }
+
+    /// <summary>Ends any collection but a stream. Returns false if it is empty or has a name twice.</summary>
+    public bool TryEnd()
+    {
+        using var header = new ByteWriter();
+        ElementWriter.Header(header, Count);
+        Header = NameOrder.WithFlag(kind, header.Written);
+        return Count > 0 && (kind == RowKind.List || !(kind == RowKind.SortedSet ? _byName : _main).HasDuplicates());
+    }
+
+    /// <param name="rest">A stream without entries, which has this stream's counters and consumer groups.</param>
+    public void EndStream(ReadOnlySpan<byte> rest)
+    {
+        var empty = new StreamHeader(rest);
+        using var header = new ByteWriter();
+        (empty with { BlocksLength = _elementBytes, LastBlock = _lastBlock, Count = Count }).Write(header);
+        Header = header.Written.ToArray();
+        _groups = rest[empty.Bytes..].ToArray();
+    }
+
+    /// <summary>Reads the bytes that follow the header. Each piece is valid until the next.</summary>
+    public IEnumerable<ReadOnlyMemory<byte>> Pieces() => _main.Merge().Append(_groups);
+
+    public IEnumerable<byte[]> Nodes(TreeShape shape)
+    {
+        var built = new Queue<byte[]>();
+        var main = new TreeBuilder(TreeLayout.MainOf(kind), shape, (_, node) => built.Enqueue(node));
+        var side = new TreeBuilder(TreeLayout.SideOf(kind), shape, (_, node) => built.Enqueue(node));
+        IEnumerable<ReadOnlyMemory<byte>> others =
+            kind == RowKind.Stream ? [PagedStream.PackGroups(_groups.Span, shape)] : _byName.Merge();
+        foreach (byte[] node in Build(main, _main.Merge()).Concat(Build(side, others)))
+            yield return node;
+        Roots = new TreeRoots(main.End(), side.End());
+        foreach (byte[] node in built)
+            yield return node;
+
+        IEnumerable<byte[]> Build(TreeBuilder tree, IEnumerable<ReadOnlyMemory<byte>> pieces)
+        {
+            foreach (ReadOnlyMemory<byte> piece in pieces)
+            {
+                tree.Add(piece.Span);
+                while (built.TryDequeue(out byte[]? node))
+                    yield return node;
+            }
+        }
+    }
+}
