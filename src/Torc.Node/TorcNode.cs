@@ -95,6 +95,12 @@ public sealed class TorcNode
 
     public RespLimits Limits { get; private set; }
 
+    /// <summary>Lowers <see cref="CommandReplyBytesMax"/>. The host derives it from the memory limit.</summary>
+    public long ReplyMemoryBytes { get; set; } = long.MaxValue;
+
+    /// <summary>The limit on the reply to a command that reads several keys, such as MGET.</summary>
+    public int CommandReplyBytesMax => (int)Math.Min(Options.ReplyBytesMax, ReplyMemoryBytes);
+
     /// <summary>A command that is shorter than this is certain to fit in one log record.</summary>
     internal int ShortCommandBytes { get; private set; }
 

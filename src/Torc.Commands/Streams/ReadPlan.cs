@@ -78,7 +78,7 @@ internal sealed class ReadPlan : PartsPlan
             (_error, _errorAt) = (reply.ToArray(), part);
         else if (!isError && !_isLooking)
             _replies.Set(part, reply);
-        int bytesMax = context.Session.Node.Options.ReplyBytesMax;
+        int bytesMax = context.Session.Node.CommandReplyBytesMax;
         if (_replies.Bytes <= bytesMax)
             return;
         _replies.Release();

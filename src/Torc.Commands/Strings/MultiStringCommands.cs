@@ -62,7 +62,7 @@ internal static class MultiStringCommands
         protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
         {
             _values.Set(part, reply);
-            int bytesMax = context.Session.Node.Options.ReplyBytesMax;
+            int bytesMax = context.Session.Node.CommandReplyBytesMax;
             if (_values.Bytes <= bytesMax)
                 return;
             _values.Release();

@@ -394,6 +394,7 @@ internal sealed class NodeHost : IDisposable
     {
         _governor!.Look();
         _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
+        _parts.Node.ReplyMemoryBytes = _governor.IsEnforcing ? MemoryLimits.ReplyBytes : long.MaxValue;
         _heapGovernor!.Tick();
         foreach (ShardHost shard in _shards)
             shard.Tick();
@@ -422,7 +423,9 @@ internal sealed class NodeHost : IDisposable
     {
         long now = HostClock.MonotonicMicros;
         _collector.Look(GC.GetTotalAllocatedBytes());
-        Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
+        Clients.EndOverdue(
+            now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds),
+            _governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
         ProcessEnvironment.Look();
         Housekeeping?.Invoke();
         _parts.Links.EndSilent(now, SilenceFactor * _parts.Node.Control.LinkSilenceMs);

@@ -37,6 +37,9 @@ internal sealed class ClientBudget(MemoryBrake brake)
     /// <summary>The memory for all connections together.</summary>
     internal long BytesMax => Volatile.Read(ref _limitBytes) / TotalOneIn;
 
+    /// <summary>The memory for <see cref="OutputShares"/>. It leaves room to admit other connections.</summary>
+    internal long SharedOutputBytes => BytesMax / 2;
+
     /// <summary>Reserves bytes for a connection, or returns false if it has to call <see cref="Wait"/>.</summary>
     internal bool TryAdmit(Charge charge, long bytes)
     {

@@ -132,6 +132,13 @@ internal sealed class ClientConnection : IRequestSource
         _sender.WaitingBytesMax = Math.Max(limits.ReplyBytes, WaitingBytesMax);
     }
 
+    /// <summary>The client has stopped reading at least once, perhaps to write a whole pipeline first.</summary>
+    internal bool WritesFirst { get; private set; }
+
+    /// <summary>Sets how much output may gather before commands have to wait (<see cref="OutputShares"/>).</summary>
+    internal void AllowOutput(long bytes) =>
+        _sender.BehindBytes = Math.Min(bytes, Math.Min(_limits.ReplyBytes, _account.OutputBytesMax));
+
     internal long WaitingBytes => _sender.WaitingBytes;
 
     internal long CommandsReceived => _session.CommandsReceived;
@@ -340,7 +347,7 @@ internal sealed class ClientConnection : IRequestSource
         else if (stalled > OverLimitSecondsMax * MicrosPerSecond && WaitingBytes > _limits.ReplyBytes)
             End("it stopped reading, and its pending replies exceeded client-output-buffer-limit");
         else if (stalled > WritesFirstMicros)
-            _sender.BehindBytes = Math.Min(_limits.ReplyBytes, _account.OutputBytesMax);
+            WritesFirst = true;
         long refusingSince = Interlocked.Read(ref _refusingSinceMicros);
         if (refusingSince > 0 && (nowMicros - refusingSince > RefusedSecondsMax * MicrosPerSecond || nowMicros - Interlocked.Read(ref _activeMicros) > RefusedPauseSecondsMax * MicrosPerSecond))
             GiveUpRefused();

@@ -112,10 +112,22 @@ internal sealed class ClientRegistry : IReplySink
     }
 
     /// <summary>Ends clients that were idle too long (0: never), that take none of their replies, or whose command over a limit does not end.</summary>
-    internal void EndOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
+    /// <remarks>It also divides <paramref name="sharedOutputBytes"/> (see <see cref="OutputShares"/>).</remarks>
+    internal void EndOverdue(
+        long nowMicros, long idleSecondsMax, long stallSecondsMax, long sharedOutputBytes = long.MaxValue)
     {
+        List<ClientConnection> writers = [];
         foreach ((_, ClientConnection client) in _clients)
+        {
             client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsAtWork(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
+            if (client is { WritesFirst: true, IsClosed: false })
+                writers.Add(client);
+        }
+        if (writers.Count == 0)
+            return;
+        long[] shares = OutputShares.Divide([.. writers.Select(static one => one.WaitingBytes)], sharedOutputBytes);
+        foreach ((ClientConnection client, long bytes) in writers.Zip(shares))
+            client.AllowOutput(bytes);
     }
 
     /// <summary>For all that are connected; later ones are opened with it.</summary>

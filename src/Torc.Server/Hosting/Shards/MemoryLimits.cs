@@ -12,6 +12,9 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
 
     private const int EditedOneIn = 32;
 
+    private const int ReplyOneIn = 8;
+    private const long ReplyBytesMin = 32 << 20;
+
     /// <summary>Without a limit in bytes, a store with files may hold this many whole segments in any case.</summary>
     private const int SegmentsPerShardMin = 6;
 
@@ -35,6 +38,9 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
 
     /// <summary>The memory of all shards for rows that are logged as edits. It may be taken twice.</summary>
     internal long EditedBytes => ProcessBytes / EditedOneIn;
+
+    /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>
+    internal long ReplyBytes => Math.Max(ProcessBytes / ReplyOneIn, ReplyBytesMin);
 
     private bool HasFiles => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
 

@@ -16,6 +16,8 @@ namespace Torc.Server.Platform.Sockets;
 /// <param name="caughtUp">Is called when the connection is not behind any more (<see cref="IsBehind"/>), from any thread and under any lock of the caller's.</param>
 internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<string> end, Action? caughtUp = null) : IRoundWork, IDisposable
 {
+    internal const long BehindBytesDefault = 1 << 20;
+
     /// <summary>A round that sends more than this to one connection begins to send before its end.</summary>
     private const int FlushAtBytes = 1 << 20;
 
@@ -34,7 +36,7 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     private long _flushingSinceMicros;
     private bool _flushing;
     private volatile bool _isBehind;
-    private long _behindBytes = 1 << 20;
+    private long _behindBytes = BehindBytesDefault;
     private bool _flushesInRound;
     private bool _ended;
 

@@ -137,6 +137,19 @@ public class SessionTests
         cluster[0].CallTogether("MGET key1 key2").ShouldStartWith("*2 ");
     }
 
+    [Fact]
+    public void The_memory_limit_lowers_the_limit_on_a_reply_from_several_keys()
+    {
+        var cluster = new LoopCluster(nodes: 1);
+        string value = new('x', 1_000);
+        cluster[0].CallTogether($"MSET a {value} b {value}", $"XADD s 1-1 f {value}", $"XADD t 1-1 f {value}");
+        cluster[0].Node.ReplyMemoryBytes = 1_500;
+
+        cluster[0].CallTogether("MGET a b").ShouldStartWith("-ERR the reply is over the limit of 1500 bytes");
+        cluster[0].CallTogether("XREAD STREAMS s t 0 0").ShouldStartWith("-ERR the reply is over the limit of 1500");
+        cluster[0].CallTogether("MGET a missing").ShouldStartWith("*2 ");
+    }
+
     /// <summary>With one copy a coordinator waits for nobody, but it may know a newer map, with more copies, than the node of the client.</summary>
     [Theory]
     [InlineData(1, 2)]

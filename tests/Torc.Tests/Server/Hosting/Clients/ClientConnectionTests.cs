@@ -201,6 +201,37 @@ public sealed class ClientConnectionTests : IDisposable
     }
 
     [Fact]
+    public async Task Clients_that_write_first_take_turns_when_their_shared_memory_is_used_up()
+    {
+        const int count = 80, valueBytes = 100_000;
+        string value = new('x', valueBytes), echo = $"*2\r\n$4\r\nECHO\r\n${valueBytes}\r\n{value}\r\n";
+        byte[] commands = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat(echo, count)));
+        List<(IDuplexPipe End, ClientConnection Connection, Task Sending)> clients = [];
+        for (int added = 0; added < 3; added++)
+        {
+            (IDuplexPipe end, _, ClientConnection connection) = _shard.Connect(outputBytesMax: 64 << 20);
+            clients.Add((end, connection, end.Output.WriteAsync(commands).AsTask()));
+        }
+
+        while (clients.Count > 0)
+        {
+            SpinWait.SpinUntil(() => FindServed() >= 0, Patience).ShouldBeTrue();
+            int served = FindServed();
+            clients.Count(static one => one.Connection.WaitingBytes > 5 << 20).ShouldBe(1);
+            for (int read = 0; read < count; read++)
+                (await ReadText(clients[served].End, 100_011)).ShouldBe($"$100000\r\n{value}\r\n");
+            clients.RemoveAt(served);
+        }
+
+        int FindServed()
+        {
+            _shard.Clients.EndOverdue(
+                HostClock.MonotonicMicros + 1_000_000, idleSecondsMax: 0, stallSecondsMax: 60, sharedOutputBytes: 0);
+            return clients.FindIndex(static one => one.Sending.IsCompleted && one.Connection.WaitingBytes > 7 << 20);
+        }
+    }
+
+    [Fact]
     public async Task A_command_over_a_limit_that_does_not_end_is_refused_in_time_and_the_connection_ends()
     {
         (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect();
