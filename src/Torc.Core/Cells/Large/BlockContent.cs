@@ -16,4 +16,14 @@ internal abstract class BlockContent : LargeContent
 
     /// <summary>The offset of the last block that does not begin above an ID, or else of the first block.</summary>
     public abstract long Find(StreamId id);
+
+    /// <summary>
+    /// Measures some of the first blocks without reading them, but never the last block. Only a paged stream can do
+    /// that, and it stops within one leaf of the limits. The stream must have a block.
+    /// </summary>
+    /// <param name="before">All IDs in those blocks are lower.</param>
+    /// <param name="entriesMax">The most entries that they may have.</param>
+    /// <param name="allEntries">The entries of the whole stream.</param>
+    public virtual (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
+        default;
 }

@@ -28,7 +28,11 @@ public sealed class GroupReferences : IDisposable
             _groups.Add((groups.Name.ToArray(), group));
             if (policy == ReferencePolicy.OnlyAcknowledged && group.LastId < LastDeletableId)
                 LastDeletableId = group.LastId;
+            if (group.Pending is [PendingEntry oldest, ..] && oldest.Id < FirstReferencedId)
+                FirstReferencedId = oldest.Id;
         }
+        if (LastDeletableId < FirstReferencedId)
+            FirstReferencedId = LastDeletableId.Next;
     }
 
     /// <summary>Whether a group has lost a pending entry.</summary>
@@ -36,6 +40,9 @@ public sealed class GroupReferences : IDisposable
 
     /// <summary>The policy keeps all later entries, because some group has not read them.</summary>
     internal StreamId LastDeletableId { get; } = StreamId.Max;
+
+    /// <summary>Entries with lower IDs can be deleted without <see cref="PrepareDeletion"/>.</summary>
+    internal StreamId FirstReferencedId { get; } = StreamId.Max;
 
     /// <summary>Acknowledges an entry in one group, and returns whether it was pending there.</summary>
     public bool Acknowledge(ReadOnlySpan<byte> groupName, StreamId id)

@@ -61,6 +61,10 @@ internal readonly ref struct StreamBlocks
     /// <summary>The block in front of one that is not the first.</summary>
     public long Before(long start) => Find(At(start).FirstId.Previous);
 
+    /// <summary>See <see cref="BlockContent.MeasurePrefix"/>.</summary>
+    public (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
+        _large is null || Length == 0 ? default : _large.MeasurePrefix(before, entriesMax, allEntries);
+
     private int Walk(StreamId id)
     {
         int found = 0;

@@ -70,9 +70,10 @@ public ref struct StreamEdit
     /// <returns>How many.</returns>
     public int Trim(in StreamTrim trim)
     {
-        if (References is not null)
-            return TrimEachEntry(trim, References);
         int before = Count;
+        TrimUnread(trim);
+        if (References is not null)
+            return TrimEachEntry(trim, References, before);
         while (Count > (trim.CountMax ?? 0) && (_kept < _blocks.Length || _added is not null))
         {
             StreamBlock block = _kept < _blocks.Length ? _blocks.At(_kept) : default;
@@ -155,15 +156,30 @@ public ref struct StreamEdit
     }
 
     /// <summary>
+    /// Removes the blocks of a paged stream that the trim would remove completely and that no group refers to. It reads
+    /// none of them, and leaves the last few to the caller.
+    /// </summary>
+    private void TrimUnread(in StreamTrim trim)
+    {
+        long entriesMax = Math.Min(Count - (trim.CountMax ?? 0), trim.RemovedMax > 0 ? trim.RemovedMax : long.MaxValue);
+        if (entriesMax <= 0)
+            return;
+        StreamId before = trim.CountMax is null ? trim.From : StreamId.Max;
+        if (References is not null && References.FirstReferencedId < before)
+            before = References.FirstReferencedId;
+        (_kept, int removed) = _blocks.MeasurePrefix(before, entriesMax, _added is null ? Count : Count - 1);
+        Count -= removed;
+    }
+
+    /// <summary>
     /// Trims with DELREF or ACKED. As in Redis, the last block that it visits is the first one that
     /// <see cref="Trim"/> could not remove completely, even if entries had to be skipped.
     /// </summary>
-    private int TrimEachEntry(in StreamTrim trim, GroupReferences references)
+    private int TrimEachEntry(in StreamTrim trim, GroupReferences references, int before)
     {
-        int before = Count;
         _gaps = [];
         bool goesOn = true;
-        for (long start = 0; goesOn && (start < _blocks.Length || _added is not null);)
+        for (long start = _kept; goesOn && (start < _blocks.Length || _added is not null);)
         {
             StreamBlock block = start < _blocks.Length ? _blocks.At(start) : default;
             bool hasAdded = _added is not null && start == (_isInLastBlock ? _lastBlock : _blocks.Length);

@@ -79,7 +79,7 @@ public sealed class NodeCache(TreeShape shape)
         }
         else
         {
-            node = NewBranch(stored[0], NodeCodec.ChildCountOf(stored));
+            node = NewBranch(NodeCodec.LevelOf(stored), NodeCodec.ChildCountOf(stored));
             NodeCodec.ReadBranch(stored, node.Refs);
         }
         Adopt(node, id);

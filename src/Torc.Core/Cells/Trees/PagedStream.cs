@@ -179,5 +179,8 @@ internal sealed class PagedStream : PagedValue
             Leaf leaf = stream.Main.Search(TreeLayout.KeyOf(id), default);
             return leaf.Offset + new StreamBlocks(leaf.Packed).Find(id);
         }
+
+        public override (long Length, int Entries) MeasurePrefix(StreamId before, long entriesMax, int allEntries) =>
+            stream.Main.MeasurePrefix(before == StreamId.Max ? Length : Find(before), entriesMax, allEntries);
     }
 }

@@ -105,6 +105,28 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         return path.Leaf;
     }
 
+    /// <summary>See <see cref="BlockContent.MeasurePrefix"/>. The prefix consists of whole leaves.</summary>
+    public (long Length, int Entries) MeasurePrefix(long lengthMax, long entriesMax, int allEntries)
+    {
+        var path = new Path(nodes, ref _root);
+        if (path.Children.IsEmpty || NodeCodec.Summarize(path.Children).Entries != allEntries)
+            return default; // no count is too high, so all of them are exact if their total is
+        (long Length, int Entries) prefix = default;
+        while (path.Children is { IsEmpty: false } children)
+        {
+            int index = 0;
+            for (; index < children.Length - 1; index++)
+            {
+                ref NodeRef child = ref children[index];
+                if (prefix.Length + child.Length > lengthMax || prefix.Entries + child.Entries > entriesMax)
+                    break;
+                prefix = (prefix.Length + child.Length, prefix.Entries + child.Entries);
+            }
+            path.Enter(index);
+        }
+        return prefix;
+    }
+
     /// <summary>Reads the leaves that <see cref="Replace"/> will change.</summary>
     public void Touch(long offset, long removed)
     {
@@ -201,6 +223,8 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         else if (child.Length < length)
             MergeIfSparse(node, index);
         subtree.Key = node.Size == 0 ? default : node.Refs[0].Key;
+        if (layout.Order == TreeOrder.StreamId)
+            subtree.Entries = node.Size == 0 ? 0 : NodeCodec.Summarize(node.Refs).Entries; // a root has no stored count
         return done;
     }
 
@@ -216,6 +240,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         nodes.Splice(node, at, done, added);
         leaf.Length = node.Size;
         leaf.Count += addedCount - removedCount;
+        leaf.Entries = layout.EntriesIn(node.Packed);
         leaf.Sum += addedSum - removedSum;
         leaf.Key = layout.FirstKey(node.Packed);
         return done;
@@ -256,6 +281,7 @@ internal sealed class PagedTree(TreeLayout layout, TreeRoot stored, TreeNodes no
         }
         left.Length -= right.Length;
         left.Count -= right.Count;
+        left.Entries -= right.Entries;
         left.Sum -= right.Sum;
         nodes.Splice(parent, index + 1, 0, [right]);
         SplitIfFull(parent, index + 1);

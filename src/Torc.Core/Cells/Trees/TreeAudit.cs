@@ -41,8 +41,8 @@ public sealed class TreeAudit
             _unread.Push(new Claim(roots.Main, IsSide: false, FirstKey: null));
     }
 
-    /// <summary>What a parent says about a subtree. A manifest has no first key for a root.</summary>
-    private readonly record struct Claim(TreeRoot Subtree, bool IsSide, TreeKey? FirstKey)
+    /// <summary>What a parent says about a subtree. A manifest gives neither a first key nor entries.</summary>
+    private readonly record struct Claim(TreeRoot Subtree, bool IsSide, TreeKey? FirstKey, int Entries = 0)
     {
         public int Level => Subtree.Node.Level;
     }
@@ -120,12 +120,13 @@ public sealed class TreeAudit
 
     private bool IsAsClaimed(Claim claim, byte[] node)
     {
-        if (node.Length <= NodeCodec.HeaderBytes || node[0] != claim.Level)
+        if (node.Length <= NodeCodec.HeaderBytes || NodeCodec.LevelOf(node) != claim.Level)
             return false;
         NodeRef total = claim.Level == 0 ? AcceptLeaf(claim, node) : Descend(claim, node);
         TreeRoot claimed = claim.Subtree;
         return total.Count > 0 && total.Length == claimed.Length && total.Count == claimed.Count
-            && total.Sum == claimed.Sum && (claim.FirstKey is null || claim.FirstKey == total.Key);
+            && total.Sum == claimed.Sum && (claim.FirstKey is null || claim.FirstKey == total.Key)
+            && (claim.Entries == 0 || claim.Entries == total.Entries);
     }
 
     /// <summary>Returns the leaf's totals, which are zero if its content is refused.</summary>
@@ -153,7 +154,7 @@ public sealed class TreeAudit
             elements += child.Count;
             var address = new NodeAddress(child.Id, claim.Level - 1);
             var subtree = new TreeRoot(address, child.Length, child.Count, child.Sum);
-            _unread.Push(new Claim(subtree, claim.IsSide, child.Key));
+            _unread.Push(new Claim(subtree, claim.IsSide, child.Key, child.Entries));
         }
         return elements == claim.Subtree.Count ? NodeCodec.Summarize(children) : default;
     }

@@ -78,7 +78,23 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
     public NodeRef Summarize(ReadOnlySpan<byte> packed)
     {
         (int count, ulong sum) = Measure(packed);
-        return new NodeRef { Length = packed.Length, Count = count, Sum = sum, Key = FirstKey(packed) };
+        return new NodeRef
+        {
+            Length = packed.Length,
+            Count = count,
+            Entries = EntriesIn(packed),
+            Sum = sum,
+            Key = FirstKey(packed),
+        };
+    }
+
+    /// <summary>Counts the entries in a stream's blocks, each of which begins with their number.</summary>
+    public int EntriesIn(ReadOnlySpan<byte> packed)
+    {
+        int entries = 0;
+        for (PackedElement block = default; Order == TreeOrder.StreamId && MoveNext(ref block, packed);)
+            entries += (int)new PackedParts(block.Name(packed)).Number();
+        return entries;
     }
 
     public TreeKey FirstKey(ReadOnlySpan<byte> packed)

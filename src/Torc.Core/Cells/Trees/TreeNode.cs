@@ -15,6 +15,12 @@ internal struct NodeRef
 {
     public long Length;
     public int Count;
+
+    /// <summary>
+    /// The entries in a stream's blocks. A stored branch may omit them, so the number is either exact or too low.
+    /// </summary>
+    public int Entries;
+
     public ulong Sum;
 
     /// <summary>The key of the first element.</summary>

@@ -40,6 +40,7 @@ internal static class TreeDefects
 
         ["stream: order of blocks"] = bad => Stream(second: Block(ms: bad ? 1 : 2)),
         ["stream: count of a block"] = bad => Stream(second: Block(ms: 2, count: bad ? 2 : 1), count: bad ? 3 : 2),
+        ["stream: entries of a leaf"] = bad => Stream() with { Main = BlocksClaiming(bad ? 2 : 1, bad ? 0 : 1) },
         ["stream: truncated entry"] = bad => Stream(second: Block(ms: 2, valueLength: bad ? 9 : 1)),
         ["stream: count in the header"] = bad => Stream(count: bad ? 3 : 2),
         ["stream: last block in the header"] = bad => Stream(lastBlock: bad ? 5 : BlockBytes),
@@ -82,6 +83,13 @@ internal static class TreeDefects
         };
         return new TestValue(RowKind.Stream, Written(header.Write), main.Top.Length + groups.Length, main, side);
     }
+
+    /// <summary>A branch above leaves of one entry each, whatever numbers of entries it claims for them.</summary>
+    public static TestTree BlocksClaiming(params int[] entries) => TestTree.Branch(
+    [
+        .. entries.Select(static (_, index) => TestTree.Of(TreeLayout.MainOf(RowKind.Stream), Block(ms: index + 1)))
+            .Zip(entries, static (leaf, claimed) => leaf with { Top = leaf.Top with { Entries = claimed } }),
+    ]);
 
     /// <summary>See <see cref="StreamView"/> for the format.</summary>
     private static byte[] Block(int ms, int count = 1, int valueLength = 1) =>
