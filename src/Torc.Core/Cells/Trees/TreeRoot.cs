@@ -43,6 +43,21 @@ public sealed record TreeRoots(TreeRoot Main, TreeRoot Side)
 
     public IEnumerable<NodeAddress> Nodes =>
         new[] { Main, Side }.Where(static root => !root.IsEmpty).Select(static root => root.Node);
+
+    /// <summary>Returns null unless the bytes have the length that <see cref="ToArray"/> gives.</summary>
+    public static TreeRoots? Read(ReadOnlySpan<byte> bytes)
+    {
+        var from = new ByteReader(bytes);
+        return bytes.Length == 2 * TreeRoot.Bytes ? new(TreeRoot.Read(ref from), TreeRoot.Read(ref from)) : null;
+    }
+
+    public byte[] ToArray()
+    {
+        using var bytes = new ByteWriter();
+        Main.Write(bytes);
+        Side.Write(bytes);
+        return bytes.Written.ToArray();
+    }
 }
 
 /// <summary>The sizes at which nodes are split. They are local, and readers accept nodes of any size.</summary>

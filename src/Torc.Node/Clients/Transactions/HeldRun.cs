@@ -389,7 +389,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         foreach (TransactionRow row in _rows.Locked.Where(row => row.NeedsChunks(limits)))
             (_chunks ??= new TransactionChunks(_context)).Add(row, limits);
         if (_chunks?.Waiting > LockedChunksMax && ++_attempts < AttemptsMax / 4)
+        {
             ReleaseAll();
+            _chunks.StageTrees();
+        }
         _chunks?.Advance();
         if (_chunks is not { IsInFlight: true })
             return false;

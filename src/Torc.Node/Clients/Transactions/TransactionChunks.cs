@@ -19,16 +19,17 @@ namespace Torc.Node.Clients.Transactions;
 internal sealed class TransactionChunks(PlanContext context)
 {
     /// <summary>Without bytes it has to be fetched first.</summary>
-    private readonly record struct Part(TransactionRow Row, ChunkId Id, ReadOnlyMemory<byte> Bytes, int? Level = null)
-    {
-        public ChunkFlags Flags => Level is null ? ChunkFlags.None : ChunkFlags.Node;
-    }
+    private readonly record struct Part(
+        TransactionRow Row, ChunkId Id, ReadOnlyMemory<byte> Bytes, ChunkFlags Flags = ChunkFlags.None, int Level = 0);
 
     private readonly HashSet<(TransactionRow, ChunkId)> _known = [];
     private readonly Queue<Part> _waiting = [];
     private readonly Stack<Part> _nodes = []; // depth first, so that few are waiting
     private readonly Dictionary<int, Part> _asked = [];
     private readonly int _inFlightMax = ChunkCommand.InFlightMaxFor(context.Session, stores: true);
+    private Part? _roots; // of the paged value that was added last
+    private Part? _staging;
+    private long _journalFreshUntilMicros;
 
     /// <summary>A branch may have any number of chunks below it, so it counts as many.</summary>
     public int Waiting => _nodes.Any(static node => node.Level > 1) ? int.MaxValue : _waiting.Count + _nodes.Count;
@@ -43,9 +44,14 @@ internal sealed class TransactionChunks(PlanContext context)
     {
         if (row.Manifest is { } moved)
         {
+            if (moved.Trees is { } trees)
+            {
+                AddNodes(row, trees.Nodes, areRoots: true);
+                _roots = new Part(row, default, trees.ToArray(), ChunkFlags.Node | ChunkFlags.Roots);
+                ForgetOldJournal(row, moved, limits);
+            }
             foreach (ChunkId part in moved.All)
                 Add(new Part(row, part, default));
-            AddNodes(row, moved.Trees?.Nodes ?? [], areRoots: true);
             return;
         }
         List<ChunkId> parts = [];
@@ -57,11 +63,19 @@ internal sealed class TransactionChunks(PlanContext context)
         row.StoreIn(parts);
     }
 
+    /// <summary>
+    /// No key is held, so after the last node there is time for the replicas to confirm that they have them all
+    /// (<see cref="Replication.Paging.TreeStaging"/>).
+    /// </summary>
+    public void StageTrees() => _staging = _roots;
+
     public void Advance()
     {
         while (Error is null && _asked.Count < _inFlightMax
             && (_waiting.TryDequeue(out Part part) || _nodes.TryPop(out part)))
             Ask(part);
+        if (Error is null && !IsInFlight && _staging is { } roots)
+            Ask(roots);
     }
 
     public void OnReply(int number, ReadOnlySpan<byte> reply)
@@ -72,6 +86,9 @@ internal sealed class TransactionChunks(PlanContext context)
             Error ??= ReplyReader.ErrorText(reply).ToArray();
         else if (part.Bytes.IsEmpty)
             Forward(part with { Bytes = ReplyReader.BulkOf(reply).ToArray() });
+        else if (part.Flags.HasFlag(ChunkFlags.Roots)
+            && !ReplyReader.BulkOf(reply).SequenceEqual(ChunkCommand.StillStaging))
+            _staging = null;
         Advance();
     }
 
@@ -81,11 +98,21 @@ internal sealed class TransactionChunks(PlanContext context)
             _waiting.Enqueue(part);
     }
 
+    /// <summary>Copying a tree can take longer than replicas keep the chunks that no row refers to.</summary>
+    private void ForgetOldJournal(TransactionRow row, ChunkManifest moved, Shard limits)
+    {
+        long nowMicros = context.Session.Now.MonotonicMicros;
+        if (nowMicros < _journalFreshUntilMicros)
+            return;
+        _journalFreshUntilMicros = nowMicros + (ChunkSweep.UnusedMs(limits) / 2 * Instant.MicrosPerMs);
+        _known.ExceptWith(moved.Journal.Select(chunk => (row, chunk)));
+    }
+
     /// <summary>Only roots and branches are remembered, because the leaves are too many.</summary>
     private void AddNodes(TransactionRow row, IEnumerable<NodeAddress> nodes, bool areRoots = false)
     {
         foreach (NodeAddress node in nodes.Where(node => (node.Level == 0 && !areRoots) || _known.Add((row, node.Id))))
-            _nodes.Push(new Part(row, node.Id, default, node.Level));
+            _nodes.Push(new Part(row, node.Id, default, ChunkFlags.Node, node.Level));
     }
 
     private void Forward(Part part)

@@ -14,13 +14,15 @@ internal sealed class ChunkCall : Operation
     private readonly PendingIo _task;
     private readonly ushort _node;
 
-    public ChunkCall(PendingIo errand, ushort node, IChunkStore store, ChunkId part, ReadOnlySpan<byte> given = default)
+    public ChunkCall(
+        PendingIo errand, ushort node, IChunkStore store, ChunkId part, ReadOnlySpan<byte> given = default,
+        ChunkFlags flags = ChunkFlags.None)
         : base(errand.Shard)
     {
         (_task, _node) = (errand, node);
         var request = new Request { Kind = CommandKind.Chunk };
         request.Arguments.Add(ChunkCommand.NameBytes);
-        ChunkFlags flags = store.HoldsNodes ? ChunkFlags.Node : ChunkFlags.None;
+        flags |= store.HoldsNodes ? ChunkFlags.Node : ChunkFlags.None;
         ChunkCommand.Add(request.Arguments, store.Owner.Key.Keyspace, store.Owner.Key.Key, part, flags, given);
         request.RouteByKey(1, Shard.View.Map!);
         Shard.Operations.Add(this, Shard.Deadline(Shard.Options.OperationTimeoutMs));

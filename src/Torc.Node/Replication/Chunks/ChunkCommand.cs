@@ -16,6 +16,12 @@ internal enum ChunkFlags : byte
 
     /// <summary>The chunk is a node of a paged value's tree. It exists from cluster level 9 on.</summary>
     Node = 2,
+
+    /// <summary>
+    /// With <see cref="Node"/>: the bytes are the roots of trees for a <see cref="Paging.TreeStaging"/>. The reply is
+    /// <see cref="ChunkCommand.StillStaging"/> or an empty string.
+    /// </summary>
+    Roots = 4,
 }
 
 /// <summary>
@@ -37,6 +43,8 @@ internal static class ChunkCommand
     private const int HeadAt = 2, BytesAt = 3;
 
     public static byte[] NameBytes { get; } = System.Text.Encoding.ASCII.GetBytes(Name);
+
+    public static ReadOnlySpan<byte> StillStaging => "1"u8;
 
     public static CommandSpec Spec => new()
     {

@@ -1,6 +1,8 @@
 using Torc.Core.Cells.Chunks;
+using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Shards;
 using Torc.Protocols.Resp;
 using Torc.Storage;
@@ -30,7 +32,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
             long until = Shard.Deadline(isGet ? ChunkSweep.FormerMs(Shard) : ChunkSweep.UnusedMs(Shard));
             owner.Trees.InUseUntilMicros = Math.Max(owner.Trees.InUseUntilMicros, until);
         }
-        return isGet ? Get() : Put();
+        return ChunkCommand.Has(request, ChunkFlags.Roots) ? Stage() : isGet ? Get() : Put();
     }
 
     private IEnumerable<PendingIoWait> Get()
@@ -87,10 +89,36 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         }
         if (_store.HoldsNodes)
             Shard.Paging.Scrub.Request(owner.Key.Partition); // no manifest may ever refer to the node
-        ushort[] others = ChunkCommand.Has(request, ChunkFlags.ForAll) ? ChunkCall.NodesOf(owner) : [];
-        ChunkCall[] calls = [.. others.TakeWhile(_ => !Shard.Operations.IsFull).Select(node => new ChunkCall(this, node, _store, _part, ChunkCommand.BytesOf(request)))];
+        ChunkCall[] calls = CallOthers(ChunkFlags.None);
         while (Array.Exists(calls, static call => !call.IsOver))
             yield return PendingIoWait.ForPeers;
         Shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
+    }
+
+    /// <summary>Waits for the replicas' stagings, but answers long before the request would time out.</summary>
+    private IEnumerable<PendingIoWait> Stage()
+    {
+        TreeRoots? roots = TreeRoots.Read(ChunkCommand.BytesOf(request));
+        TreeStaging? staging = roots is null ? null : TreeStaging.Join(owner, roots);
+        long untilMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs / 4);
+        ChunkCall[] calls = CallOthers(ChunkFlags.Roots);
+        while (Array.Exists(calls, static call => !call.IsOver))
+            yield return PendingIoWait.ForPeers;
+        while (staging is { IsWorthWaitingFor: true } && Shard.Now.MonotonicMicros < untilMicros)
+            yield return PendingIoWait.Later;
+        bool goesOn = staging is { IsWorthWaitingFor: true }
+            || Array.Exists(calls, static call => ChunkCommand.StillStaging.SequenceEqual(call.Bytes));
+        Shard.Replies.Begin(request).Bulk(goesOn ? ChunkCommand.StillStaging : default);
+        Shard.Replies.End(request);
+    }
+
+    private ChunkCall[] CallOthers(ChunkFlags flags)
+    {
+        ushort[] others = ChunkCommand.Has(request, ChunkFlags.ForAll) ? ChunkCall.NodesOf(owner) : [];
+        return
+        [
+            .. others.TakeWhile(_ => !Shard.Operations.IsFull)
+                .Select(node => new ChunkCall(this, node, _store, _part, ChunkCommand.BytesOf(request), flags)),
+        ];
     }
 }

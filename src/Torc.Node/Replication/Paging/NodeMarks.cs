@@ -18,7 +18,7 @@ namespace Torc.Node.Replication.Paging;
 /// </remarks>
 internal sealed class NodeMarks : IDisposable
 {
-    private const int ClaimsMax = 1 << 17;
+    public const int ClaimsMax = 1 << 17;
 
     private readonly ChunkOwner _owner;
     private readonly NodeSet _reached;
@@ -99,7 +99,8 @@ internal sealed class NodeMarks : IDisposable
     private Func<bool> EarlierWork()
     {
         ulong gateKey = Promises.GateOf(_owner.Key);
-        PendingIo[] tasks = [.. _owner.Tasks.Where(static task => task is TreeCheckpoint or ChunkFetch)];
+        PendingIo[] tasks =
+            [.. _owner.Tasks.Where(static task => task is TreeCheckpoint or ChunkFetch or TreeStaging)];
         object? holder = Shard.Locks.HolderOf(gateKey);
         return () => Array.Exists(tasks, static task => !task.IsOver)
             || (holder is not null && Shard.Locks.HolderOf(gateKey) == holder)

@@ -19,6 +19,7 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     private readonly NodeSource _source = new(owner.Shard, owner.Key);
     private readonly Dictionary<ChunkId, NodeLoad> _loads = [];
     private readonly Dictionary<ChunkId, long> _lostUntilMicros = [];
+    private TreeRoots? _staged;
 
     /// <summary>
     /// Keeps all nodes of some trees until a time. After that, those that no other tree has are garbage.
@@ -53,6 +54,10 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     /// <summary>The node for which the row counts as damaged.</summary>
     public ChunkId? Missing { get; set; }
 
+    /// <summary>The result of the last <see cref="TreeStaging"/>, for as long as a fetch may rely on it.</summary>
+    public TreeRoots? Staged => Leases.Exists(lease =>
+        lease.IsComplete && lease.Roots == _staged && Shard.Now.MonotonicMicros < lease.UntilMicros) ? _staged : null;
+
     public bool IsIdle => Leases.Count == 0 && Marks.Count == 0
         && Shard.Now.MonotonicMicros > Math.Max(InUseUntilMicros, PagesFromMicros);
 
@@ -68,6 +73,13 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
             Leases.Add(new Lease(roots, Shard.Deadline(ms), isComplete));
         else
             Leases[index] = new Lease(roots, Shard.Deadline(ms), isComplete);
+    }
+
+    /// <summary>Protects complete trees that a transaction is about to give to the row, perhaps with changes.</summary>
+    public void Stage(TreeRoots roots)
+    {
+        _staged = roots;
+        AddLease(roots, ChunkSweep.UnusedMs(Shard));
     }
 
     /// <summary>The row no longer has these trees.</summary>

@@ -1,0 +1,54 @@
+using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Chunks;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Confirms that this replica has every node of the trees that RENAME, COPY or MOVE has sent for a key, and leases them
+/// as complete. The commit would otherwise have to read all nodes while it holds the keys, and would time out.
+/// </summary>
+/// <remarks>
+/// The client's node repeats its request until the staging has ended. Unlike a <see cref="ChunkFetch"/>, a staging does
+/// not delay commands on the key. If it fails, the commit finds the same problem and reports it.
+/// </remarks>
+internal sealed class TreeStaging(ChunkOwner owner, TreeRoots roots) : PendingIo(owner.Shard)
+{
+    private long _askedMicros;
+    private long _stalledMicros = owner.Shard.Deadline(ChunkSweep.FormerMs(owner.Shard));
+
+    /// <summary>False also if the disk has stopped answering, because the other replicas may be a quorum.</summary>
+    public bool IsWorthWaitingFor => Shard.Now.MonotonicMicros < _stalledMicros;
+
+    private TreeRoots Roots => roots;
+
+    /// <summary>Finds or starts the staging of some trees. It renews their lease while others take longer.</summary>
+    public static TreeStaging Join(ChunkOwner owner, TreeRoots roots)
+    {
+        TreeStaging? staging = owner.Tasks.OfType<TreeStaging>().FirstOrDefault(other => other.Roots == roots);
+        if (staging is null)
+            owner.Start(staging = new TreeStaging(owner, roots));
+        staging._askedMicros = owner.Shard.Now.MonotonicMicros;
+        if (owner.Trees.HasComplete(roots))
+            owner.Trees.Stage(roots);
+        return staging;
+    }
+
+    protected override IEnumerable<PendingIoWait> Run()
+    {
+        var fetch = new TreeFetch(this, owner);
+        foreach (PendingIoWait wait in fetch.Run(roots, owner.Trees.Staged))
+        {
+            if (!WasAskedWithin(ChunkSweep.UnusedMs(Shard)))
+                yield break;
+            _stalledMicros = Shard.Deadline(ChunkSweep.FormerMs(Shard));
+            yield return wait;
+        }
+        _stalledMicros = 0;
+        if (fetch.Missing is null)
+            owner.Trees.Stage(roots);
+        while (WasAskedWithin(ChunkSweep.FormerMs(Shard))) // so that the next request does not start over
+            yield return PendingIoWait.Later;
+    }
+
+    private bool WasAskedWithin(int ms) => _askedMicros > Shard.Deadline(-ms);
+}
