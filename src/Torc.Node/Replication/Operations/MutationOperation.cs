@@ -430,7 +430,7 @@ internal abstract class MutationOperation : KeyOperation, IWritePhaseOwner
     /// <summary>
     /// Whether the new value is larger than the old one. Request IDs in the row are temporary and do not count.
     /// </summary>
-    protected static bool IsLonger(in RowView delta, in RowView row) => !row.HasValue
+    public static bool IsLonger(in RowView delta, in RowView row) => !row.HasValue
         || (delta.Large is LargeEdit { Row.IsPaged: true } edit ? edit.Grows : delta.ValueLength > row.ValueLength);
 
     /// <summary>

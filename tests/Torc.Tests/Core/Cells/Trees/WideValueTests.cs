@@ -3,6 +3,7 @@ using Torc.Core.Cells;
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Large;
 using Torc.Core.Cells.Trees;
+using Torc.Node.Replication.Operations;
 using Version = Torc.Core.Clocks.Version;
 
 namespace Torc.Tests.Core.Cells.Trees;
@@ -56,6 +57,20 @@ public sealed class WideValueTests
         row.Apply(row.Patch(new Version(2, 1), 0, patch.Written).Difference);
         row.Count.ShouldBe(Count + 3);
         row.ElementAt(Count + 2).ToArray().ShouldBe([2]);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1, false)]
+    public void An_edit_beyond_4_gb_counts_as_growth_only_if_it_adds_bytes(int removed, bool grows)
+    {
+        LargeRow row = Open(StubOfLongList());
+        row.View(new Version(1, 1), out RowView before);
+
+        row.Replace(new Version(2, 1), 0, Count - 1, removed, [3, .. "new"u8], 1)
+            .View(new Version(2, 1), out RowView after);
+
+        MutationOperation.IsLonger(after, before).ShouldBe(grows, "only growth is refused when memory is full");
     }
 
     private static void Replicate(LargeEdit edit, Version version, LargeRow replica)

@@ -1,0 +1,65 @@
+using Torc.Core.Changes;
+using Torc.Core.Replication;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Paging;
+using Torc.Node.Replication.Rows;
+using Torc.Storage;
+using Torc.Tests.Node.Replication.Chunks;
+
+namespace Torc.Tests.Node.Replication.Paging;
+
+/// <summary>The replicas that <see cref="OrderCommand"/> must reach.</summary>
+public sealed class OrderLevelTests
+{
+    [Theory]
+    [InlineData(1, ConsistencyLevel.Quorum, true)]
+    [InlineData(1, ConsistencyLevel.All, true)]
+    [InlineData(1, ConsistencyLevel.One, false)]
+    [InlineData(1, ConsistencyLevel.LocalOne, false)]
+    [InlineData(1, ConsistencyLevel.Two, false)]
+    [InlineData(3, ConsistencyLevel.Quorum, false)]
+    public void Without_one_replica_a_hash_is_ordered_only_if_a_quorum_sees_every_write(
+        int dataCenters, ConsistencyLevel writes, bool isOrdered)
+    {
+        LoopCluster cluster = WithHash(dataCenters);
+        var change = new ChangeRequest.Keyspaces([cluster[0].Node.View.Map!.KeyspaceOf(0)! with { Write = writes }]);
+        cluster[0].ControlTurn((control, outbox) =>
+            control.Ask(new ClusterRequest(1, new OperatorRequest.Change(change)), cluster.Now, outbox));
+        cluster.Elapse(2_000);
+        cluster[0].Node.View.Map!.KeyspaceOf(0)!.Write.ShouldBe(writes);
+        cluster.Kill(cluster[0].ReplicasOf("h")[2]);
+
+        IsOrderedWhenMemoryIsShort(cluster).ShouldBe(isOrdered);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void While_all_replicas_are_up_each_has_to_answer(bool isOneSilent)
+    {
+        LoopCluster cluster = WithHash(dataCenters: 1);
+        cluster.Elapse(610_000); // a recent last writer skips the read, because its version cannot hide a write
+        cluster.Paused = isOneSilent ? cluster[0].ReplicasOf("h")[2] : -1;
+
+        IsOrderedWhenMemoryIsShort(cluster).ShouldBe(!isOneSilent);
+    }
+
+    private static LoopCluster WithHash(int dataCenters)
+    {
+        var cluster = new LoopCluster(
+            nodes: 3, partitions: 1, shards: 1, dataCentres: dataCenters, copies: 3 / dataCenters,
+            storage: new StorageOptions { SegmentBytes = 1 << 18, LargeRows = new LargeCollections() });
+        cluster.FillHash("h", 20);
+        cluster.Elapse(1_000);
+        return cluster;
+    }
+
+    private static bool IsOrderedWhenMemoryIsShort(LoopCluster cluster)
+    {
+        int first = cluster[0].ReplicasOf("h")[0];
+        cluster.Ask(first, "HGET", "h", "field7").ShouldBe("$6 value7");
+        cluster.ShardOf(first).Eviction.BytesMax = 512 << 10;
+        cluster.Elapse(1_500); // a silent replica still counts as up
+        return !cluster.RowOf(first, "h")!.NeedsNameOrder;
+    }
+}
