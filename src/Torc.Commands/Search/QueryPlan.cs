@@ -20,6 +20,7 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
     private ScatterGatherQuery? _gather;
     private long _startedMicros;
     private int _timeoutMs;
+    private bool _asksOneReplica;
 
     protected IndexEntry Index { get; private set; } = null!;
 
@@ -73,7 +74,7 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
 
     private double MsSinceStart(PlanContext context) => (context.Session.Now.MonotonicMicros - _startedMicros) / (double)Instant.MicrosPerMs;
 
-    private void Begin(PlanContext context)
+    private void Begin(PlanContext context, bool isKnownToBeBuilt = false)
     {
         IndexOptions options = context.Session.Node.Options.Search;
         if (NamedIndex.Find(context.Session, context.Call, context.Reply, needed: Needed) is not { } index)
@@ -90,11 +91,14 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
         }
         (Index, Question, Merged) = (index, question, question.NewPartial());
         _timeoutMs = (question.TimeoutMs ?? options.TimeoutMs) is > 0 and < IndexOptions.TimeoutMsMax and long given ? (int)given : IndexOptions.TimeoutMsMax;
+        // The replicas' counts differ during a build, so comparing them would only start needless repairs.
+        _asksOneReplica = question is InfoQuery && !isKnownToBeBuilt
+            && context.Session.Node.Indexes.Figures is not { Unbuilt: 0, GivenUp: 0 };
         var terms = new GatherOptions(_timeoutMs)
         {
             Subject = index.Revision,
             TimeLimit = TimeLimit,
-            Level = question is InfoQuery && context.Session.Node.Indexes.Figures is not { Unbuilt: 0, GivenUp: 0 } ? ConsistencyLevel.One : null, // counts of a build differ anyway
+            Level = _asksOneReplica ? ConsistencyLevel.One : null,
             IsOutdated = () => NamedIndex.CatalogOf(context.Session).Indexes.GetValueOrDefault(index.Name)?.Revision != index.Revision,
         };
         _gather = new ScatterGatherQuery(context, Adjusted(terms), Take);
@@ -116,6 +120,8 @@ internal class QueryPlan(QuestionReader read) : CommandPlan
             return;
         if (_gather.Error is { } error)
             Fail(context, error);
+        else if (!_gather.IsOutdated && _asksOneReplica && Merged is InfoPartial { IsBuilding: false })
+            Begin(context, isKnownToBeBuilt: true); // the node is building another index, or has just finished this one
         else if (!_gather.IsOutdated)
             OnGathered(context);
         else if (IsInTime(context))

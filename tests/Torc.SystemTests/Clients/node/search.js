@@ -7,6 +7,16 @@ const { Client, EntityId, Repository, Schema } = require("redis-om");
 const [check, ...ports] = process.argv.slice(2);
 const addresses = ports.map((port) => `redis://127.0.0.1:${port}`);
 
+/** Queries succeed once a quorum has built the index, but FT.INFO counts too few documents until all replicas have. */
+async function infoOnceBuilt(client, index) {
+  for (let attempt = 0; attempt < 200; attempt++) {
+    const about = await client.ft.info(index);
+    if (Number(about.indexing) === 0) return about;
+    await new Promise((resolve) => setTimeout(resolve, 50));
+  }
+  throw new Error(`${index} is still being built`);
+}
+
 async function nodeRedis(RESP) {
   const [one, two, three] = await Promise.all(addresses.map((url) => createClient({ url, RESP }).connect()));
   const index = "js:trees";
@@ -36,7 +46,7 @@ async function nodeRedis(RESP) {
   const piece = await two.ft.aggregateWithCursor(index, "*", { LOAD: "@height", COUNT: 2 });
   assert.deepEqual([piece.results.length, (await two.ft.cursorRead(index, piece.cursor)).results.length], [2, 1]);
 
-  const about = await three.ft.info(index);
+  const about = await infoOnceBuilt(three, index);
   assert.deepEqual([Number(about.num_docs), about.attributes.map(({ attribute }) => attribute)], [3, ["name", "height", "soil"]]);
   assert.ok([...(await one.ft._list())].includes(index));
   assert.deepEqual([...(await two.ft.tagVals(index, "soil"))].sort(), ["loam", "peat", "sand"]);

@@ -1,6 +1,7 @@
 """redis-py's JSON and search against the nodes whose ports are the arguments: search.py CHECK PORT..."""
 import struct
 import sys
+import time
 
 import redis
 from redis.commands.search import reducers
@@ -18,6 +19,16 @@ BOATS = [
     {"name": "Gannet", "about": "She sails the open sea in any weather", "price": 7000, "kind": "sail", "at": "10.13,54.32"},
     {"name": "Minnow", "about": "A light kayak for children", "price": 200, "kind": "paddle", "at": "9.99,53.55"},
 ]
+
+
+def info_once_built(index):
+    """Queries succeed once a quorum has built the index, but FT.INFO counts too few documents until all have."""
+    for _ in range(200):
+        info = index.info()
+        if int(info["indexing"]) == 0:
+            return info
+        time.sleep(0.05)
+    raise AssertionError("the index is still being built")
 
 
 def ids(result):
@@ -82,7 +93,7 @@ def queries(nodes):
     rest = three.aggregate(first.cursor)
     expect((len(first.rows), sorted(int(pairs(row)["half"]) for row in first.rows + rest.rows)), (2, [225, 450, 3500]))
 
-    expect(int(one.info()["num_docs"]), 4)
+    expect(int(info_once_built(one)["num_docs"]), 4)
     expect(sorted(two.tagvals("kind")), ["paddle", "sail"])
     assert "price" in three.explain("@price:[1 2]")
     expect(two.spellcheck("kayek")["kayek"][0]["suggestion"], "kayak")

@@ -84,6 +84,21 @@ public sealed class GatherTests
     }
 
     [Fact]
+    public void The_build_of_another_index_does_not_lower_the_level_at_which_documents_are_counted()
+    {
+        var cluster = new IndexedCluster(3, partitions: 1, shards: 1,
+            options: new() { Families = new CommandOptions { Search = new() { BuildRowsPerSecondMax = 100 } } });
+        cluster.Ask(0, IndexedCluster.Create).ShouldBe("+OK");
+        cluster.Fill(1_000);
+        cluster.Ask(0, "FT.CREATE other PREFIX 1 d: SCHEMA t TAG").ShouldBe("+OK");
+
+        int behind = cluster.LeaveOneBehind("HSET d:1000 n 1000");
+
+        IndexedCluster.Field(cluster.Ask(behind, "FT.INFO i"), "num_docs").ShouldBe("1001");
+        IndexedCluster.Field(cluster.Ask(behind, "FT.INFO other"), "indexing").ShouldBe("1");
+    }
+
+    [Fact]
     public void A_local_level_asks_no_other_data_centre()
     {
         var cluster = new IndexedCluster(6, dataCentres: 2);
