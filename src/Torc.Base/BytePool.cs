@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Torc.Base;
 
 /// <summary>
-/// The arrays behind <see cref="ByteWriter"/>. The shared pool keeps dozens of arrays of every size for a minute, which
+/// Arrays for buffers and disk reads. The shared pool keeps dozens of arrays of every size for a minute, which
 /// adds up to more than 100 MB after a burst of large values. Under a low memory limit, long arrays therefore come from
 /// a pool that keeps only a few. Both pools use powers of two, so either accepts an array of the other.
 /// </summary>
@@ -18,14 +18,14 @@ public static class BytePool
     /// <summary>Whether few long arrays are kept. The host may change it at any time.</summary>
     public static bool IsFrugal { get; set; }
 
-    internal static byte[] Rent(int length)
+    public static byte[] Rent(int length)
     {
         if (length <= LongBytesMin / 2 || length > KeptBytesMax || !IsFrugal)
             return ArrayPool<byte>.Shared.Rent(length);
         return Frugal.Rent(length);
     }
 
-    internal static void Return(byte[] array)
+    public static void Return(byte[] array)
     {
         if (array.Length < LongBytesMin || !IsFrugal)
             ArrayPool<byte>.Shared.Return(array);

@@ -1,4 +1,4 @@
-using System.Buffers;
+using Torc.Base;
 using Torc.Storage.Disk;
 using Torc.Storage.Log;
 using Torc.Storage.Records;
@@ -38,6 +38,9 @@ public sealed class ColdRead
     /// <summary>More records are not read by a thread that has others to serve: what a scan asks for, not a look-up.</summary>
     private const int AtOnceMax = 4;
 
+    /// <summary>Copying a longer record would delay the calling thread more than handing it to another.</summary>
+    private const int AtOnceBytesMax = 64 << 10;
+
     private readonly Dictionary<long, ColdRecord> _records = [];
     private readonly ulong _logId;
     private Action? _work;
@@ -68,7 +71,7 @@ public sealed class ColdRead
         {
             if (!record.IsPooled)
                 continue;
-            ArrayPool<byte>.Shared.Return(record.Bytes);
+            BytePool.Return(record.Bytes);
             record.Bytes = [];
             record.IsPooled = false;
             record.State = ColdState.Gone;
@@ -179,12 +182,13 @@ public sealed class ColdRead
         record.Header = header;
         if (header.Size > bytes.Length)
         {
-            if (!mayWait && header.Size > FirstReadBytes)
+            if (!mayWait && header.Size > AtOnceBytesMax)
                 return;
-            bytes = UsesPool ? ArrayPool<byte>.Shared.Rent(header.Size) : new byte[header.Size];
+            bool isPooled = UsesPool && header.Size > FirstReadBytes;
+            bytes = isPooled ? BytePool.Rent(header.Size) : GC.AllocateUninitializedArray<byte>(header.Size);
             if (!TryFill(bytes.AsSpan(0, header.Size), segment.File!, record.Offset, mayWait))
                 return;
-            record.IsPooled = UsesPool;
+            record.IsPooled = isPooled;
         }
         record.Bytes = bytes;
         if (RecordCodec.IsIntact(record.Record, RecordCodec.Seed(_logId, segment.Sequence, record.Offset)))

@@ -336,12 +336,12 @@ public sealed unsafe class ShardStore : IDisposable
     public int LargeBytesMin { get; }
 
     /// <summary>Makes a row large (<see cref="ILargeRow"/>) that a Find of this turn gave, if it is one for that. Then the next Find gives it so.</summary>
-    public bool TryEnlarge(in RecordKey key, in RecordView found, bool evenIfCold = false)
+    public bool TryEnlarge(in RecordKey key, in RecordView found, bool isForPaging = false)
     {
         if (_supply.TakesEdits && _log.Active is { TakesEdits: false } && _options.LargeRows?.IsStub(found.Row) == true)
             _log.TryTakeNext();
         bool isDone = _options.LargeRows is not null && IsCurrent(key, found.FoundAt)
-            && _edited.Large.TryTake(_log, key, found, _edited, evenIfCold);
+            && _edited.Large.TryTake(_log, key, found, _edited, isForPaging);
         _changes += isDone ? 1 : 0;
         return isDone;
     }
@@ -354,6 +354,17 @@ public sealed unsafe class ShardStore : IDisposable
         _edited.Large.All.Count > 0 && _partitions.Get(key.Keyspace, key.Partition) is { } partition
         && _lookup.TryGuess(partition, key, out _, out Segment segment, out _, out _, out _)
             ? segment.Large?.Row
+            : null;
+
+    /// <summary>
+    /// The log offset after a version of a key, or null unless that is an ordinary record in memory. Unlike Find, this
+    /// does not count as a use, and may miss the record.
+    /// </summary>
+    public long? ResidentEndOf(in RecordKey key, Unsigned128 version) =>
+        _partitions.Get(key.Keyspace, key.Partition) is { } partition
+        && _lookup.TryGuess(partition, key, out _, out Segment segment, out int offset, out var record, out _)
+        && segment.Large is null && RecordCodec.Version(record) == version
+            ? segment.LogEndOf(offset, record.Length)
             : null;
 
     /// <summary>Changes the large row at a place by how it differs from what it is.</summary>

@@ -177,8 +177,8 @@ internal static class ScoreCommands
     {
         if (!context.TryElements(RowKind.SortedSet, out ElementReader members))
             return;
-        if (members.MoveTo(context.Arguments[2]))
-            context.Reply.Double(members.Score, context.Request.Protocol);
+        if (members.TryGetScore(context.Arguments[2], out double score))
+            context.Reply.Double(score, context.Request.Protocol);
         else
             context.Reply.Null(context.Request.Protocol);
     }

@@ -153,6 +153,16 @@ public ref struct ElementReader
         return false;
     }
 
+    /// <summary>Looks up a member of a sorted set. The reader's position is undefined afterwards.</summary>
+    public bool TryGetScore(ReadOnlySpan<byte> member, out double score)
+    {
+        if (_paged is not null)
+            return _paged.TryGetScore(member, out score);
+        bool isThere = MoveTo(member);
+        score = isThere ? Score : 0;
+        return isThere;
+    }
+
     /// <summary>Passes over so many elements; false when there are fewer.</summary>
     public bool Skip(int count)
     {

@@ -42,6 +42,16 @@ public sealed class LargeRowMemory
         }
     }
 
+    /// <summary>
+    /// The owner is paging rows. The store then lets them exceed their limit a little before it unloads any, because a
+    /// row that is unloaded whole has to be loaded whole.
+    /// </summary>
+    public bool IsReleasing
+    {
+        get => _rows.IsReleasing;
+        set => _rows.IsReleasing = value;
+    }
+
     /// <summary>The key is valid until the row changes.</summary>
     public ILargeRow RowAt(int index, out RecordKey key)
     {

@@ -11,6 +11,9 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
     /// <summary>While nobody writes, a row is written whole if its edits have so large a part of its bytes: else a change now and then would cost as much as the row.</summary>
     private const int EditedOneIn = 8;
 
+    /// <summary>The part of their limit by which the rows may exceed it while their owner is paging them.</summary>
+    private const int LeewayOneIn = 3;
+
     private int _next; // where the search for one that is not used goes on
     private long _editsSeen = -1; // when all rows were whole
     private long _fullSince; // the active segment when the disk became full
@@ -31,7 +34,10 @@ internal sealed class LargeRowSettler(StorageOptions options, LargeRows rows, Se
             return HasRoom(due) ? new SettleTask(this, due, letsGo: false) : null;
         if (isIdle)
             _editsSeen = rows.EditsTotal;
-        return rows.Bytes > rows.BytesMax && LeastUsed() is { } unused && HasRoom(unused) ? new SettleTask(this, unused, letsGo: true) : null;
+        long bytesMax = rows.BytesMax + (rows.IsReleasing ? rows.BytesMax / LeewayOneIn : 0);
+        return rows.Bytes > bytesMax && LeastUsed() is { } unused && HasRoom(unused)
+            ? new SettleTask(this, unused, letsGo: true)
+            : null;
     }
 
     private LargeRecord? FirstDue(long keptFrom, bool isIdle) =>

@@ -41,6 +41,9 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <summary>See <see cref="MemoryLimit.LargeBytesMax"/>.</summary>
     public long BytesMax => limit.LargeBytesMax;
 
+    /// <summary>See <see cref="LargeRowMemory.IsReleasing"/>.</summary>
+    public bool IsReleasing { get; set; }
+
     /// <summary>Edits written since the start.</summary>
     public long EditsTotal { get; private set; }
 
@@ -71,14 +74,16 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     /// <param name="key">Of the row.</param>
     /// <param name="found">Its record.</param>
     /// <param name="edited">Which may have the row now.</param>
-    /// <param name="evenIfCold">The record need not be in memory.</param>
-    public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool evenIfCold)
+    /// <param name="isForPaging">
+    /// The row is about to leave memory, so the record may be on disk, and the large rows may be at their limit.
+    /// </param>
+    public bool TryTake(LogTail log, in RecordKey key, in RecordView found, EditedRows edited, bool isForPaging)
     {
         RecordPlace place = found.Place;
         if (place.Segment is not { Large: null } segment || !segments.HasFreeSlot)
             return false;
-        bool isWanted = evenIfCold || segment.Holds(segments.OffsetOf(place.Address));
-        if (!options.LargeRows!.IsStub(found.Row) && !(isWanted && Admits(found.Row.Length)))
+        bool isWanted = isForPaging || segment.Holds(segments.OffsetOf(place.Address));
+        if (!options.LargeRows!.IsStub(found.Row) && !(isWanted && Admits(found.Row.Length, isForPaging)))
             return false;
         if ((!IsMemoryOnly && log.Active is not { TakesEdits: true }) || !options.LargeRows.TryMake(found.Version, found.Row, out ILargeRow? row))
             return false;
@@ -96,9 +101,9 @@ internal sealed class LargeRows(StorageOptions options, SegmentTable segments, P
     }
 
     /// <summary>A row that is about to outgrow a record can do so only as a large one, however short memory is.</summary>
-    private bool Admits(int rowBytes) => rowBytes >= options.LargeRows!.BytesMin && (rowBytes > options.RecordBytesMax / 2
-        || (rowBytes <= BytesMax / 2 && limit.Heap.HasRoomFor(rowBytes)
-            && (IsMemoryOnly || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
+    private bool Admits(int rowBytes, bool isForPaging) => rowBytes >= options.LargeRows!.BytesMin
+        && (rowBytes > options.RecordBytesMax / 2 || (rowBytes <= BytesMax / 2 && limit.Heap.HasRoomFor(rowBytes)
+            && (IsMemoryOnly || isForPaging || Bytes + rowBytes <= BytesMax || ++_notAdmitted % AdmittedOneIn == 0)));
 
     /// <summary>Recovery found edits of a large row: keeps it as if they had just been made.</summary>
     public long Restore(ILargeRow row, in RecordHeader header, ReadOnlySpan<byte> key, long logEnd, long from)

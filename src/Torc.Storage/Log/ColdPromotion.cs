@@ -19,6 +19,13 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     /// <summary>A record above this part of a segment stays where it is.</summary>
     private const int LargeOneIn = 256;
 
+    /// <summary>
+    /// Copying a long record costs several times as much as reading it. It is copied only if its second read comes
+    /// before a small part of the memory has been read.
+    /// </summary>
+    private const int LongBytesMin = 4 << 10;
+    private const int LongReadsOneIn = 16;
+
     private uint[]? _seen; // made at the first read from disk: most stores have none. A later hash takes the place of an earlier one.
 
     public long PromotedTotal { get; private set; }
@@ -28,7 +35,8 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
     {
         if (options.LargeRows?.HoldsChunks(key.Keyspace) == true)
             return false;
-        if (!IsSecond(key.Hash) || located.Record.Length > options.SegmentBytes / LargeOneIn || !log.HasEase)
+        int bytes = located.Record.Length;
+        if (bytes > options.SegmentBytes / LargeOneIn || !IsSecond(key.Hash, bytes) || !log.HasEase)
             return false;
         if (mover.Move(located.Segment!, located.Offset, located.Record, located.Header, key.Hash, AppendUse.Put, out long to) != MoveOutcome.Moved)
             return false;
@@ -38,10 +46,15 @@ internal sealed class ColdPromotion(StorageOptions options, MemoryLimit limit, R
         return true;
     }
 
-    private bool IsSecond(ulong hash)
+    private static int SlotsShiftOf(int bytes) =>
+        BitOperations.Log2((uint)(bytes / BudgetBytesPerRead * LongReadsOneIn));
+
+    private bool IsSecond(ulong hash, int bytes)
     {
         _seen ??= new uint[BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(limit.BytesMax / BudgetBytesPerRead, RememberedMin, RememberedMax))];
-        ref uint seen = ref _seen[hash & ((uint)_seen.Length - 1)];
+        // Fewer long records fit into memory, so they use fewer slots and are forgotten sooner.
+        int slots = bytes < LongBytesMin ? _seen.Length : Math.Max(1, _seen.Length >> SlotsShiftOf(bytes));
+        ref uint seen = ref _seen[hash & ((uint)slots - 1)];
         uint mark = (uint)(hash >> 32) | 1; // never that of an empty place
         if (seen == mark)
             return true;

@@ -7,8 +7,8 @@ namespace Torc.Tests.Storage;
 public sealed class ColdReadTests : IDisposable
 {
     private const int Keys = 400;
-    private readonly CrashableDisk _disk = new();
-    private readonly StoreHarness _harness;
+    private CrashableDisk _disk = new();
+    private StoreHarness _harness;
 
     public ColdReadTests() => _harness = new StoreHarness(_disk, StoreHarness.Small(16 << 10) with { ResidentBytesMax = 4 * (16 << 10), CompactionLiveRatioMax = 0 });
 
@@ -17,6 +17,7 @@ public sealed class ColdReadTests : IDisposable
     [Theory]
     [InlineData(200)]
     [InlineData(2_000)]
+    [InlineData(5_000)]
     public void What_the_system_has_in_memory_is_read_at_once(int rowBytes)
     {
         ColdRead read = ReadOfFirst(rowBytes);
@@ -37,10 +38,11 @@ public sealed class ColdReadTests : IDisposable
     [Fact]
     public void A_large_record_is_read_later()
     {
-        ColdRead read = ReadOfFirst(rowBytes: 5_000);
+        UseSegmentsOf(256 << 10);
+        ColdRead read = ReadOfFirst(rowBytes: 70_000);
         read.TryRunAtOnce().ShouldBeFalse();
         read.Run(_disk);
-        RowOfFirst(read).ShouldBe(new string('r', 5_000));
+        RowOfFirst(read).ShouldBe(new string('r', 70_000));
     }
 
     [Fact]
@@ -51,6 +53,34 @@ public sealed class ColdReadTests : IDisposable
         RowOfFirst(read);
         RowOfFirst(read);
         _harness.Store.Statistics.ColdReadsTotal.ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_long_record_returns_to_memory_only_if_it_is_read_again_soon()
+    {
+        UseSegmentsOf(2 << 20);
+        for (int key = 0; key < 2_000; key++)
+            _harness.Put(new Name(0, 0, $"key{key}"), new Row(RecordFlags.None, 1, new string('r', 8_000)));
+        _harness.Settle();
+
+        for (int read = 0; read < 1_000; read++)
+            _harness.Get(new Name(0, 0, $"key{read % 500}")).ShouldNotBeNull();
+        Enumerable.Range(0, 500).Count(IsResident).ShouldBeLessThan(50);
+
+        _harness.Get(new Name(0, 0, "key600"));
+        _harness.Get(new Name(0, 0, "key600"));
+        IsResident(600).ShouldBeTrue();
+
+        bool IsResident(int key) =>
+            _harness.Store.Find(new RecordKey(0, 0, StoreHarness.Bytes($"key{key}")), null, out _, out _)
+                == FindOutcome.Found;
+    }
+
+    private void UseSegmentsOf(int bytes)
+    {
+        _harness.Dispose();
+        _disk = new CrashableDisk();
+        _harness = new StoreHarness(_disk, StoreHarness.Small(bytes) with { ResidentBytesMax = 4L * bytes });
     }
 
     private ColdRead ReadOfFirst(int rowBytes)

@@ -36,8 +36,12 @@ public static class NameOrder
     {
         var elements = new ElementReader(kind, value, 0);
         WriteHeader(to, elements.Left);
-        foreach (ReadOnlyMemory<byte> element in Sort(kind, [value[elements.End..].ToArray()]))
+        ReadOnlySpan<byte> packed = value[elements.End..];
+        byte[] copy = BytePool.Rent(packed.Length);
+        packed.CopyTo(copy);
+        foreach (ReadOnlyMemory<byte> element in Sort(kind, [copy.AsMemory(0, packed.Length)]))
             to.Write(element.Span);
+        BytePool.Return(copy);
     }
 
     internal static void WriteHeader(ByteWriter to, int count) => Varint.Write(to, ((ulong)count << 1) | HeaderFlag);

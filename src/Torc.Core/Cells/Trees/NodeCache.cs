@@ -12,11 +12,17 @@ public sealed class NodeCache(TreeShape shape)
     private const int PooledOneIn = 32;
     private const long PooledBytesMax = 4 << 20;
 
+    /// <summary>A turn that evicts more than this is taken for a scan.</summary>
+    private const int ScanOneIn = 4;
+    private const long ScanBytesMax = 8 << 20;
+
     private readonly Dictionary<ChunkId, TreeNode> _byId = [];
     private readonly List<TreeNode> _clock = [];
     private readonly BufferPool<byte> _buffers = new(Math.Min(BufferUnitBytes, shape.LeafBytesMax), 1);
     private readonly BufferPool<NodeRef> _branches = new(shape.ChildrenMax / 4, TreeNode.ChildBytes / 2);
     private long _nodeBytes;
+    private long _turnEvictedBytes;
+    private ChunkId _lastLeaf;
     private int _hand;
 
     public TreeShape Shape => shape;
@@ -49,6 +55,7 @@ public sealed class NodeCache(TreeShape shape)
     {
         BytesMax = bytesMax;
         Trim();
+        _turnEvictedBytes = 0;
         _buffers.EndTurn();
         _branches.EndTurn();
     }
@@ -70,11 +77,16 @@ public sealed class NodeCache(TreeShape shape)
 
     internal TreeNode Decode(ChunkId id, ReadOnlySpan<byte> stored)
     {
+        // Buffers are not reused within a turn. A scan therefore evicts its own leaves, which are young enough for the
+        // cheapest garbage collection to free them, and leaves the rest of the cache alone.
+        if (_turnEvictedBytes > Math.Min(BytesMax / ScanOneIn, ScanBytesMax))
+            Remove(_lastLeaf);
         Trim(); // first, so that the new node is there when its reader looks
         TreeNode node;
         if (stored[0] == 0)
         {
             node = NewLeaf(stored[NodeCodec.HeaderBytes..], spareBytes: 0);
+            _lastLeaf = id;
             Misses++;
         }
         else
@@ -136,6 +148,7 @@ public sealed class NodeCache(TreeShape shape)
                 node.IsReferenced = false;
                 continue;
             }
+            _turnEvictedBytes += node.MemoryBytes;
             Evict(node);
             Evictions++;
         }

@@ -4,10 +4,10 @@ namespace Torc.Core.Cells.Trees;
 
 /// <summary>Applies patches to a paged hash, set, sorted set, list or series.</summary>
 /// <remarks>
-/// A sorted set has a side tree, which gives a member's score and so its place in the main tree. An entry there is only
-/// a hint, which the main tree has to confirm. That lets a draft skip removals. A large removal also drops its entries
-/// in several steps before the main tree changes; a checkpoint in between is valid, because its journal still begins
-/// with that patch.
+/// A sorted set has a side tree, which gives a member's score and so its place in the main tree. A draft does not
+/// remove entries from it, so there the main tree has to confirm each one. A large removal drops its entries in several
+/// steps before the main tree changes; a checkpoint in between is valid, because its journal still begins with that
+/// patch.
 /// </remarks>
 internal sealed class PagedElements : PagedValue
 {

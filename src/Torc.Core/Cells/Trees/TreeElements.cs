@@ -63,6 +63,14 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
             && TryFindIn(main, default(PackedElement).Score(found.Packed), name, out found);
     }
 
+    /// <summary>Reads only the side tree, except in a draft, which leaves removed members there.</summary>
+    public bool TryGetScore(scoped ReadOnlySpan<byte> member, out double score)
+    {
+        bool isThere = nodes.IsDraft ? TryFind(member, out FoundElement found) : TryFindIn(side, 0, member, out found);
+        score = isThere ? default(PackedElement).Score(found.Packed) : 0;
+        return isThere;
+    }
+
     public override FoundElement Find(int rank)
     {
         Leaf leaf = main.AtRank(rank);

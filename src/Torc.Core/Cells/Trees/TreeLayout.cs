@@ -28,8 +28,6 @@ internal enum TreeOrder
 /// <param name="Order">The order.</param>
 internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
 {
-    private const int SequentialLeafFactor = 3;
-
     /// <summary>Elements with equal keys are ordered by their names.</summary>
     public bool HasTies => Order is TreeOrder.Name or TreeOrder.Score;
 
@@ -48,7 +46,7 @@ internal readonly record struct TreeLayout(RowKind Kind, TreeOrder Order)
     public static TreeKey KeyOf(StreamId id) => new(id.Ms, id.Number);
 
     /// <summary>Elements that are mostly read in sequence get larger leaves.</summary>
-    public int LeafBytesMax(TreeShape shape) => shape.LeafBytesMax * (HasTies ? 1 : SequentialLeafFactor);
+    public int LeafBytesMax(TreeShape shape) => HasTies ? shape.LeafBytesMax : shape.SequentialLeafBytesMax;
 
     public bool MoveNext(ref PackedElement element, ReadOnlySpan<byte> packed)
     {

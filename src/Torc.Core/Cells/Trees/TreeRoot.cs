@@ -63,4 +63,7 @@ public sealed record TreeRoots(TreeRoot Main, TreeRoot Side)
 /// <summary>The sizes at which nodes are split. They are local, and readers accept nodes of any size.</summary>
 /// <param name="LeafBytesMax">For elements that are looked up by name. Other leaves are three times as large.</param>
 /// <param name="ChildrenMax">The children of a branch; at least 4.</param>
-public readonly record struct TreeShape(int LeafBytesMax, int ChildrenMax);
+public readonly record struct TreeShape(int LeafBytesMax, int ChildrenMax)
+{
+    public int SequentialLeafBytesMax => 3 * LeafBytesMax;
+}

@@ -166,14 +166,20 @@ internal sealed class ChunkedRows(Shard shard)
         Maintain(key, edit.Row);
     }
 
-    public bool IsRereadFromDisk(in RecordKey key, in RowView row, ColdRead read) =>
-        row.Large is null && shard.Paging.IsWorthPaging(key, row, read);
+    public bool MayPage(ReadOnlySpan<byte> key, in RowView row) => shard.Paging.MayPage(key, row);
 
-    public void OnEnlarged(in RecordKey key, LargeRow row, bool isReread)
+    /// <summary>A row of at least the store's size for large rows has been written as one record.</summary>
+    public void OnWrittenWhole(in RecordKey key, in RowView row)
     {
-        if (isReread)
-            shard.Paging.OnReread(OwnerOf(key), row);
-        Maintain(key, row);
+        if (MayPage(key.Key, row))
+            shard.Paging.Records.OnWritten(key, row.MaxVersion, row.Length);
+    }
+
+    /// <summary>Such a record has been read from disk.</summary>
+    public void OnReadWhole(in RecordKey key, in RowView row, ColdRead read)
+    {
+        if (MayPage(key.Key, row))
+            shard.Paging.Records.OnRead(key, row.MaxVersion, row.Length, read);
     }
 
     /// <summary>Starts the work that a change of a large row has made due.</summary>

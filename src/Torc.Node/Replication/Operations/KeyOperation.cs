@@ -293,6 +293,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             IsParked = false;
             return;
         }
+        cold?.UsesPool = true;
         Shard.Park(this, cold);
         if (Shard.Locks.HolderOf(GateKey) is not null)
             ClaimKey();
@@ -408,6 +409,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
             Shard.Gate.RemoveWaiter(this);
         Leave();
         OnEnded();
+        if (CompletedRead is not null)
+            Shard.ReleaseAfterTurn(CompletedRead);
     }
 
     protected virtual void OnEnded()

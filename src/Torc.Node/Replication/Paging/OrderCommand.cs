@@ -74,7 +74,7 @@ internal sealed class OrderCommand(ChunkOwner owner) : PendingIo(owner.Shard), I
         Shard.RunHere(request);
         while (!_isAnswered)
             yield return PendingIoWait.Later;
-        while (Shard.Rows.Read(owner.Key, Finished, Shard.Outbox, out _, out ColdRead? cold) == FindOutcome.Cold)
+        while (Shard.Rows.Enlarge(owner.Key, Finished) is { } cold)
             yield return new PendingIoWait(cold); // opening the ordered row starts its conversion
         if (owner.Row is { NeedsNameOrder: true })
             owner.Trees.PagesFromMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);

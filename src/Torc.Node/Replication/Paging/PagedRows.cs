@@ -30,8 +30,6 @@ internal sealed class PagedRows
 
     private readonly Shard _shard;
     private readonly ByteWriter _discarded = ByteWriter.Small();
-    private readonly RereadFilter _rereads = new();
-    private ChunkOwner? _reread;
 
     public PagedRows(Shard shard, PagingOptions options)
     {
@@ -39,6 +37,7 @@ internal sealed class PagedRows
         Options = options;
         Cache = new NodeCache(options.Shape);
         Memory = new RowMemory(shard, this);
+        Records = new ColdRecords(shard, this);
         Collector = new NodeCollector(shard);
         Scrub = new NodeScrub(shard);
     }
@@ -48,6 +47,8 @@ internal sealed class PagedRows
     public NodeCache Cache { get; }
 
     public RowMemory Memory { get; }
+
+    public ColdRecords Records { get; }
 
     public NodeCollector Collector { get; }
 
@@ -77,21 +78,9 @@ internal sealed class PagedRows
     /// <summary>Whether a row that is not paged could be.</summary>
     public bool MayPage(ReadOnlySpan<byte> key, LargeRow row) => MayPage(key, row.Kind, row.Length);
 
-    /// <summary>
-    /// Whether a record that has been read from disk should be paged. Only one record is converted at a time,
-    /// because many conversions at once would delay all requests. The others are still read in full.
-    /// </summary>
-    public bool IsWorthPaging(in RecordKey key, in RowView row, ColdRead read) =>
-        MayPage(key.Key, row.Kind, row.Length) && _rereads.Note(key, read)
-        && _reread?.Tasks.Any(static task => !task.IsOver) != true;
-
-    /// <summary>Such a record has become a large row, which may stay in memory if there is room.</summary>
-    public void OnReread(ChunkOwner owner, LargeRow row)
-    {
-        _reread = owner;
-        if (Memory.IsTight)
-            Page(owner, row);
-    }
+    /// <summary>Whether a row that is stored as one record could be paged.</summary>
+    public bool MayPage(ReadOnlySpan<byte> key, in RowView row) => row.Large?.Parts is null && row.IsWhole
+        && !row.HasFieldDeadlines && MayPage(key, row.Kind, row.Length);
 
     /// <summary>
     /// Whether a row has to be paged although memory is not short: it is too long, or a replica has asked for the order
@@ -158,12 +147,20 @@ internal sealed class PagedRows
     {
         Collector.OnTick();
         Scrub.OnTick();
+        Records.Advance();
+    }
+
+    public void OnTurnEnded()
+    {
+        if (Records.IsRunning)
+            Records.Advance();
+        Memory.OnTurnEnded();
     }
 
     private bool MayPage(ReadOnlySpan<byte> key, RowKind kind, long length) =>
         length >= Options.RowBytesMin && PagedValue.Supports(kind) && _shard.IsPersistent
         && _shard.View.Map?.Level >= ClusterLevel.PagedRows && _shard.Chunks.MayChunk(key)
-        && Math.Max(Options.Shape.LeafBytesMax * 3, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
+        && Math.Max(Options.Shape.SequentialLeafBytesMax, Options.Shape.ChildrenMax * ChildBytesMax) * NodesPerRecordMin
             <= _shard.RecordBytesMax;
 
     private PageFaultException? Touch(LargeRow row, Request request)

@@ -43,11 +43,12 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>Rows or nodes are leaving memory.</summary>
     public bool IsTight => IsShort || IsEvicting;
 
+    /// <summary>The budget.</summary>
+    public long BytesMax => Math.Min(Rows.BytesMax, paging.Options.MemoryBytesMax);
+
     private bool IsEvicting => shard.Now.MonotonicMicros < _evictingUntilMicros;
 
     private LargeRowMemory Rows => shard.Store.LargeRows;
-
-    private long BytesMax => Math.Min(Rows.BytesMax, paging.Options.MemoryBytesMax);
 
     private long UsedBytes => Rows.Bytes + _reservedBytes;
 
@@ -97,6 +98,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         }
         if (shard.IsPersistent)
             Release(budget);
+        Rows.IsReleasing = _releases.Count > 0 || paging.Records.IsRunning;
         cache.CommandBytesMax = Math.Max(budget / CommandOneIn, paging.Options.CommandBytesMin);
         cache.EndTurn(Math.Max(budget - UsedBytes, budget / CacheOneIn));
         Rows.CacheBytes = cache.Bytes;

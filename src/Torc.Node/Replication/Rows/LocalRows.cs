@@ -158,13 +158,16 @@ internal sealed class LocalRows(
             bool isRow = TryDecode(record, out row);
             bool isToBeLarge = row.Large is null ? record.Row.Length >= store.LargeBytesMin && row.Kind != RowKind.Json && (forPart || row.Kind != RowKind.String) : record.Large is null;
             isToBeLarge &= isRow && IsUserDatabase(key.Keyspace);
-            bool isReread = isToBeLarge && finished is not null && parted.IsRereadFromDisk(key, row, finished);
-            if (isToBeLarge && store.TryEnlarge(key, record, evenIfCold: isReread))
+            if (isToBeLarge && store.TryEnlarge(key, record))
             {
                 store.Find(key, finished, out record, out cold);
                 isRow = TryDecode(record, out row);
                 if (row.Large is LargeRow { Parts: null } enlarged)
-                    parted.OnEnlarged(key, enlarged, isReread);
+                    parted.Maintain(key, enlarged);
+            }
+            else if (isToBeLarge && finished is not null)
+            {
+                parted.OnReadWhole(key, row, finished);
             }
             if (row.IsChunked && record.Large is LargeCollection used)
                 parted.NoteUse(key, used);
@@ -183,6 +186,21 @@ internal sealed class LocalRows(
         if (outcome is FindOutcome.Found or FindOutcome.NotFound)
             JoinFlushWatermark(key, ref row, outbox);
         return outcome;
+    }
+
+    /// <summary>
+    /// Turns a record into a large row in order to page it, even if it is on disk or memory is short. Returns the disk
+    /// read to wait for, if any.
+    /// </summary>
+    public ColdRead? Enlarge(scoped in RecordKey key, ColdRead? finished)
+    {
+        if (store.Find(key, finished, out RecordView record, out ColdRead? cold) != FindOutcome.Found)
+            return cold;
+        if (!record.IsLarge && TryDecode(record, out RowView row) && parted.MayPage(key.Key, row))
+            store.TryEnlarge(key, record, isForPaging: true);
+        if (parted.OwnerOf(key).Row is { } large)
+            parted.Maintain(key, large);
+        return null;
     }
 
     /// <summary>A row with unreadable chunks is treated like an unreadable record.</summary>
@@ -624,7 +642,11 @@ internal sealed class LocalRows(
     private ApplyOutcome Put(in RecordKey key, in RecordPlace place, in RowView row)
     {
         RecordFlags flags = row.IsPlainString ? RecordFlags.None : FlagsOf(row);
-        return ApplyOutcomes.Of(store.Put(key, place, flags, row.MaxVersion.ToNumber(), row.Encoded, _isReplicated));
+        ReadOnlySpan<byte> encoded = row.Encoded;
+        PutOutcome outcome = store.Put(key, place, flags, row.MaxVersion.ToNumber(), encoded, _isReplicated);
+        if (encoded.Length >= store.LargeBytesMin && outcome == PutOutcome.Done && IsUserDatabase(key.Keyspace))
+            parted.OnWrittenWhole(key, row);
+        return ApplyOutcomes.Of(outcome);
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -11,6 +11,7 @@ namespace Torc.Node.Replication.Shards;
 internal sealed class ParkedOperations(OperationPool pool)
 {
     private readonly Dictionary<ColdRead, List<IResumable>> _cold = [];
+    private readonly List<ColdRead> _retired = [];
     private List<IResumable> _stalled = [];
     private List<IResumable> _resuming = [];
 
@@ -39,6 +40,16 @@ internal sealed class ParkedOperations(OperationPool pool)
             return;
         foreach (IResumable resumable in waiting)
             Resume(resumable, read);
+    }
+
+    /// <summary>The read's operation has ended, but views of its records may be in use until the turn ends.</summary>
+    public void Retire(ColdRead read) => _retired.Add(read);
+
+    public void ReleaseRetired()
+    {
+        foreach (ColdRead read in _retired)
+            read.Release();
+        _retired.Clear();
     }
 
     /// <summary>What found the log full tries again.</summary>

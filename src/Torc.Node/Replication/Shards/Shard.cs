@@ -403,12 +403,13 @@ public sealed class Shard
     public void EndTurn()
     {
         RunWaitingWork();
-        Paging.Memory.OnTurnEnded();
+        Paging.OnTurnEnded();
         Eviction.OnTurnEnded();
         // Eviction may have let waiting writes finish, and coalesced requests need their replies in this turn.
         RunWaitingWork();
         _syncState.Save(this);
         ReadsThisTurn.Clear();
+        _parked.ReleaseRetired();
         Stalls.OnTurnEnded(Outbox, Now);
     }
 
@@ -501,6 +502,8 @@ public sealed class Shard
     }
 
     public void OnColdRead(ColdRead read) => _parked.OnColdRead(read);
+
+    internal void ReleaseAfterTurn(ColdRead read) => _parked.Retire(read);
 
     /// <summary>
     /// Called when a log flush or maintenance task has ended, so that work that found the log full can retry.

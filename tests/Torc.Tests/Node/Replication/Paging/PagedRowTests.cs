@@ -37,36 +37,40 @@ public sealed class PagedRowTests
         cluster.ShardOf(0).Paging.Cache.Misses.ShouldBeGreaterThan(1_000);
     }
 
-    [Theory]
-    [InlineData("RPUSH", "LINDEX")]
-    [InlineData("HSET", "HGET")]
-    public void A_value_that_went_to_disk_in_one_piece_is_paged_once_it_is_read_again(string write, string read)
+    [Fact]
+    public void A_score_is_read_from_one_leaf()
     {
-        LoopCluster cluster = ChunkedCluster.Of(1, paging: new PagingOptions { MemoryBytesMax = 256 << 10 });
-        cluster.ShardOf(0).Eviction.BytesMax = 1 << 20;
-        string[] keys = [.. Enumerable.Range(0, 60).Select(key => $"k{key}")];
-        string[] elements = [.. Enumerable.Range(0, 400).SelectMany(each => new[] { $"{each}", new string('v', 180) })];
-        foreach (string key in keys)
-            cluster.Ask(0, [write, key, .. elements]);
-        cluster.Elapse(1_000);
-
-        ReadAll();
-        keys[..30].Count(IsPaged).ShouldBe(0);
-        for (int pass = 0; pass < 8; pass++) // one value is paged at a time
-            ReadAll();
-
-        keys.Count(IsPaged).ShouldBeGreaterThan(50);
-
-        bool IsPaged(string key) => cluster.RowOf(0, key)?.IsPaged == true;
-
-        void ReadAll()
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: Paging);
+        for (int first = 0; first < 20_000; first += 100)
         {
-            foreach (string key in keys)
-            {
-                cluster.Ask(0, read, key, "7").ShouldStartWith("$180 v");
-                cluster.Elapse(20);
-            }
+            string[] members = [.. Enumerable.Range(first, 100).SelectMany(n => new[] { $"{n}", $"member{n}" })];
+            cluster.Ask(0, ["ZADD", "z", .. members]).ShouldBe(":100");
         }
+        cluster.Elapse(15_000);
+        cluster.Restart();
+        cluster.Ask(0, "ZSCORE", "z", "member0").ShouldBe("$1 0");
+        long misses = cluster.ShardOf(0).Paging.Cache.Misses;
+
+        for (int member = 1_000; member < 20_000; member += 1_000)
+            cluster.Ask(0, "ZSCORE", "z", $"member{member}").ShouldEndWith($" {member}");
+
+        (cluster.ShardOf(0).Paging.Cache.Misses - misses).ShouldBeInRange(1, 19 + 4, "19 leaves and a few branches");
+    }
+
+    [Fact]
+    public void A_long_search_does_not_empty_the_cache()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, paging: Paging with { MemoryBytesMax = 2 << 20 });
+        for (int push = 0; push < 600; push++)
+            cluster.Ask(0, "RPUSH", "l", ChunkedCluster.Text(10_000, (ulong)push)).ShouldBe($":{push + 1}");
+        cluster.Elapse(15_000);
+
+        long evictions = cluster.ShardOf(0).Paging.Cache.Evictions;
+        long misses = cluster.ShardOf(0).Paging.Cache.Misses;
+        cluster.Ask(0, "LPOS", "l", ChunkedCluster.Text(10_000, 599)).ShouldBe(":599");
+
+        (cluster.ShardOf(0).Paging.Cache.Misses - misses).ShouldBeGreaterThan(300);
+        (cluster.ShardOf(0).Paging.Cache.Evictions - evictions).ShouldBeLessThan(100);
     }
 
     [Fact]

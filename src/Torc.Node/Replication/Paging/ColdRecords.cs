@@ -1,0 +1,123 @@
+using Torc.Core.Cells.Large;
+using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Shards;
+using Torc.Storage;
+
+namespace Torc.Node.Replication.Paging;
+
+/// <summary>
+/// Pages the collections that are on disk as one record, because every read of an element would read all of it.
+/// </summary>
+/// <remarks>
+/// A collection that one command has written is an ordinary record, and leaves memory with its part of the log. Such
+/// keys wait here in log order, so only the first has to be watched, and data that fits into memory costs nothing. The
+/// queue is bounded and not stored. A key that it has lost is found by its second read from disk.
+/// </remarks>
+internal sealed class ColdRecords(Shard shard, PagedRows paging)
+{
+    /// <summary>More conversions at once would delay requests.</summary>
+    private const int RunningMax = 8;
+    private const int RunningBytesOneIn = 16;
+    private const int QueueBytesOneIn = 64;
+    private const int EntryOverheadBytes = 80;
+    private const int RereadsMax = 64;
+    private const int SkippedPerTurnMax = 256;
+
+    private readonly Queue<Entry> _written = new();
+    private readonly Queue<Entry> _reread = new();
+    private readonly List<(ChunkOwner Owner, long Bytes)> _running = [];
+    private readonly RereadFilter _filter = new();
+    private long _writtenEntryBytes;
+
+    public bool IsRunning => _running.Count > 0;
+
+    /// <summary>A collection that could be paged has been stored as one record.</summary>
+    public void OnWritten(in RecordKey key, Version version, long length)
+    {
+        AddWritten(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
+        while (_written.Count > 1 && _writtenEntryBytes > shard.Store.LargeRows.BytesMax / QueueBytesOneIn)
+            TakeWritten();
+    }
+
+    /// <summary>Such a record has been read from disk.</summary>
+    public void OnRead(in RecordKey key, Version version, long length, ColdRead read)
+    {
+        if (_filter.Note(key, read) && _reread.Count < RereadsMax)
+            _reread.Enqueue(new Entry(key.Keyspace, key.Partition, key.Key.ToArray(), version, length));
+    }
+
+    /// <summary>Starts the next conversion, if one is due. No code may be looking at a record.</summary>
+    public void Advance()
+    {
+        _running.RemoveAll(static running => !running.Owner.Runs<PendingIo>());
+        long budget = paging.Memory.BytesMax;
+        if (_running.Count == RunningMax || shard.Store.LargeRows.Bytes > budget || shard.Chunks.Shortage is not null
+            || _running.Sum(static running => running.Bytes) > budget / RunningBytesOneIn)
+            return;
+        while (_reread.TryDequeue(out Entry reread))
+        {
+            if (TryStart(reread, mayStayInMemory: true))
+                return;
+        }
+        for (int skipped = 0; skipped < SkippedPerTurnMax && _written.TryPeek(out Entry first); skipped++)
+        {
+            long? residentEnd = shard.Store.ResidentEndOf(first.Key, first.Version.ToNumber());
+            if (residentEnd <= first.LogOffset || shard.Chunks.IsBusy(first.Key))
+                return;
+            TakeWritten();
+            if (residentEnd is not null)
+                AddWritten(first); // compaction has moved it to the end of the log
+            else if (TryStart(first, mayStayInMemory: false))
+                return;
+        }
+    }
+
+    private void AddWritten(in Entry entry)
+    {
+        _written.Enqueue(entry with { LogOffset = shard.Store.AppendedOffset });
+        _writtenEntryBytes += EntryOverheadBytes + entry.Name.Length;
+    }
+
+    private Entry TakeWritten()
+    {
+        Entry entry = _written.Dequeue();
+        _writtenEntryBytes -= EntryOverheadBytes + entry.Name.Length;
+        return entry;
+    }
+
+    private bool TryStart(in Entry entry, bool mayStayInMemory)
+    {
+        if (shard.Chunks.IsBusy(entry.Key) || shard.Store.Find(entry.Key, null, out _, out _) != FindOutcome.Cold)
+            return false;
+        ChunkOwner owner = shard.Chunks.OwnerOf(entry.Key);
+        owner.Start(new Conversion(owner, mayStayInMemory));
+        _running.Add((owner, entry.Length));
+        return true;
+    }
+
+    private readonly record struct Entry(byte Keyspace, ushort Partition, byte[] Name, Version Version, long Length)
+    {
+        /// <summary>The end of the log when the entry was queued.</summary>
+        public long LogOffset { get; init; }
+
+        public RecordKey Key => new(Keyspace, Partition, Name);
+    }
+
+    /// <summary>Reads the record into a large row, and starts to page it.</summary>
+    private sealed class Conversion(ChunkOwner owner, bool mayStayInMemory) : PendingIo(owner.Shard)
+    {
+        protected override IEnumerable<PendingIoWait> Run()
+        {
+            while (Shard.Rows.Enlarge(owner.Key, Finished) is { } cold)
+            {
+                cold.UsesPool = true;
+                yield return new PendingIoWait(cold);
+            }
+            Finished?.Release();
+            PagedRows paging = Shard.Paging;
+            if (owner.Row is LargeRow { IsPaged: false } row && paging.MayPage(owner.Key.Key, row)
+                && (!mayStayInMemory || paging.Memory.IsTight))
+                paging.Page(owner, row);
+        }
+    }
+}
