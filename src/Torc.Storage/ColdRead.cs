@@ -61,7 +61,7 @@ public sealed class ColdRead
     /// <summary>The work builds a large value, so the memory that it allocates stays in use.</summary>
     public bool BuildsValue { get; private init; }
 
-    /// <summary>Set this before the read runs to use pooled arrays, which <see cref="Release"/> returns.</summary>
+    /// <summary>From now on, long records go into pooled arrays, which <see cref="Release"/> returns.</summary>
     public bool UsesPool { get; set; }
 
     /// <summary>Returns the pooled arrays, and so invalidates views. A later lookup reads the records again.</summary>

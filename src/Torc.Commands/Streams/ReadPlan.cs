@@ -79,7 +79,7 @@ internal sealed class ReadPlan : PartsPlan
         else if (!isError && !_isLooking)
             _replies.Set(part, reply);
         int bytesMax = context.Session.Node.CommandReplyBytesMax;
-        if (_replies.Bytes <= bytesMax)
+        if (_replies.Bytes <= bytesMax || IsOfGroup) // a group has already moved past these entries
             return;
         _replies.Release();
         context.Reply.Error($"ERR the reply is over the limit of {bytesMax} bytes: ask for fewer entries at a time");

@@ -423,9 +423,8 @@ internal sealed class NodeHost : IDisposable
     {
         long now = HostClock.MonotonicMicros;
         _collector.Look(GC.GetTotalAllocatedBytes());
-        Clients.EndOverdue(
-            now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds),
-            _governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
+        Clients.EndOverdue(now, _live.Now.Get(SettingTable.Timeout), _live.Now.Get(SettingTable.OutputStallSeconds));
+        Clients.DivideOutput(_governor!.IsEnforcing ? _clientBudget.SharedOutputBytes : long.MaxValue);
         ProcessEnvironment.Look();
         Housekeeping?.Invoke();
         _parts.Links.EndSilent(now, SilenceFactor * _parts.Node.Control.LinkSilenceMs);

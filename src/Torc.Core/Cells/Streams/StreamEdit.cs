@@ -71,7 +71,7 @@ public ref struct StreamEdit
     public int Trim(in StreamTrim trim)
     {
         int before = Count;
-        TrimUnread(trim);
+        TrimWholeLeaves(trim);
         if (References is not null)
             return TrimEachEntry(trim, References, before);
         while (Count > (trim.CountMax ?? 0) && (_kept < _blocks.Length || _added is not null))
@@ -159,7 +159,7 @@ public ref struct StreamEdit
     /// Removes the blocks of a paged stream that the trim would remove completely and that no group refers to. It reads
     /// none of them, and leaves the last few to the caller.
     /// </summary>
-    private void TrimUnread(in StreamTrim trim)
+    private void TrimWholeLeaves(in StreamTrim trim)
     {
         long entriesMax = Math.Min(Count - (trim.CountMax ?? 0), trim.RemovedMax > 0 ? trim.RemovedMax : long.MaxValue);
         if (entriesMax <= 0)

@@ -15,14 +15,15 @@ public sealed class NodeCache(TreeShape shape)
     /// <summary>A turn that evicts more than this is taken for a scan.</summary>
     private const int ScanOneIn = 4;
     private const long ScanBytesMax = 8 << 20;
+    private const int ScannedLeavesKept = 16;
 
     private readonly Dictionary<ChunkId, TreeNode> _byId = [];
+    private readonly Queue<ChunkId> _scanned = new();
     private readonly List<TreeNode> _clock = [];
     private readonly BufferPool<byte> _buffers = new(Math.Min(BufferUnitBytes, shape.LeafBytesMax), 1);
     private readonly BufferPool<NodeRef> _branches = new(shape.ChildrenMax / 4, TreeNode.ChildBytes / 2);
     private long _nodeBytes;
     private long _turnEvictedBytes;
-    private ChunkId _lastLeaf;
     private int _hand;
 
     public TreeShape Shape => shape;
@@ -56,6 +57,7 @@ public sealed class NodeCache(TreeShape shape)
         BytesMax = bytesMax;
         Trim();
         _turnEvictedBytes = 0;
+        _scanned.Clear();
         _buffers.EndTurn();
         _branches.EndTurn();
     }
@@ -80,13 +82,12 @@ public sealed class NodeCache(TreeShape shape)
         // Buffers are not reused within a turn. A scan therefore evicts its own leaves, which are young enough for the
         // cheapest garbage collection to free them, and leaves the rest of the cache alone.
         if (_turnEvictedBytes > Math.Min(BytesMax / ScanOneIn, ScanBytesMax))
-            Remove(_lastLeaf);
+            NoteScanned(id, isLeaf: stored[0] == 0);
         Trim(); // first, so that the new node is there when its reader looks
         TreeNode node;
         if (stored[0] == 0)
         {
             node = NewLeaf(stored[NodeCodec.HeaderBytes..], spareBytes: 0);
-            _lastLeaf = id;
             Misses++;
         }
         else
@@ -135,6 +136,14 @@ public sealed class NodeCache(TreeShape shape)
             _branches.Return(node.Children!, pooledMax / 2);
         node.Bytes = null;
         node.Children = null;
+    }
+
+    private void NoteScanned(ChunkId id, bool isLeaf)
+    {
+        if (isLeaf)
+            _scanned.Enqueue(id);
+        if (_scanned.Count > ScannedLeavesKept)
+            Remove(_scanned.Dequeue());
     }
 
     private void Trim()

@@ -126,7 +126,7 @@ public sealed class TreeAudit
         TreeRoot claimed = claim.Subtree;
         return total.Count > 0 && total.Length == claimed.Length && total.Count == claimed.Count
             && total.Sum == claimed.Sum && (claim.FirstKey is null || claim.FirstKey == total.Key)
-            && (claim.Entries == 0 || claim.Entries == total.Entries);
+            && (uint)claim.Entries <= (uint)total.Entries;
     }
 
     /// <summary>Returns the leaf's totals, which are zero if its content is refused.</summary>

@@ -52,7 +52,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
             yield break;
         }
         var fetch = new TreeFetch(this, owner);
-        foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, owner.Trees.Staged ?? current))
+        foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current, owner.Trees.Staged))
             yield return wait;
         if (fetch.Missing is not null)
         {

@@ -95,7 +95,7 @@ internal sealed class ChunkRequest(ChunkOwner owner, Request request) : PendingI
         Shard.Replies.Send(request, "+OK\r\n"u8, refused: false);
     }
 
-    /// <summary>Waits for the replicas' stagings, but answers long before the request would time out.</summary>
+    /// <summary>Waits a short time for the replicas' stagings, and answers whether any is still running.</summary>
     private IEnumerable<PendingIoWait> Stage()
     {
         TreeRoots? roots = TreeRoots.Read(ChunkCommand.BytesOf(request));

@@ -74,6 +74,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
 
     /// <summary>
     /// The disk read that fetched the local record. Later turns need it, because the record may still be on disk only.
+    /// Its buffers are reused after the turn in which the operation ends.
     /// </summary>
     public ColdRead? CompletedRead { get; private set; }
 

@@ -25,9 +25,10 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
 
     /// <param name="wanted">The trees to complete.</param>
     /// <param name="complete">Trees that are known to be complete, if any.</param>
-    public IEnumerable<PendingIoWait> Run(TreeRoots wanted, TreeRoots? complete)
+    public IEnumerable<PendingIoWait> Run(TreeRoots wanted, params TreeRoots?[] complete)
     {
-        List<NodeAddress> fresh = [.. wanted.Nodes], known = [.. complete?.Nodes ?? []];
+        List<NodeAddress> fresh = [.. wanted.Nodes];
+        List<NodeAddress> known = [.. complete.SelectMany(static trees => trees?.Nodes ?? [])];
         var knownLeaves = new NodeSet((ulong)Shard.Now.MonotonicMicros);
         int height = fresh.Concat(known).Select(static node => node.Level).DefaultIfEmpty().Max();
         for (int level = height; level > 0; level--)

@@ -36,7 +36,7 @@ internal sealed class ClientConnection : IRequestSource
 
     private const long RefusedPauseSecondsMax = 5;
 
-    /// <summary>A client that takes nothing for so long may be one that reads when it has written all its commands: those are taken up to the limit of waiting bytes.</summary>
+    /// <summary>A client that reads nothing for this long may be writing a whole pipeline first.</summary>
     private const long WritesFirstMicros = 500 * Instant.MicrosPerMs;
 
     /// <summary>Messages that are copied to the sender in one piece.</summary>
@@ -57,6 +57,7 @@ internal sealed class ClientConnection : IRequestSource
     private readonly Lock _gate = new();
     private TaskCompletionSource? _whenRested;
     private long _activeMicros = HostClock.MonotonicMicros;
+    private long _sampledOutputBytes;
     private long _inputBytes;
     private long _outputBytes;
     private long _unreadBytes; // of what came, those that the session has not taken
@@ -134,6 +135,15 @@ internal sealed class ClientConnection : IRequestSource
 
     /// <summary>The client has stopped reading at least once, perhaps to write a whole pipeline first.</summary>
     internal bool WritesFirst { get; private set; }
+
+    /// <summary>Call it once for each division of the memory, because it compares with the previous call.</summary>
+    internal OutputShares.Unread SampleOutput()
+    {
+        long bytes = WaitingBytes;
+        bool isStill = bytes > 0 && bytes == _sampledOutputBytes && !_sender.IsBehind;
+        _sampledOutputBytes = bytes;
+        return new OutputShares.Unread(bytes, isStill);
+    }
 
     /// <summary>Sets how much output may gather before commands have to wait (<see cref="OutputShares"/>).</summary>
     internal void AllowOutput(long bytes) =>

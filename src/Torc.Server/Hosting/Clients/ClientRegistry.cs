@@ -112,20 +112,22 @@ internal sealed class ClientRegistry : IReplySink
     }
 
     /// <summary>Ends clients that were idle too long (0: never), that take none of their replies, or whose command over a limit does not end.</summary>
-    /// <remarks>It also divides <paramref name="sharedOutputBytes"/> (see <see cref="OutputShares"/>).</remarks>
-    internal void EndOverdue(
-        long nowMicros, long idleSecondsMax, long stallSecondsMax, long sharedOutputBytes = long.MaxValue)
+    internal void EndOverdue(long nowMicros, long idleSecondsMax, long stallSecondsMax)
+    {
+        foreach ((_, ClientConnection client) in _clients)
+            client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsAtWork(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
+    }
+
+    /// <summary>Call it after <see cref="EndOverdue"/>, which finds the clients that write before they read.</summary>
+    internal void DivideOutput(long sharedBytes)
     {
         List<ClientConnection> writers = [];
         foreach ((_, ClientConnection client) in _clients)
         {
-            client.EndIfOverdue(nowMicros, idleSecondsMax > 0 && client.Loop is null && IsAtWork(client.Id) ? 0 : idleSecondsMax, stallSecondsMax);
             if (client is { WritesFirst: true, IsClosed: false })
                 writers.Add(client);
         }
-        if (writers.Count == 0)
-            return;
-        long[] shares = OutputShares.Divide([.. writers.Select(static one => one.WaitingBytes)], sharedOutputBytes);
+        long[] shares = OutputShares.Divide([.. writers.Select(static one => one.SampleOutput())], sharedBytes);
         foreach ((ClientConnection client, long bytes) in writers.Zip(shares))
             client.AllowOutput(bytes);
     }

@@ -1,6 +1,9 @@
 // Divides memory among the clients that write a whole pipeline before they read. Such a client reads nothing until the
 // node has taken all of its commands, so equal shares could leave every one of them stuck. The client with the most
 // unread output is therefore exempt, and has only its own limit. When it has read its replies, the next takes over.
+//
+// One program may write to several connections before it reads any. So the next client is also exempt while those
+// before it stand still, until their output has used up the memory for that.
 
 using Torc.Server.Platform.Sockets;
 
@@ -8,19 +11,34 @@ namespace Torc.Server.Hosting.Clients;
 
 internal static class OutputShares
 {
+    /// <summary>The output of exempt clients that stand still may be this multiple of the shared memory.</summary>
+    private const int StillFactor = 4;
+
+    /// <param name="Bytes">The output that a client has not read.</param>
+    /// <param name="IsStill">It has output, and has neither read nor added any although it could have.</param>
+    internal readonly record struct Unread(long Bytes, bool IsStill = false);
+
     /// <summary>Returns how much output each client may have before the node stops reading its commands.</summary>
-    /// <param name="unreadBytes">The output that each client has now. There is at least one client.</param>
-    /// <param name="sharedBytes">The memory for all clients but the one with the most output.</param>
-    internal static long[] Divide(long[] unreadBytes, long sharedBytes)
+    /// <param name="clients">Their output now.</param>
+    /// <param name="sharedBytes">The memory for all clients that are not exempt.</param>
+    internal static long[] Divide(Unread[] clients, long sharedBytes)
     {
-        int leader = Array.IndexOf(unreadBytes, unreadBytes.Max());
-        long freeBytes = sharedBytes - (unreadBytes.Sum() - unreadBytes[leader]);
-        int idle = unreadBytes.Count(static bytes => bytes == 0);
-        return [.. unreadBytes.Select((bytes, client) => client == leader ? long.MaxValue : ShareOf(bytes))];
+        HashSet<int> exempt = [];
+        long exemptBytes = 0;
+        foreach ((int index, Unread client) in clients.Index().OrderByDescending(static each => each.Item.Bytes))
+        {
+            exempt.Add(index);
+            exemptBytes += client.Bytes;
+            if (!client.IsStill || exemptBytes / StillFactor > sharedBytes)
+                break;
+        }
+        long freeBytes = sharedBytes - (clients.Sum(static client => client.Bytes) - exemptBytes);
+        int idle = clients.Count(static client => client.Bytes == 0);
+        return [.. clients.Select((client, index) => exempt.Contains(index) ? long.MaxValue : ShareOf(client.Bytes))];
 
         // Idle clients share one half of the free memory, so that a large pool of them does not starve the busy ones.
         long ShareOf(long bytes) => Math.Max(
             PipeSender.BehindBytesDefault,
-            freeBytes <= 0 ? 0 : bytes + (freeBytes / 2 / (bytes == 0 ? idle : unreadBytes.Length - idle)));
+            freeBytes <= 0 ? 0 : bytes + (freeBytes / 2 / (bytes == 0 ? idle : clients.Length - idle)));
     }
 }

@@ -150,6 +150,18 @@ public class SessionTests
         cluster[0].CallTogether("MGET a missing").ShouldStartWith("*2 ");
     }
 
+    [Fact]
+    public void Entries_that_a_group_has_delivered_are_not_dropped_for_the_size_of_the_reply()
+    {
+        var cluster = new LoopCluster(nodes: 1);
+        string value = new('x', 1_000);
+        cluster[0].CallTogether(
+            $"XADD s 1-1 f {value}", $"XADD t 1-1 f {value}", "XGROUP CREATE s g 0", "XGROUP CREATE t g 0");
+        cluster[0].Node.ReplyMemoryBytes = 1_500;
+
+        cluster[0].CallTogether("XREADGROUP GROUP g c NOACK STREAMS s t > >").Split(value).Length.ShouldBe(3);
+    }
+
     /// <summary>With one copy a coordinator waits for nobody, but it may know a newer map, with more copies, than the node of the client.</summary>
     [Theory]
     [InlineData(1, 2)]

@@ -192,6 +192,7 @@ public sealed class ClientConnectionTests : IDisposable
             () =>
             {
                 _shard.Clients.EndOverdue(HostClock.MonotonicMicros + 1_000_000, idleSecondsMax: 0, stallSecondsMax: 60);
+                _shard.Clients.DivideOutput(long.MaxValue);
                 return sending.IsCompleted;
             },
             Patience).ShouldBeTrue();
@@ -225,9 +226,30 @@ public sealed class ClientConnectionTests : IDisposable
 
         int FindServed()
         {
-            _shard.Clients.EndOverdue(
-                HostClock.MonotonicMicros + 1_000_000, idleSecondsMax: 0, stallSecondsMax: 60, sharedOutputBytes: 0);
+            _shard.Clients.EndOverdue(HostClock.MonotonicMicros + 1_000_000, idleSecondsMax: 0, stallSecondsMax: 60);
+            _shard.Clients.DivideOutput(sharedBytes: 0);
             return clients.FindIndex(static one => one.Sending.IsCompleted && one.Connection.WaitingBytes > 7 << 20);
+        }
+    }
+
+    [Fact]
+    public void A_program_can_write_to_two_connections_before_it_reads_either()
+    {
+        string echo = $"*2\r\n$4\r\nECHO\r\n$100000\r\n{new string('x', 100_000)}\r\n";
+        foreach (int count in (int[])[100, 80])
+        {
+            (IDuplexPipe end, _, _) = _shard.Connect(outputBytesMax: 64 << 20);
+            byte[] commands = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat(echo, count)));
+            Task sending = end.Output.WriteAsync(commands).AsTask();
+
+            SpinWait.SpinUntil(() => IsSent(sending), Patience).ShouldBeTrue();
+        }
+
+        bool IsSent(Task sending)
+        {
+            _shard.Clients.EndOverdue(HostClock.MonotonicMicros + 1_000_000, idleSecondsMax: 0, stallSecondsMax: 60);
+            _shard.Clients.DivideOutput(sharedBytes: 3 << 20);
+            return sending.IsCompleted;
         }
     }
 

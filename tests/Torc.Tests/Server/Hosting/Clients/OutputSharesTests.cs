@@ -9,11 +9,18 @@ public sealed class OutputSharesTests
 
     [Fact]
     public void All_clients_but_the_one_with_the_most_output_divide_the_free_memory() =>
-        OutputShares.Divide([10 * Mb, 90 * Mb, 0, 2 * Mb, 0], sharedBytes: 60 * Mb)
+        OutputShares.Divide([new(10 * Mb), new(90 * Mb), new(0), new(2 * Mb), new(0)], sharedBytes: 60 * Mb)
             .ShouldBe([18 * Mb, long.MaxValue, 12 * Mb, 10 * Mb, 12 * Mb]);
 
     [Fact]
     public void Without_free_memory_only_that_client_continues() =>
-        OutputShares.Divide([40 * Mb, 30 * Mb, 90 * Mb], sharedBytes: 60 * Mb)
+        OutputShares.Divide([new(40 * Mb), new(30 * Mb), new(90 * Mb)], sharedBytes: 60 * Mb)
             .ShouldBe([PipeSender.BehindBytesDefault, PipeSender.BehindBytesDefault, long.MaxValue]);
+
+    [Theory]
+    [InlineData(40, long.MaxValue)]
+    [InlineData(41, PipeSender.BehindBytesDefault)]
+    public void The_next_client_continues_while_a_bounded_amount_stands_still(long stillMb, long share) =>
+        OutputShares.Divide([new(stillMb * Mb, IsStill: true), new(20 * Mb)], sharedBytes: 10 * Mb)
+            .ShouldBe([long.MaxValue, share]);
 }
