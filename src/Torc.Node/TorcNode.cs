@@ -98,6 +98,9 @@ public sealed class TorcNode
     /// <summary>Lowers <see cref="CommandReplyBytesMax"/>. The host derives it from the memory limit.</summary>
     public long ReplyMemoryBytes { get; set; } = long.MaxValue;
 
+    /// <summary>The limit on the values that one transaction loads. The host derives it from the memory limit.</summary>
+    public long TransactionBytesMax { get; set; } = long.MaxValue;
+
     /// <summary>The limit on the reply to a command that reads several keys, such as MGET.</summary>
     public int CommandReplyBytesMax => (int)Math.Min(Options.ReplyBytesMax, ReplyMemoryBytes);
 

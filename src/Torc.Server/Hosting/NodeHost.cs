@@ -395,6 +395,7 @@ internal sealed class NodeHost : IDisposable
         _governor!.Look();
         _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
         _parts.Node.ReplyMemoryBytes = _governor.IsEnforcing ? MemoryLimits.ReplyBytes : long.MaxValue;
+        _parts.Node.TransactionBytesMax = _governor.IsEnforcing ? MemoryLimits.TransactionBytes : long.MaxValue;
         _heapGovernor!.Tick();
         foreach (ShardHost shard in _shards)
             shard.Tick();

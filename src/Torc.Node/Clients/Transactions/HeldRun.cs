@@ -35,6 +35,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>How long a transaction waits in total for keys that others hold.</summary>
     private const int WaitMsMax = 10_000;
 
+    /// <summary>One round asks for about this part of the limit on a transaction's values.</summary>
+    private const int RoundOneIn = 16;
+
     private readonly PlanContext _context = transaction.Context;
     private readonly TransactionRows _rows = transaction.Rows;
     private readonly HoldOrder _order = new(transaction.Rows);
@@ -146,8 +149,17 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             FailIfValid([.. "ERR a transaction or script can use at most 100000 keys; split it into batches"u8]);
             return;
         }
+        long bytesMax = Session.Node.TransactionBytesMax;
+        long heldBytes = bytesMax == long.MaxValue ? 0 : _rows.Locked.Sum(static row => (long)row.Bytes);
+        if (heldBytes > bytesMax)
+        {
+            FailIfValid(Encoding.ASCII.GetBytes(
+                $"ERR the values of these keys are over the limit of {bytesMax} bytes for one command, transaction or "
+                + "script; use fewer keys at a time, or raise maxmemory"));
+            return;
+        }
         BeginRound();
-        _order.TakeNext(_asked);
+        _order.TakeNext(_asked, heldBytes == 0 ? int.MaxValue : CountKeysIn(bytesMax / RoundOneIn, heldBytes));
         if (_asked.Count == 0)
         {
             if (!TryEvaluateRemotely())
@@ -207,6 +219,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         else
             HoldNext();
     }
+
+    /// <summary>Estimates from the held rows how many further rows have so many bytes.</summary>
+    private int CountKeysIn(long bytes, long heldBytes) =>
+        int.CreateSaturating(1 + (bytes / (1 + (heldBytes / _rows.Locked.Count()))));
 
     /// <summary>Begins a new round of requests. Replies to earlier ones are ignored from now on.</summary>
     private void BeginRound(Phase phase = Phase.Holding)

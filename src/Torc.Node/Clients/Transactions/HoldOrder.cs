@@ -36,7 +36,9 @@ internal sealed class HoldOrder(TransactionRows rows)
         : (session.View.Map.ReplicasOf(partition)[0] * ClusterMap.PartitionsMax) + session.Node.ShardOf(partition);
 
     /// <summary>Adds the keys to ask for next to an empty list. It stays empty if all keys are held.</summary>
-    public void TakeNext(List<TransactionRow> into)
+    /// <param name="into">The list.</param>
+    /// <param name="keysMax">Limits the keys that are not waited for. A wait is for all keys of its partition.</param>
+    public void TakeNext(List<TransactionRow> into, int keysMax)
     {
         rows.Sort();
         int first = FirstMissingRank(), missingRanks = 0, lastMissing = -1, lastHeld = -1;
@@ -51,9 +53,10 @@ internal sealed class HoldOrder(TransactionRows rows)
         }
         MayWait = lastHeld < first && (lastHeld < 0 || _wasRefused || missingRanks <= SequentialPartitionsMax);
         _wasRefused = false;
+        keysMax = Math.Min(keysMax, _triedKeysMax);
         for (int index = 0; index < rows.Count; index++)
         {
-            if (!rows[index].IsLocked && (MayWait ? rows.RankAt(index) == first : into.Count < _triedKeysMax))
+            if (!rows[index].IsLocked && (MayWait ? rows.RankAt(index) == first : into.Count < keysMax))
                 into.Add(rows[index]);
         }
         if (!MayWait)

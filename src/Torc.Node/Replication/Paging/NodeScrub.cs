@@ -112,7 +112,7 @@ internal sealed class NodeScrub(Shard shard)
             if (owner.Row is not LargeRow { Parts.Trees: { } roots } row || owner.IsDamaged)
                 yield break;
             var fetch = new TreeFetch(this, owner);
-            foreach (PendingIoWait wait in fetch.Run(roots, complete: null))
+            foreach (PendingIoWait wait in fetch.Run(roots))
             {
                 owner.Trees.AddLease(roots, ChunkSweep.FormerMs(Shard), isComplete: false);
                 yield return wait;

@@ -18,6 +18,9 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>The cache always gets this part of the budget, and up to half of it while it has to evict.</summary>
     private const int CacheOneIn = 8;
     private const int CommandOneIn = 4;
+
+    /// <summary>Rows of at most this part of the budget are ordered at once, because that copies them.</summary>
+    private const int OrderingOneIn = 16;
     private const int VisitsPerTurnMax = 16;
     private const int ReleasesMax = 32;
     private const int EvictingMs = 1_000;
@@ -49,6 +52,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     private bool IsEvicting => shard.Now.MonotonicMicros < _evictingUntilMicros;
 
     private LargeRowMemory Rows => shard.Store.LargeRows;
+
+    private long OrderingBytes => _releases.Sum(static release => release.Work is OrderCommand ? release.Bytes : 0);
 
     private long UsedBytes => Rows.Bytes + _reservedBytes;
 
@@ -122,6 +127,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
             _hand = _hand + 1 < Rows.Count ? _hand + 1 : 0;
             var large = (LargeCollection)Rows.RowAt(_hand, out RecordKey key);
             long bytes = large.MemoryBytes;
+            if (large.Row is { NeedsNameOrder: true, Parts: null } && OrderingBytes > budget / OrderingOneIn)
+                continue;
             if (Visit(key, large, isLoadWaiting || (UsedBytes > budget && bytes <= budget)) is not { } work)
                 continue;
             _releases.Add((work, bytes));

@@ -44,11 +44,15 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>Comparing a key with so many others is faster than hashing it.</summary>
     private const int ComparedRowsMax = 4;
 
+    /// <summary>A transaction that loads more than this part of its limit runs on holds, which enforce it.</summary>
+    private const int LoadedOneIn = 8;
+
     private readonly Dictionary<ulong, TransactionRow> _byKey = [];
     private readonly List<TransactionRow> _rows = [];
     private readonly HashSet<ulong> _sharedKeys = []; // a reader has taken them although other batches read them too
     private TransactionRow? _placeholder, _last;
     private long _bytes;
+    private long _loadedBytes; // by the current transaction
     private int _commands, _rowsBefore, _guessesBefore;
     private bool _hasAwaitedKey, _isPagedFull;
 
@@ -127,6 +131,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         LargeRows.Clear();
         ContendedKeys.Clear();
         WantedKeys.Clear();
+        _loadedBytes = 0;
         _rowsBefore = _rows.Count;
         _guessesBefore = GuessedRows.Count;
     }
@@ -265,6 +270,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
         if (Obstacle != Obstacle.None || Load(key, copy) is not { } loaded)
             return null;
         _hasAwaitedKey |= shard.Awaited.Has(gateKey) && shard.View.Map!.ReplicasPerPartition == 1;
+        _loadedBytes += loaded.Bytes;
         loaded.Number = _rows.Count;
         _rows.Add(loaded);
         _byKey.Add(gateKey, loaded);
@@ -330,6 +336,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     private TransactionRow? Load(in RecordKey key, FetchedRow? copy)
     {
         if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
+            return null;
+        if (_loadedBytes > shard.Node.TransactionBytesMax / LoadedOneIn)
             return null;
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);

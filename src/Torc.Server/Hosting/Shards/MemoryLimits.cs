@@ -14,6 +14,8 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
 
     private const int ReplyOneIn = 8;
     private const long ReplyBytesMin = 32 << 20;
+    private const int TransactionOneIn = 4;
+    private const long TransactionBytesMin = 128 << 20;
 
     /// <summary>Without a limit in bytes, a store with files may hold this many whole segments in any case.</summary>
     private const int SegmentsPerShardMin = 6;
@@ -41,6 +43,9 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
 
     /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>
     internal long ReplyBytes => Math.Max(ProcessBytes / ReplyOneIn, ReplyBytesMin);
+
+    /// <summary>The limit on the values that one transaction loads.</summary>
+    internal long TransactionBytes => Math.Max(ProcessBytes / TransactionOneIn, TransactionBytesMin);
 
     private bool HasFiles => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
 
