@@ -82,12 +82,18 @@ internal sealed class StoredTrees(Shard shard, CrashableDisk disk)
         Scan(keyspace, partition, (in RecordView record) =>
         {
             if (LocalRows.TryDecode(record, out RowView row) && row.Large?.Parts?.Trees is { } roots
-                && row.MaxVersion > flushed)
+                && row.MaxVersion > flushed && !IsUnderRepair(new RecordKey(keyspace, partition, record.Key)))
                 rows.Add((Encoding.Latin1.GetString(record.Key), roots));
         });
         foreach ((string key, TreeRoots roots) in rows)
             Walk(new StoredNode(partition, keyspace, key, default), roots, "the manifest");
     }
+
+    /// <summary>
+    /// Recovery could not read some records. The scrub has to fetch the nodes among them, or report the row as corrupt.
+    /// </summary>
+    private bool IsUnderRepair(in RecordKey key) =>
+        shard.Paging.Scrub.IsLogDamaged && (!shard.Paging.Scrub.IsIdle || shard.Chunks.IsDamaged(key));
 
     private void Walk(StoredNode key, TreeRoots roots, string origin) => disk.ReadAside(() =>
     {

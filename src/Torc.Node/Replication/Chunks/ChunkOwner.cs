@@ -28,7 +28,8 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     public OwnedTrees Trees => _trees ??= new OwnedTrees(this);
 
     /// <summary>Nothing would be lost if this object were dropped.</summary>
-    public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !Runs<PendingIo>();
+    public bool IsIdle => Chunks.Count == 0 && !IsDamaged && _trees is not { IsIdle: false } && !Runs<PendingIo>()
+        && shard.Now.MonotonicMicros >= ExplainsDelaysUntilMicros;
 
     public IEnumerable<PendingIo> Tasks => _tasks.Where(static task => !task.IsOver);
 
@@ -54,6 +55,9 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
 
     /// <summary>Until then no other node is asked for parts: none had what was asked for last.</summary>
     public long UnfetchedUntilMicros { get; set; }
+
+    /// <summary>A request that reaches its deadline before then may have waited for a load or a fetch.</summary>
+    public long ExplainsDelaysUntilMicros { get; private set; }
 
     /// <summary>The row's parts cannot be read, here or elsewhere.</summary>
     public bool IsDamaged { get; private set; }
@@ -85,6 +89,9 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         _tasks.RemoveAll(static errand => errand.IsOver);
         return _tasks.Exists(static errand => errand is T);
     }
+
+    /// <summary>A load or a fetch has succeeded.</summary>
+    public void OnArrived() => ExplainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
 
     public void Start(PendingIo errand) => _tasks.Add(errand.Start());
 

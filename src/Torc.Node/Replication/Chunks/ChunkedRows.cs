@@ -108,6 +108,10 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>Requests for the key wait for its parts.</summary>
     public bool IsComing(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.Runs<RowLoad>() || owner.Runs<ChunkFetch>());
 
+    /// <summary>The key's parts have arrived so recently that a request may have used up its time waiting.</summary>
+    public bool HasDelayedRequests(in RecordKey key) =>
+        shard.Now.MonotonicMicros < Find(key)?.ExplainsDelaysUntilMicros;
+
     public bool IsFetching(in RecordKey key) => Find(key) is { } owner && owner.Runs<ChunkFetch>();
 
     public ChunkFetch? TransferOf(in RecordKey key) =>

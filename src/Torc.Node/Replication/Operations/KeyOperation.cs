@@ -248,7 +248,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// </summary>
     public override void OnDeadline()
     {
-        bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Paging.Memory.HasDelayedRequests;
+        bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Chunks.HasDelayedRequests(RecordKey)
+            || Shard.Paging.Memory.HasDelayedRequests;
         if (!IsUnstarted || (HoldsKey && !IsParked) || !isExcused)
         {
             OnTimeout();

@@ -12,7 +12,11 @@ namespace Torc.Node.Replication.Paging;
 /// deletes the nodes that <see cref="NodeCollector"/> cannot know of, and fetches those that a row lacks. It has to
 /// read every node, so it goes slowly while it finds no garbage.
 /// </summary>
-internal sealed class NodeScrub(Shard shard)
+/// <param name="shard">The shard.</param>
+/// <param name="isLogDamaged">
+/// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the rows are read too.
+/// </param>
+internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
 {
     private const int NodesPerStep = 16;
 
@@ -20,12 +24,15 @@ internal sealed class NodeScrub(Shard shard)
     private PendingIo? _running;
     private bool _hasStarted;
 
+    public bool IsLogDamaged => isLogDamaged;
+
     public bool IsIdle => _hasStarted && _dueMicros.Count == 0 && _running is not { IsOver: false };
 
     /// <summary>Scrubs a partition after a pause, in which another attempt may still use the orphaned nodes.</summary>
     public void Request(ushort partition)
     {
-        if (shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records > 0)
+        if (shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records > 0
+            || (isLogDamaged && !_hasStarted && shard.Node.ShardOf(partition) == shard.Index))
             _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.FormerMs(shard)));
     }
 
@@ -40,10 +47,10 @@ internal sealed class NodeScrub(Shard shard)
         if (dueMicros > shard.Now.MonotonicMicros)
             return;
         _dueMicros.Remove(next);
-        _running = new Pass(shard, next).Start();
+        _running = new Pass(shard, next, readsRows: isLogDamaged).Start();
     }
 
-    private sealed class Pass(Shard shard, ushort partition) : PendingIo(shard), IScanVisitor
+    private sealed class Pass(Shard shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
     {
         private readonly List<byte[]> _names = [];
         private readonly Dictionary<ChunkOwner, (NodeMarks Marks, int Seen)> _keys = [];
@@ -80,6 +87,24 @@ internal sealed class NodeScrub(Shard shard)
                 foreach (PendingIoWait wait in marks.HasGap || seen < marks.ReachedCount ? Complete(owner) : [])
                     yield return wait;
                 marks.Dispose();
+            }
+            foreach (PendingIoWait wait in readsRows ? CompleteRowsWithoutNodes() : [])
+                yield return wait;
+        }
+
+        private IEnumerable<PendingIoWait> CompleteRowsWithoutNodes()
+        {
+            var paged = new PagedKeys(this, partition);
+            foreach (PendingIoWait wait in paged.Run())
+                yield return wait;
+            foreach ((byte keyspace, byte[] name) in paged.Found)
+            {
+                ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(keyspace, partition, name));
+                if (_keys.ContainsKey(owner))
+                    continue;
+                using var marks = new NodeMarks(owner); // keeps the owner from being dropped
+                foreach (PendingIoWait wait in Complete(owner))
+                    yield return wait;
             }
         }
 

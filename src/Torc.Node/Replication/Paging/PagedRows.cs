@@ -31,7 +31,7 @@ internal sealed class PagedRows
     private readonly Shard _shard;
     private readonly ByteWriter _discarded = ByteWriter.Small();
 
-    public PagedRows(Shard shard, PagingOptions options)
+    public PagedRows(Shard shard, PagingOptions options, bool isLogDamaged)
     {
         _shard = shard;
         Options = options;
@@ -39,7 +39,7 @@ internal sealed class PagedRows
         Memory = new RowMemory(shard, this);
         Records = new ColdRecords(shard, this);
         Collector = new NodeCollector(shard);
-        Scrub = new NodeScrub(shard);
+        Scrub = new NodeScrub(shard, isLogDamaged);
     }
 
     public PagingOptions Options { get; }

@@ -131,7 +131,7 @@ public sealed class Shard
             Watched = node.WatchedWrites,
             Observers = new([.. observers]),
         };
-        Paging = new PagedRows(this, node.Options.Paging);
+        Paging = new PagedRows(this, node.Options.Paging, isLogDamaged: report.Damages.Count > 0);
         Eviction = new ShardEviction(this);
         _trackingNotifier = new TrackingNotifier(node.Broker.Changes);
         Replicas = new ReplicaRequests(this);

@@ -60,7 +60,10 @@ internal static class PagedCluster
         .Sum(partition => cluster.ShardOf(node).Store.Counts(KeyspaceSettings.NodesId, (ushort)partition).Records);
 
     /// <summary>Walks the trees of some keys, and fails if a node is missing.</summary>
-    public static int ReachableNodes(this LoopCluster cluster, int node, params string[] keys) => keys.Sum(key =>
+    public static int ReachableNodes(this LoopCluster cluster, int node, params string[] keys) =>
+        keys.Sum(key => cluster.ListNodes(node, key).Count);
+
+    public static HashSet<NodeAddress> ListNodes(this LoopCluster cluster, int node, string key)
     {
         var name = new RecordKey(0, (ushort)cluster[node].PartitionOf(key), System.Text.Encoding.UTF8.GetBytes(key));
         var source = new NodeSource(cluster.ShardOf(node), name);
@@ -72,6 +75,6 @@ internal static class PagedCluster
             if (reached.Add(next))
                 Array.ForEach(NodeCodec.ChildrenOf(bytes), unvisited.Push);
         }
-        return reached.Count;
-    });
+        return reached;
+    }
 }

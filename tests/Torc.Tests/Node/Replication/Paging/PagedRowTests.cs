@@ -1,4 +1,5 @@
 using Torc.Base;
+using Torc.Core.Cells.Trees;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Paging;
 using Torc.Simulator.Disks;
@@ -71,6 +72,28 @@ public sealed class PagedRowTests
 
         (cluster.ShardOf(0).Paging.Cache.Misses - misses).ShouldBeGreaterThan(300);
         (cluster.ShardOf(0).Paging.Cache.Evictions - evictions).ShouldBeLessThan(100);
+    }
+
+    [Fact]
+    public void A_read_that_has_waited_for_a_load_gets_more_time_for_its_next_step()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
+        cluster.FillHash("h", 40);
+        cluster.Elapse(15_000);
+        cluster[0].Disks[0].IsCached = static () => false;
+        Queue<(int Shard, ColdRead Read)> held = cluster[0].HeldReads = new();
+        string[] fields = [.. Enumerable.Range(0, 20).Select(static field => $"field{field * 999}")];
+        cluster[0].Send(["HMGET", "h", .. fields]).ShouldBe("");
+        cluster.Elapse(1_900);
+
+        cluster.ShardOf(0).Chunks.OwnerOf(new RecordKey(0, 0, "h"u8)).OnArrived();
+        cluster.Elapse(1_000);
+        cluster[0].HeldReads = null;
+        while (held.TryDequeue(out (int Shard, ColdRead Read) next))
+            cluster[0].Read(next.Shard, next.Read);
+        cluster.Elapse(100);
+
+        cluster[0].TakeOutput().ShouldStartWith("*20 $6 value0 ");
     }
 
     [Fact]
@@ -190,6 +213,34 @@ public sealed class PagedRowTests
         cluster.Crash(1, new SeededRandom(1));
         cluster.Elapse(60_000);
 
+        cluster.ReachableNodes(1, "h").ShouldBe(nodes);
+    }
+
+    [Fact]
+    public void A_row_that_has_lost_all_of_its_nodes_in_a_damaged_log_is_completed_too()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        string marked = ChunkedCluster.Text(1_000);
+        cluster.Ask(0, "SET", "marked", marked).ShouldBe("+OK");
+        cluster.FillHash("h", 10);
+        cluster.Elapse(150_000);
+        int nodes = cluster.ReachableNodes(1, "h");
+        var source = new NodeSource(cluster.ShardOf(1), new RecordKey(0, 0, "h"u8));
+        foreach (NodeAddress node in cluster.ListNodes(1, "h"))
+            cluster.StoreOf(1).TryForgetNow(source.KeyOf(node.Id), node.Id.Length).ShouldBeTrue();
+        cluster.Ask(0, "SET", "later", marked).ShouldBe("+OK");
+        cluster.Elapse(1_000);
+        cluster.StoredNodes(1).ShouldBe(0);
+        cluster.Ask(0, "SET", "last", "1").ShouldBe("+OK");
+        cluster.Elapse(1_000);
+        CrashableDisk disk = cluster[1].Disks[0];
+        foreach (DiskFileInfo file in disk.List().Where(static file => file.Name.StartsWith("seg")))
+            disk.FlipBits(file.Name, offset: 600, byteCount: 1, count: 1, new SeededRandom(1));
+
+        cluster.Crash(1, new SeededRandom(1));
+        cluster.Elapse(60_000);
+
+        cluster.ShardOf(1).Paging.Scrub.IsLogDamaged.ShouldBeTrue();
         cluster.ReachableNodes(1, "h").ShouldBe(nodes);
     }
 
