@@ -98,7 +98,7 @@ public sealed class TorcNode
     /// <summary>Lowers <see cref="CommandReplyBytesMax"/>. The host derives it from the memory limit.</summary>
     public long ReplyMemoryBytes { get; set; } = long.MaxValue;
 
-    /// <summary>The limit on the values that one transaction loads. The host derives it from the memory limit.</summary>
+    /// <summary>Limits the values that one transaction loads. The host derives it from the memory limit.</summary>
     public long TransactionBytesMax { get; set; } = long.MaxValue;
 
     /// <summary>The limit on the reply to a command that reads several keys, such as MGET.</summary>
