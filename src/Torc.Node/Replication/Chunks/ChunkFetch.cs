@@ -51,7 +51,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
             owner.UnfetchedUntilMicros = Shard.Deadline(RefusalMs);
             yield break;
         }
-        var fetch = new TreeFetch(this, owner);
+        var fetch = new TreeFetch(this, owner, remindsPeers: true);
         foreach (PendingIoWait wait in trees is null ? [] : fetch.Run(trees, current, owner.Trees.Staged))
             yield return wait;
         if (fetch.Missing is not null)

@@ -39,13 +39,8 @@ internal sealed class ChunkSweep(Shard shard, bool surveys) : PendingIo(shard), 
     {
         for (_partition = 0; _partition < Shard.ClusterPartitionCount; _partition++)
         {
-            for (ulong from = 0; Shard.Store.Counts(KeyspaceSettings.PartsId, _partition).Records > 0;)
-            {
-                bool isCold = Shard.Store.Scan(KeyspaceSettings.PartsId, _partition, from, ChunksPerTurn, Finished, this, out ulong end, out ColdRead? cold) == ScanOutcome.Cold;
-                yield return isCold ? new PendingIoWait(cold) : PendingIoWait.ForOthers;
-                if (!isCold && (from = end) == 0)
-                    break;
-            }
+            foreach (PendingIoWait wait in Scan(KeyspaceSettings.PartsId, _partition, ChunksPerTurn, this))
+                yield return wait;
         }
     }
 

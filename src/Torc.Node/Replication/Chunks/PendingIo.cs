@@ -55,5 +55,26 @@ internal abstract class PendingIo(Shard shard) : IResumable
             shard.Park(this, _steps.Current.Cold);
     }
 
+    /// <summary>Visits the records of a partition in steps. By default, others get a turn after each step.</summary>
+    public IEnumerable<PendingIoWait> Scan(
+        byte keyspace, ushort partition, int recordsPerStep, IScanVisitor visitor,
+        Func<IEnumerable<PendingIoWait>>? afterStep = null)
+    {
+        for (ulong from = 0; shard.Store.Counts(keyspace, partition).Records > 0;)
+        {
+            ScanOutcome outcome = shard.Store.Scan(
+                keyspace, partition, from, recordsPerStep, Finished, visitor, out ulong end, out ColdRead? cold);
+            if (outcome == ScanOutcome.Cold)
+            {
+                yield return new PendingIoWait(cold);
+                continue;
+            }
+            foreach (PendingIoWait wait in afterStep?.Invoke() ?? [PendingIoWait.ForOthers])
+                yield return wait;
+            if ((from = end) == 0)
+                break;
+        }
+    }
+
     protected abstract IEnumerable<PendingIoWait> Run();
 }

@@ -14,13 +14,14 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 /// <param name="shard">The shard.</param>
 /// <param name="isLogDamaged">
-/// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the rows are read too.
+/// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the first scrub reads the rows too.
 /// </param>
 internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
 {
     private const int NodesPerStep = 16;
 
     private readonly SortedDictionary<ushort, long> _dueMicros = [];
+    private readonly HashSet<ushort> _scrubbed = [];
     private PendingIo? _running;
     private bool _hasStarted;
 
@@ -47,7 +48,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
         if (dueMicros > shard.Now.MonotonicMicros)
             return;
         _dueMicros.Remove(next);
-        _running = new Pass(shard, next, readsRows: isLogDamaged).Start();
+        _running = new Pass(shard, next, readsRows: isLogDamaged && _scrubbed.Add(next)).Start();
     }
 
     private sealed class Pass(Shard shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
@@ -59,27 +60,8 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
 
         protected override IEnumerable<PendingIoWait> Run()
         {
-            ulong from = 0;
-            do
-            {
-                ulong end;
-                while (Shard.Store.Scan(
-                    KeyspaceSettings.NodesId, partition, from, NodesPerStep, Finished, this, out end,
-                    out ColdRead? cold)
-                    == ScanOutcome.Cold)
-                    yield return new PendingIoWait(cold);
-                from = end;
-                long records = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records;
-                foreach (PendingIoWait wait in _names.SelectMany(Check))
-                    yield return wait;
-                _names.Clear();
-                bool hasDeleted = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records < records;
-                long nextMicros = hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
-                yield return PendingIoWait.ForOthers;
-                while (Shard.Now.MonotonicMicros < nextMicros)
-                    yield return PendingIoWait.Later;
-            }
-            while (from != 0);
+            foreach (PendingIoWait wait in Scan(KeyspaceSettings.NodesId, partition, NodesPerStep, this, CheckVisited))
+                yield return wait;
             foreach ((ChunkOwner owner, (NodeMarks marks, int seen)) in _keys)
             {
                 if (!marks.IsComplete || marks.IsFlushed)
@@ -92,6 +74,19 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 yield return wait;
         }
 
+        private IEnumerable<PendingIoWait> CheckVisited()
+        {
+            long records = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records;
+            foreach (PendingIoWait wait in _names.SelectMany(Check))
+                yield return wait;
+            _names.Clear();
+            bool hasDeleted = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records < records;
+            long nextMicros = hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
+            yield return PendingIoWait.ForOthers;
+            while (Shard.Now.MonotonicMicros < nextMicros)
+                yield return PendingIoWait.Later;
+        }
+
         private IEnumerable<PendingIoWait> CompleteRowsWithoutNodes()
         {
             var paged = new PagedKeys(this, partition);
@@ -102,7 +97,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 ChunkOwner owner = Shard.Chunks.OwnerOf(new RecordKey(keyspace, partition, name));
                 if (_keys.ContainsKey(owner))
                     continue;
-                using var marks = new NodeMarks(owner); // keeps the owner from being dropped
+                using var marks = new NodeMarks(owner); // an idle owner would be dropped during the fetch
                 foreach (PendingIoWait wait in Complete(owner))
                     yield return wait;
             }

@@ -17,20 +17,10 @@ internal sealed class PagedKeys(PendingIo task, ushort partition) : IScanVisitor
 
     public IEnumerable<PendingIoWait> Run()
     {
-        ShardStore store = task.Shard.Store;
         for (_keyspace = 0; _keyspace < KeyspaceSettings.UserKeyspacesMax; _keyspace++)
         {
-            for (ulong from = 0; store.Counts(_keyspace, partition).Records > 0;)
-            {
-                ulong end;
-                while (store.Scan(
-                    _keyspace, partition, from, RecordsPerStep, task.Finished, this, out end, out ColdRead? cold)
-                    == ScanOutcome.Cold)
-                    yield return new PendingIoWait(cold);
-                yield return PendingIoWait.ForOthers;
-                if ((from = end) == 0)
-                    break;
-            }
+            foreach (PendingIoWait wait in task.Scan(_keyspace, partition, RecordsPerStep, this))
+                yield return wait;
         }
     }
 

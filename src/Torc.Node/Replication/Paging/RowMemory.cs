@@ -19,7 +19,9 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     private const int CacheOneIn = 8;
     private const int CommandOneIn = 4;
 
-    /// <summary>Rows of at most this part of the budget are ordered at once, because that copies them.</summary>
+    /// <summary>
+    /// Ordering a hash or set copies it, so no further one starts while those under way exceed this part of the budget.
+    /// </summary>
     private const int OrderingOneIn = 16;
     private const int VisitsPerTurnMax = 16;
     private const int ReleasesMax = 32;
@@ -46,7 +48,7 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>Rows or nodes are leaving memory.</summary>
     public bool IsTight => IsShort || IsEvicting;
 
-    /// <summary>The budget.</summary>
+    /// <summary>The budget for this shard's large rows and cached nodes together.</summary>
     public long BytesMax => Math.Min(Rows.BytesMax, paging.Options.MemoryBytesMax);
 
     private bool IsEvicting => shard.Now.MonotonicMicros < _evictingUntilMicros;

@@ -11,7 +11,10 @@ namespace Torc.Node.Replication.Paging;
 /// proportion to the difference.
 /// </summary>
 /// <remarks>A stored branch alone proves nothing, because the nodes below it may have been deleted.</remarks>
-internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
+/// <param name="task">The task that runs the fetch.</param>
+/// <param name="owner">The key.</param>
+/// <param name="remindsPeers">The trees have come from a peer, which may have replaced them since.</param>
+internal sealed class TreeFetch(PendingIo task, ChunkOwner owner, bool remindsPeers = false)
 {
     private const int AskedTogether = 64;
     private const int AskedBytesMax = 1 << 20;
@@ -108,7 +111,7 @@ internal sealed class TreeFetch(PendingIo task, ChunkOwner owner)
             Array.ForEach(asked, owner.Trees.Claim);
             while (true)
             {
-                foreach (PendingIoWait wait in task is ChunkFetch ? RemindPeers(asked[0]) : [])
+                foreach (PendingIoWait wait in remindsPeers ? RemindPeers(asked[0]) : [])
                     yield return wait;
                 if (Shard.RepairBudget.HasRoom)
                     break;

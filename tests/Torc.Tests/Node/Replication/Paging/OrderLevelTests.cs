@@ -3,6 +3,7 @@ using Torc.Core.Replication;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Paging;
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Shards;
 using Torc.Storage;
 using Torc.Tests.Node.Replication.Chunks;
 
@@ -42,6 +43,22 @@ public sealed class OrderLevelTests
         cluster.Paused = isOneSilent ? cluster[0].ReplicasOf("h")[2] : -1;
 
         IsOrderedWhenMemoryIsShort(cluster).ShouldBe(!isOneSilent);
+    }
+
+    [Fact]
+    public void Only_a_few_hashes_are_ordered_at_once()
+    {
+        var cluster = new LoopCluster(
+            nodes: 3, partitions: 1, shards: 1,
+            storage: new StorageOptions { SegmentBytes = 1 << 22, LargeRows = new LargeCollections() });
+        Shard shard = cluster.ShardOf(cluster[0].ReplicasOf("h")[2]); // its orders wait for those of the others
+        for (int key = 0; key < 8; key++)
+            cluster.FillHash($"h{key}", 4);
+
+        shard.Eviction.BytesMax = 1 << 20;
+        cluster.Elapse(100);
+
+        shard.Chunks.Owners.Count(static owner => owner.Runs<OrderCommand>()).ShouldBe(1);
     }
 
     private static LoopCluster WithHash(int dataCenters)
