@@ -82,6 +82,8 @@ def record(recorder: Recorder) -> None:
         workloads.messages(cluster.ports)
         recorder.stop(cluster)
         recorder.start(cluster)
+    with recorder.cluster(1, "--maxmemory=16mb", "--maxmemory-scope=data") as cluster:
+        workloads.paged_collections(cluster.ports)
     with recorder.cluster(1, "--durability=always", "--event-loops=2") as cluster:
         workloads.strings(cluster.ports, seconds=0.5)
     with recorder.cluster(3, "--durability=everysec") as cluster:

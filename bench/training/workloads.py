@@ -9,9 +9,11 @@ import time
 from collections.abc import Iterable
 from dataclasses import replace
 
-from comparison import contenders, larges, loads, searches, statements, units
+from comparison import bulk, contenders, larges, loads, searches, statements, units
 from comparison import strings as string_loads
 from comparison.applications import catalog, clients
+from comparison.paged import catalog as paged_catalog
+from comparison.paged import clients as paged_clients
 from comparison.processes import Trouble
 
 KEYS = 20_000
@@ -19,6 +21,7 @@ ELEMENTS = 20_000
 CONNECTIONS = 12
 PIPELINE = 16
 JOIN_WAIT_MAX_S = 60
+PAGED_BYTES = 30_000_000
 
 # Each line is a pipeline's commands. <k> is one of 200 keys, and <n> is a number below 100 or the given limit.
 DATA_TYPES = (
@@ -97,6 +100,15 @@ def large_collections(ports: list[int]) -> None:
             line = (line + " ").replace(position + " ", scaled + " ")
         send(ports, [line], rounds=60, numbers=ELEMENTS)
     clients.execute(ports[0], ["DEL", "list", "stream"])
+
+
+def paged_collections(ports: list[int]) -> None:
+    for name in ("hashes", "sorted-sets", "lists", "streams"):
+        data = paged_catalog.LOADS[name].data(PAGED_BYTES, scale=1)
+        bulk.pipe(ports[0], data.batches())
+        for request in (data.read, data.write):
+            paged_clients.run(ports[0], paged_clients.random_requests(data, request), seconds=1)
+        clients.execute(ports[0], ["FLUSHALL"])
 
 
 def cache(ports: list[int]) -> None:
