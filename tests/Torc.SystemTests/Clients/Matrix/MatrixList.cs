@@ -4,7 +4,7 @@ using Torc.SystemTests.Harness;
 
 namespace Torc.SystemTests.Clients.Matrix;
 
-/// <summary>What all clients do at once, one check after the other.</summary>
+/// <summary>What all clients do, one check after the other.</summary>
 /// <param name="Again">An answer may be wrong at first, as long as it becomes right in time.</param>
 internal sealed record Situation(string Name, bool Again, string[] Checks);
 

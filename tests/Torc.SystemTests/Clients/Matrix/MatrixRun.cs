@@ -4,11 +4,14 @@ using System.Globalization;
 namespace Torc.SystemTests.Clients.Matrix;
 
 /// <summary>
-/// All clients of the list at once against the same servers. What one of them answers wrongly is kept, and the others go on, so that one run tells everything.
+/// All clients of the list against the same servers. What one of them answers wrongly is kept, and the others go on, so that one run tells everything.
 /// </summary>
 internal sealed class MatrixRun : IDisposable
 {
     private const string Load = "load";
+
+    // On two cores, more clients would spend their time limit waiting for each other's CPU time.
+    private const int ClientsAtOnce = 5;
 
     // A client that spreads its commands evenly sends the fourth node some hundred of 600.
     private const int CommandsLeast = 30;
@@ -51,7 +54,7 @@ internal sealed class MatrixRun : IDisposable
             // One after the other for their load: the node counts commands, not who sent them.
             MatrixAnswer[] answers = check == Load
                 ? [.. asked.Select(AskForLoad)]
-                : Task.WhenAll(asked.Select(member => member.AskAsync(check, checks.Again))).GetAwaiter().GetResult();
+                : AskTogether(asked, check, checks.Again);
             for (int index = 0; index < asked.Length; index++)
                 Judge(situation, asked[index], answers[index]);
         }
@@ -69,6 +72,15 @@ internal sealed class MatrixRun : IDisposable
         return () => library.Command is null
             ? new StackExchangeClient(mode, prefix, ports)
             : new ScriptClient(library.Command, [mode, prefix, .. ports.Select(static port => port.ToString(CultureInfo.InvariantCulture))]);
+    }
+
+    private static MatrixAnswer[] AskTogether(MatrixMember[] members, string check, bool again)
+    {
+        var answers = new MatrixAnswer[members.Length];
+        Parallel.ForAsync(
+            0, members.Length, new ParallelOptions { MaxDegreeOfParallelism = ClientsAtOnce },
+            async (index, _) => answers[index] = await members[index].AskAsync(check, again)).GetAwaiter().GetResult();
+        return answers;
     }
 
     /// <summary>Writes and reads until the node that joined has seen a fair part of it.</summary>
