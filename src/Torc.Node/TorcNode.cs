@@ -1,4 +1,5 @@
 using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions;
 
 // One Torc node without sockets, files, clocks or threads. Torc.Server runs it in a process, and the simulator runs the
 // same code in virtual time.
@@ -98,8 +99,7 @@ public sealed class TorcNode
     /// <summary>Lowers <see cref="CommandReplyBytesMax"/>. The host derives it from the memory limit.</summary>
     public long ReplyMemoryBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Limits the values that one transaction loads. The host derives it from the memory limit.</summary>
-    public long TransactionBytesMax { get; set; } = long.MaxValue;
+    public TransactionMemory TransactionMemory { get; } = new();
 
     /// <summary>The limit on the reply to a command that reads several keys, such as MGET.</summary>
     public int CommandReplyBytesMax => (int)Math.Min(Options.ReplyBytesMax, ReplyMemoryBytes);

@@ -73,6 +73,7 @@ internal static class MultiStringCommands
         protected override void OnAllDone(PlanContext context)
         {
             context.Reply.ArrayHeader(Done);
+            context.Reply.GetSpan(_values.Bytes); // growing in steps would leave as much garbage again
             for (int part = 0; part < Done; part++)
             {
                 if (ReplyReader.IsError(_values[part]))

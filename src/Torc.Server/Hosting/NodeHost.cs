@@ -170,7 +170,8 @@ internal sealed class NodeHost : IDisposable
         foreach (IEnumerable<ShardHost> ofLoop in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
             ShardCommitter.FormTeam([.. ofLoop.Select(static host => host.Committer)]);
         _parts.Node.ShardLocks = new ShardLocks(hosts);
-        _governor = new MemoryGovernor(_parts.Node.Shards, _live, _home.Identity.SegmentBytes, _brake, _log);
+        _governor = new MemoryGovernor(
+            _parts.Node.Shards, _parts.Node.TransactionMemory, _live, _home.Identity.SegmentBytes, _brake, _log);
         _governor.Look();
         _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
         _heapGovernor = new HeapGovernor(_parts.Node.Shards, _log);
@@ -395,7 +396,6 @@ internal sealed class NodeHost : IDisposable
         _governor!.Look();
         _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
         _parts.Node.ReplyMemoryBytes = _governor.IsEnforcing ? MemoryLimits.ReplyBytes : long.MaxValue;
-        _parts.Node.TransactionBytesMax = _governor.IsEnforcing ? MemoryLimits.TransactionBytes : long.MaxValue;
         _heapGovernor!.Tick();
         foreach (ShardHost shard in _shards)
             shard.Tick();

@@ -115,6 +115,9 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>The plan's transaction has committed, so an error in its reply comes from its own script.</summary>
     internal bool HasCommitted { get; set; }
 
+    /// <summary>Not null while the plan's transaction runs on holds under a memory limit.</summary>
+    internal MemoryReservation? Memory { get; set; }
+
     /// <summary>Requests issued and not yet answered.</summary>
     public int Outstanding { get; private set; }
 
@@ -151,7 +154,17 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     }
 
     /// <summary>The reply is complete; later replies to this plan's requests are dropped.</summary>
-    public void Finish() => Finished = true;
+    public void Finish()
+    {
+        Finished = true;
+        ReleaseMemory();
+    }
+
+    internal void ReleaseMemory()
+    {
+        Memory?.Release();
+        Memory = null;
+    }
 
     internal void Answered() => Outstanding--;
 

@@ -35,9 +35,6 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>How long a transaction waits in total for keys that others hold.</summary>
     private const int WaitMsMax = 10_000;
 
-    /// <summary>One round asks for about this part of the limit on a transaction's values.</summary>
-    private const int RoundOneIn = 16;
-
     private readonly PlanContext _context = transaction.Context;
     private readonly TransactionRows _rows = transaction.Rows;
     private readonly HoldOrder _order = new(transaction.Rows);
@@ -57,6 +54,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private TransactionCommit? _legacyCommit;
     private Transaction? _afterFlush;
     private int _backoffPart;
+    private long? _resumedMicros; // when it last waited for memory
 
     /// <summary>Which replies the run is waiting for.</summary>
     private enum Phase
@@ -82,6 +80,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         /// <summary>A second transaction writes the <see cref="RowsAfterFlush"/>.</summary>
         WritingAfterFlush,
 
+        /// <summary>It holds no key, and pauses after a conflict or until there is memory for its values.</summary>
         BackingOff,
     }
 
@@ -130,6 +129,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>The client is gone. Releases the holds, unless a commit by partition has taken them over.</summary>
     public void Close()
     {
+        _context.ReleaseMemory();
         if (_phase == Phase.WritingAfterFlush)
             _afterFlush!.Close();
         else if (_phase is Phase.Rewriting or Phase.Committing)
@@ -149,17 +149,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             FailIfValid([.. "ERR a transaction or script can use at most 100000 keys; split it into batches"u8]);
             return;
         }
-        long bytesMax = Session.Node.TransactionBytesMax;
-        long heldBytes = bytesMax == long.MaxValue ? 0 : _rows.Locked.Sum(static row => (long)row.Bytes);
-        if (heldBytes > bytesMax)
-        {
-            FailIfValid(Encoding.ASCII.GetBytes(
-                $"ERR the values of these keys are over the limit of {bytesMax} bytes for one command, transaction or "
-                + "script; use fewer keys at a time, or raise maxmemory"));
+        if (!Session.Node.TransactionMemory.IsLimited)
+            _context.ReleaseMemory();
+        else if (!TryReserveMemory())
             return;
-        }
         BeginRound();
-        _order.TakeNext(_asked, heldBytes == 0 ? int.MaxValue : CountKeysIn(bytesMax / RoundOneIn, heldBytes));
+        _order.TakeNext(_asked, _context.Memory);
         if (_asked.Count == 0)
         {
             if (!TryEvaluateRemotely())
@@ -204,6 +199,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     {
         transaction.UndoRun();
         ReleaseAll();
+        _context.ReleaseMemory();
         body.OnDone(transaction);
     }
 
@@ -220,9 +216,29 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             HoldNext();
     }
 
-    /// <summary>Estimates from the held rows how many further rows have so many bytes.</summary>
-    private int CountKeysIn(long bytes, long heldBytes) =>
-        int.CreateSaturating(1 + (bytes / (1 + (heldBytes / _rows.Locked.Count()))));
+    /// <summary>Returns false if the transaction has failed instead, or has released its keys to wait.</summary>
+    private bool TryReserveMemory()
+    {
+        MemoryReservation memory = _context.Memory ??= new MemoryReservation(Session.Node.TransactionMemory);
+        long heldBytes = _rows.Locked.Sum(static row => (long)row.Bytes);
+        int heldKeys = _rows.Locked.Count();
+        if (heldBytes > memory.ValueBytesMax)
+        {
+            FailIfValid(Encoding.ASCII.GetBytes(
+                $"ERR the values of these keys are over the limit of {memory.ValueBytesMax} bytes for one command, "
+                + "transaction or script; use fewer keys at a time, or raise maxmemory"));
+            return false;
+        }
+        // The values are in memory already if all keys are held, so waiting would gain nothing.
+        if (heldKeys == _rows.Count
+            || memory.TryCover(heldBytes, heldKeys, _rows.Count - heldKeys, Session.Now.MonotonicMicros))
+            return true;
+        ReleaseAll();
+        _rows.FreeValues();
+        _resumedMicros = Session.Now.MonotonicMicros;
+        Pause(Session.Node.Options.TickIntervalMs / 2);
+        return false;
+    }
 
     /// <summary>Begins a new round of requests. Replies to earlier ones are ignored from now on.</summary>
     private void BeginRound(Phase phase = Phase.Holding)
@@ -266,7 +282,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void OnRoundFailed(byte[] error)
     {
-        bool isLate = Session.Now.MonotonicMicros - transaction.StartedMicros > WaitMsMax * Instant.MicrosPerMs;
+        long? waitedMicros = Session.Now.MonotonicMicros - (_resumedMicros ?? transaction.StartedMicros);
+        bool isLate = waitedMicros > WaitMsMax * Instant.MicrosPerMs;
         if (ErrorKinds.Of(error) == ErrorKind.KeyLocked && !isLate)
         {
             Release(_order.MayWait ? _rows.Locked : _order.OnRefused(_asked.Count));
@@ -536,10 +553,12 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>
     /// Waits for a random time, so that coordinators that keep preempting each other get out of step.
     /// </summary>
-    private void BackOff()
+    private void BackOff() => Pause(Session.Random.Below(BackoffMsMax));
+
+    private void Pause(int ms)
     {
         Request pause = _context.NewRequest(InternalCommands.Tick);
-        NumberArgument.Add(pause.Arguments, (ulong)Session.Random.Below(BackoffMsMax));
+        NumberArgument.Add(pause.Arguments, (ulong)ms);
         _phase = Phase.BackingOff;
         _backoffPart = _context.IssueToPartition(pause, 0);
     }

@@ -37,8 +37,10 @@ internal sealed class HoldOrder(TransactionRows rows)
 
     /// <summary>Adds the keys to ask for next to an empty list. It stays empty if all keys are held.</summary>
     /// <param name="into">The list.</param>
-    /// <param name="keysMax">Limits the keys that are not waited for. A wait is for all keys of its partition.</param>
-    public void TakeNext(List<TransactionRow> into, int keysMax)
+    /// <param name="memory">
+    /// Limits the keys. After a refusal, the wait is for all keys of the partition that fit, which ensures progress.
+    /// </param>
+    public void TakeNext(List<TransactionRow> into, MemoryReservation? memory)
     {
         rows.Sort();
         int first = FirstMissingRank(), missingRanks = 0, lastMissing = -1, lastHeld = -1;
@@ -52,11 +54,13 @@ internal sealed class HoldOrder(TransactionRows rows)
                 lastMissing = rank;
         }
         MayWait = lastHeld < first && (lastHeld < 0 || _wasRefused || missingRanks <= SequentialPartitionsMax);
+        int keysMax = (MayWait && _wasRefused ? memory?.KeysMax : memory?.RoundKeys) ?? int.MaxValue;
+        if (!MayWait)
+            keysMax = Math.Min(keysMax, _triedKeysMax);
         _wasRefused = false;
-        keysMax = Math.Min(keysMax, _triedKeysMax);
         for (int index = 0; index < rows.Count; index++)
         {
-            if (!rows[index].IsLocked && (MayWait ? rows.RankAt(index) == first : into.Count < keysMax))
+            if (!rows[index].IsLocked && into.Count < keysMax && (!MayWait || rows.RankAt(index) == first))
                 into.Add(rows[index]);
         }
         if (!MayWait)

@@ -380,6 +380,7 @@ internal sealed class Transaction(PlanContext context, ITransactionBody body)
     public void End()
     {
         context.HasCommitted = true;
+        context.ReleaseMemory();
         if (_events is { Length: > 0 })
             context.Session.Broker.AddEvents(_events.Written);
         body.OnDone(this);

@@ -152,6 +152,9 @@ internal sealed class TransactionRows(PlanContext context)
     /// <summary>None is held.</summary>
     public void Drop() => _all.ForEach(static row => row.Row.Drop());
 
+    /// <summary>See <see cref="TransactionRow.FreeValue"/>.</summary>
+    public void FreeValues() => _all.ForEach(static row => row.Row.FreeValue());
+
     private static int Compare(in Place left, in Place right) =>
         left.Rank != right.Rank ? left.Rank.CompareTo(right.Rank) : left.Gate.CompareTo(right.Gate);
 

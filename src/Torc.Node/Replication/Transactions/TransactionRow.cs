@@ -224,6 +224,17 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>The key is held no more.</summary>
     public void Drop() => IsLocked = false;
 
+    /// <summary>Frees the value of a key that is not held. The next hold brings it again.</summary>
+    public void FreeValue()
+    {
+        Check.That(!IsLocked);
+        Take(default(LockedValue));
+        Version = Version.None;
+        Undo();
+        _bytes.ClearAndKeep(RetainedBytesMax);
+        _delta.ClearAndKeep(RetainedBytesMax);
+    }
+
     /// <summary>Forgets what the unit has made of it.</summary>
     public void Undo()
     {

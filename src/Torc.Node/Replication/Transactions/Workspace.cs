@@ -44,8 +44,8 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     /// <summary>Comparing a key with so many others is faster than hashing it.</summary>
     private const int ComparedRowsMax = 4;
 
-    /// <summary>A transaction that loads more than this part of its limit runs on holds, which enforce it.</summary>
-    private const int LoadedOneIn = 8;
+    /// <summary>A transaction whose values exceed this part of its memory runs on holds, which reserve it.</summary>
+    private const int LoadedOneIn = 8 * TransactionMemory.CopiesOfValue;
 
     private readonly Dictionary<ulong, TransactionRow> _byKey = [];
     private readonly List<TransactionRow> _rows = [];
@@ -337,7 +337,7 @@ internal sealed class Workspace(Shard shard, FetchedRows fetched)
     {
         if (_rows.Count >= TransactionRow.CountMax || (copy is null && !RowBounds.MayRunOn(shard, key)))
             return null;
-        if (_loadedBytes > shard.Node.TransactionBytesMax / LoadedOneIn)
+        if (_loadedBytes > shard.Node.TransactionMemory.BytesMax / LoadedOneIn)
             return null;
         if (copy is not null)
             return Draft(key, copy.View(), copy.Bounds);

@@ -1,5 +1,6 @@
 using Torc.Base;
 using Torc.Node.Replication.Shards;
+using Torc.Node.Replication.Transactions;
 using Torc.Server.Platform.Logging;
 using Torc.Server.Platform.Runtime;
 using Torc.Server.Platform.Settings;
@@ -13,7 +14,8 @@ namespace Torc.Server.Hosting.Shards;
 /// Evicted collections are garbage of the runtime's heap, which the runtime would collect only when that has doubled: so the governor has it collected sooner.
 /// </summary>
 internal sealed class MemoryGovernor(
-    IReadOnlyList<Shard> shards, LiveSettings settings, long segmentBytes, MemoryBrake brake, ILogger log)
+    IReadOnlyList<Shard> shards, TransactionMemory transactions, LiveSettings settings, long segmentBytes,
+    MemoryBrake brake, ILogger log)
 {
     /// <summary>The heap is collected when it has grown by this part of the limit, one in so many, and not more often than so.</summary>
     private const int GarbageOneIn = 32;
@@ -53,13 +55,26 @@ internal sealed class MemoryGovernor(
         bool hasMaxMemory = limits.Settings.Get(CacheSettings.MaxMemory) > 0;
         IsEnforcing = hasMaxMemory || _isMemoryShort;
         BytePool.IsFrugal = limits.ProcessBytes < FrugalBelowBytes;
-        (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident, now) : (0, long.MaxValue);
+        long wanted = LimitTransactions(limits, resident, now);
+        (long share, long storesBytes) = IsEnforcing ? ShareOf(limits, resident + wanted, now) : (0, long.MaxValue);
         for (int index = 0; index < shards.Count; index++)
         {
             shards[index].Store.Cache.IsLimitImplied = !hasMaxMemory; // first, or a tick could evict for the new share
             shards[index].Store.Cache.LimitLoading(storesBytes / shards.Count);
             shards[index].Eviction.BytesMax = share;
         }
+    }
+
+    /// <summary>Returns how much the process will grow for the transactions that are waiting for room.</summary>
+    private long LimitTransactions(MemoryLimits limits, long resident, long now)
+    {
+        long wanted = transactions.WantedBytes(now);
+        // Free space in the heap is resident already, and new values go there first.
+        long reusable = wanted == 0 ? 0
+            : Math.Max(0, GC.GetGCMemoryInfo().TotalCommittedBytes - GC.GetTotalMemory(forceFullCollection: false));
+        transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
+        transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
+        return Math.Max(0, wanted - reusable);
     }
 
     private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)

@@ -14,8 +14,8 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
 
     private const int ReplyOneIn = 8;
     private const long ReplyBytesMin = 32 << 20;
-    private const int TransactionOneIn = 4;
-    private const long TransactionBytesMin = 128 << 20;
+    private const long TransactionBytesMin = 240 << 20;
+    private const int TransactionExcessOneIn = 14;
 
     /// <summary>Without a limit in bytes, a store with files may hold this many whole segments in any case.</summary>
     private const int SegmentsPerShardMin = 6;
@@ -44,8 +44,11 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     /// <summary>The limit on a reply that is assembled from several keys, which is in memory several times.</summary>
     internal long ReplyBytes => Math.Max(ProcessBytes / ReplyOneIn, ReplyBytesMin);
 
-    /// <summary>The limit on the values that one transaction loads.</summary>
-    internal long TransactionBytes => Math.Max(ProcessBytes / TransactionOneIn, TransactionBytesMin);
+    /// <summary>The memory for all copies of the values that transactions load.</summary>
+    internal long TransactionBytes => Math.Max(ProcessBytes / 5 * 3, TransactionBytesMin);
+
+    /// <summary>Transactions may take the process up to here at once, so that most of them need not wait.</summary>
+    internal long TransactionCeilingBytes => ProcessBytes + (ProcessBytes / TransactionExcessOneIn);
 
     private bool HasFiles => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
 

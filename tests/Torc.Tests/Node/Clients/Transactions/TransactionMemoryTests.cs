@@ -1,4 +1,7 @@
+using Torc.Base;
+using Torc.Node.Replication.Transactions;
 using Torc.Tests.Node.Replication.Chunks;
+using Torc.Tests.Node.Replication.Transactions;
 
 namespace Torc.Tests.Node.Clients.Transactions;
 
@@ -19,28 +22,119 @@ public sealed class TransactionMemoryTests
 
         cluster.Ask(0, [command, .. Keys]).ShouldStartWith(OverLimit);
 
+        cluster[0].Node.TransactionMemory.ReservedBytes.ShouldBe(0);
         cluster.Ask(0, "DBSIZE").ShouldBe(":200");
         cluster.Ask(0, ["MGET", .. Keys[..15]]).Split(Value).Length.ShouldBe(16);
         cluster.Ask(0, ["DEL", .. Keys[..15]]).ShouldBe(":15");
     }
 
-    [Fact]
-    public void Such_a_command_stops_fetching_values_at_the_limit()
+    [Theory]
+    [InlineData("")]
+    [InlineData("{tag}")]
+    public void Such_a_command_stops_fetching_values_at_the_limit(string tag)
     {
-        LoopCluster cluster = Filled(6);
+        LoopCluster cluster = Filled(6, tag);
         long sent = cluster.BytesSent;
 
-        cluster.Ask(0, ["MGET", .. Keys]).ShouldStartWith(OverLimit);
+        cluster.Ask(0, ["MGET", .. Keys.Select(key => tag + key)]).ShouldStartWith(OverLimit);
 
         (cluster.BytesSent - sent).ShouldBeLessThan(8_000_000, "the values have 20 MB");
     }
 
-    private static LoopCluster Filled(int nodes)
+    [Fact]
+    public void A_command_waits_for_room_without_holding_its_keys()
+    {
+        LoopCluster cluster = Filled(3);
+        TransactionMemory memory = cluster[0].Node.TransactionMemory;
+        memory.RoomBytes = 0;
+
+        cluster[0].Call(["MGET", .. Keys[..15]]).ShouldBe("");
+        cluster.Elapse(200);
+
+        memory.WantedBytes(cluster.Now.MonotonicMicros).ShouldBeGreaterThan(Value.Length);
+        foreach (string key in Keys[..15])
+            cluster.Ask(1, "SET", key, Value + "!").ShouldBe("+OK");
+        cluster[0].TakeOutput().ShouldBe("");
+        memory.RoomBytes = long.MaxValue;
+        cluster.Elapse(40);
+        cluster[0].TakeOutput().Split(Value + "!").Length.ShouldBe(16);
+        memory.ReservedBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_command_runs_in_the_end_if_no_room_can_be_made()
+    {
+        LoopCluster cluster = Filled(3);
+        cluster[0].Node.TransactionMemory.RoomBytes = 0;
+
+        cluster.Ask(0, ["DEL", .. Keys[..15]]).ShouldBe(":15");
+    }
+
+    [Fact]
+    public void A_client_that_leaves_gives_its_memory_back()
+    {
+        LoopCluster cluster = Filled(3);
+        TransactionMemory memory = cluster[0].Node.TransactionMemory;
+        memory.RoomBytes = 0;
+        cluster[0].Call(["MGET", .. Keys[..15]]);
+        memory.ReservedBytes.ShouldBeGreaterThan(0);
+
+        cluster[0].Session.Close();
+
+        memory.ReservedBytes.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(1, "")]
+    [InlineData(2, "{tag}")]
+    public void Competing_transactions_stay_atomic_and_share_the_limit(ulong seed, string tag)
+    {
+        const int clientCount = 4, rounds = 3;
+        LoopCluster cluster = Filled(6, tag);
+        TransactionMemory memory = cluster[0].Node.TransactionMemory;
+        var random = new SeededRandom(seed);
+        string[] keys = [.. Keys[..12].Select(key => tag + key)];
+        int committed = 0;
+        IEnumerable<string?> ReadAndCount(ScriptedClient client)
+        {
+            for (int round = 0; round < rounds; round++)
+            {
+                yield return "MULTI";
+                yield return $"INCR {tag}first";
+                foreach (string key in keys)
+                    yield return $"STRLEN {key}";
+                yield return $"INCR {tag}last";
+                yield return "EXEC";
+                string[] replies = client.Reply.Split(' ');
+                replies[2..^1].ShouldBe(keys.Select(_ => $":{Value.Length}"));
+                replies[^1].ShouldBe(replies[1]);
+                committed++;
+            }
+        }
+        ScriptedClient[] clients =
+            [.. Enumerable.Range(0, clientCount).Select(_ => new ScriptedClient(cluster[0], ReadAndCount))];
+        long peakBytes = 0;
+
+        for (int step = 0; step < 4_000 && committed < clientCount * rounds; step++)
+        {
+            memory.RoomBytes = random.Chance(0.3) ? 0 : long.MaxValue;
+            ScriptedClient.Run(cluster, clients, milliseconds: 2);
+            peakBytes = Math.Max(peakBytes, memory.ReservedBytes);
+        }
+
+        committed.ShouldBe(clientCount * rounds);
+        peakBytes.ShouldBeInRange(memory.BytesMax / 2, memory.BytesMax);
+        memory.ReservedBytes.ShouldBe(0);
+        cluster.Ask(0, "INCRBY", tag + "last", "0").ShouldBe($":{committed}");
+    }
+
+    private static LoopCluster Filled(int nodes, string tag = "")
     {
         var cluster = new LoopCluster(nodes, partitions: 64, shards: 1);
         foreach (string key in Keys)
-            cluster.Ask(0, "SET", key, Value).ShouldBe("+OK");
-        cluster[0].Node.TransactionBytesMax = 2_000_000;
+            cluster.Ask(0, "SET", tag + key, Value).ShouldBe("+OK");
+        for (int node = 0; node < nodes; node++)
+            cluster[node].Node.TransactionMemory.BytesMax = 16_000_000;
         return cluster;
     }
 }

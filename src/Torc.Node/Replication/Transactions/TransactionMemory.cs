@@ -1,0 +1,63 @@
+namespace Torc.Node.Replication.Transactions;
+
+/// <summary>
+/// The memory for the values that a node's transactions load. A transaction with large values reserves its part before
+/// it loads them, and the host then shrinks the stores to make room. Without that, the process would grow by hundreds
+/// of megabytes before the host notices.
+/// </summary>
+/// <remarks>
+/// Any thread may use it. Only the reserved total is exact; a race on the other fields costs at most another poll.
+/// </remarks>
+public sealed class TransactionMemory
+{
+    /// <summary>
+    /// A value is in memory about this often: as read from disk, at its coordinator, in the transaction, and then
+    /// either in the stages of the reply or as read again for the commit.
+    /// </summary>
+    internal const int CopiesOfValue = 8;
+
+    /// <summary>A transaction that has not polled for this long has stopped waiting.</summary>
+    private const long PollMicrosMax = 100_000;
+
+    private long _reservedBytes;
+    private long _wantsRoomUntilMicros;
+    private long _oldestWaitMicros, _oldestWaitsUntilMicros;
+
+    /// <summary>The limit for one transaction, and for all reservations together. The host sets it.</summary>
+    public long BytesMax { get; set; } = long.MaxValue;
+
+    /// <summary>How much the process can grow now. The host sets it.</summary>
+    public long RoomBytes { get; set; } = long.MaxValue;
+
+    public long ReservedBytes => Interlocked.Read(ref _reservedBytes);
+
+    internal bool IsLimited => BytesMax != long.MaxValue;
+
+    /// <summary>The memory that the host should make room for.</summary>
+    public long WantedBytes(long nowMicros) => nowMicros < _wantsRoomUntilMicros ? ReservedBytes : 0;
+
+    /// <summary>Fails if the bytes do not fit beside the other reservations, or an older request is waiting.</summary>
+    internal bool TryReserve(long bytes, long waitsSinceMicros, long nowMicros)
+    {
+        if (nowMicros < _oldestWaitsUntilMicros && _oldestWaitMicros < waitsSinceMicros)
+            return false;
+        long total = Interlocked.Add(ref _reservedBytes, bytes);
+        bool fits = total <= BytesMax || total == bytes;
+        if (!fits)
+            Release(bytes);
+        _oldestWaitMicros = waitsSinceMicros;
+        _oldestWaitsUntilMicros = fits ? 0 : nowMicros + PollMicrosMax;
+        return fits;
+    }
+
+    /// <summary>Returns whether the process has room for all reservations, and otherwise asks the host for it.</summary>
+    internal bool PollRoom(long nowMicros)
+    {
+        if (ReservedBytes <= RoomBytes)
+            return true;
+        _wantsRoomUntilMicros = nowMicros + PollMicrosMax;
+        return false;
+    }
+
+    internal void Release(long bytes) => Interlocked.Add(ref _reservedBytes, -bytes);
+}
