@@ -8,6 +8,7 @@ namespace Torc.Base;
 /// </summary>
 public sealed class FrugalPool
 {
+    /// <summary>Shorter arrays must be neither rented nor returned.</summary>
     public const int LengthMin = (1 << FirstExponent) + 1;
 
     private const int FirstExponent = 19;

@@ -32,8 +32,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>More chunks than this are sent without holds, and the transaction runs again afterwards.</summary>
     private const int LockedChunksMax = 64;
 
-    /// <summary>How long a transaction waits in total for keys that others hold.</summary>
+    /// <summary>How long a transaction waits for held keys, from its start or its last wait for memory.</summary>
     private const int WaitMsMax = 10_000;
+
+    private const int MemoryWaitMsMax = 60_000;
 
     private readonly PlanContext _context = transaction.Context;
     private readonly TransactionRows _rows = transaction.Rows;
@@ -53,8 +55,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private HeldCommit? _commit;
     private TransactionCommit? _legacyCommit;
     private Transaction? _afterFlush;
-    private int _backoffPart;
-    private long? _resumedMicros; // when it last waited for memory
+    private int _pausePart;
+    private long? _lastMemoryWaitMicros;
 
     /// <summary>Which replies the run is waiting for.</summary>
     private enum Phase
@@ -80,8 +82,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         /// <summary>A second transaction writes the <see cref="RowsAfterFlush"/>.</summary>
         WritingAfterFlush,
 
-        /// <summary>It holds no key, and pauses after a conflict or until there is memory for its values.</summary>
         BackingOff,
+
+        /// <summary>It holds no key, and pauses until there is memory for its values.</summary>
+        AwaitingMemory,
     }
 
     /// <summary>The held rows may be from different moments.</summary>
@@ -118,7 +122,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             case Phase.WritingAfterFlush:
                 _afterFlush!.OnReply(part, reply);
                 break;
-            case Phase.BackingOff when part == _backoffPart:
+            case Phase.AwaitingMemory when part == _pausePart && ReplyReader.IsError(reply):
+                Fail(ReplyReader.ErrorText(reply));
+                break;
+            case Phase.BackingOff or Phase.AwaitingMemory when part == _pausePart:
                 HoldNext();
                 break;
             default:
@@ -149,12 +156,13 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             FailIfValid([.. "ERR a transaction or script can use at most 100000 keys; split it into batches"u8]);
             return;
         }
-        if (!Session.Node.TransactionMemory.IsLimited)
-            _context.ReleaseMemory();
-        else if (!TryReserveMemory())
+        // A script that has flushed must keep its holds and finish, because it could not run again in the same way.
+        bool mayReserve =
+            Session.Node.TransactionMemory.IsLimited && !transaction.Flushes.HasChanges && body is not RowsAfterFlush;
+        if (mayReserve && !TryReserveMemory())
             return;
         BeginRound();
-        _order.TakeNext(_asked, _context.Memory);
+        _order.TakeNext(_asked, mayReserve ? _context.Memory!.RoundKeys : int.MaxValue);
         if (_asked.Count == 0)
         {
             if (!TryEvaluateRemotely())
@@ -220,7 +228,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private bool TryReserveMemory()
     {
         MemoryReservation memory = _context.Memory ??= new MemoryReservation(Session.Node.TransactionMemory);
-        long heldBytes = _rows.Locked.Sum(static row => (long)row.Bytes);
+        long heldBytes = _rows.Locked.Sum(static row => (long)row.LoadedBytes);
         int heldKeys = _rows.Locked.Count();
         if (heldBytes > memory.ValueBytesMax)
         {
@@ -229,14 +237,20 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
                 + "transaction or script; use fewer keys at a time, or raise maxmemory"));
             return false;
         }
+        long nowMicros = Session.Now.MonotonicMicros;
+        int missingKeys = _rows.Count - heldKeys;
         // The values are in memory already if all keys are held, so waiting would gain nothing.
-        if (heldKeys == _rows.Count
-            || memory.TryCover(heldBytes, heldKeys, _rows.Count - heldKeys, Session.Now.MonotonicMicros))
+        if (missingKeys == 0 || memory.TryCover(heldBytes, heldKeys, missingKeys, _order.WasRefused, nowMicros))
             return true;
+        if (nowMicros - transaction.StartedMicros > MemoryWaitMsMax * Instant.MicrosPerMs && heldKeys == 0)
+        {
+            Fail("BUSY other transactions are using the memory for large values; try again later"u8);
+            return false;
+        }
         ReleaseAll();
         _rows.FreeValues();
-        _resumedMicros = Session.Now.MonotonicMicros;
-        Pause(Session.Node.Options.TickIntervalMs / 2);
+        _lastMemoryWaitMicros = nowMicros;
+        Pause(Phase.AwaitingMemory, Session.Node.Options.TickIntervalMs / 2);
         return false;
     }
 
@@ -282,7 +296,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     private void OnRoundFailed(byte[] error)
     {
-        long? waitedMicros = Session.Now.MonotonicMicros - (_resumedMicros ?? transaction.StartedMicros);
+        long? waitedMicros = Session.Now.MonotonicMicros - (_lastMemoryWaitMicros ?? transaction.StartedMicros);
         bool isLate = waitedMicros > WaitMsMax * Instant.MicrosPerMs;
         if (ErrorKinds.Of(error) == ErrorKind.KeyLocked && !isLate)
         {
@@ -553,14 +567,14 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     /// <summary>
     /// Waits for a random time, so that coordinators that keep preempting each other get out of step.
     /// </summary>
-    private void BackOff() => Pause(Session.Random.Below(BackoffMsMax));
+    private void BackOff() => Pause(Phase.BackingOff, Session.Random.Below(BackoffMsMax));
 
-    private void Pause(int ms)
+    private void Pause(Phase phase, int ms)
     {
         Request pause = _context.NewRequest(InternalCommands.Tick);
         NumberArgument.Add(pause.Arguments, (ulong)ms);
-        _phase = Phase.BackingOff;
-        _backoffPart = _context.IssueToPartition(pause, 0);
+        _phase = phase;
+        _pausePart = _context.IssueToPartition(pause, 0);
     }
 
     private void ReleaseAll() => Release(_rows.Locked);

@@ -12,6 +12,7 @@ namespace Torc.Node.Clients.Transactions;
 /// <para>
 /// A transaction on many partitions asks for the remaining keys at once, without waiting. If one is in use, it releases
 /// the keys from that partition on, and waits for that partition. Each wait therefore brings it a step further.
+/// If a <see cref="MemoryReservation"/> splits a partition into several rounds, only the first of them waits.
 /// </para>
 /// </remarks>
 internal sealed class HoldOrder(TransactionRows rows)
@@ -22,7 +23,9 @@ internal sealed class HoldOrder(TransactionRows rows)
     private const int TriedKeysMin = 16;
 
     private int _triedKeysMax = Transaction.KeysMax; // shrinks under contention, which wastes the keys after a refusal
-    private bool _wasRefused;
+
+    /// <summary>A key that could not be waited for was in use, so the next round waits for its partition.</summary>
+    public bool WasRefused { get; private set; }
 
     /// <summary>Whether the keys from the latest call of <see cref="TakeNext"/> may be waited for.</summary>
     public bool MayWait { get; private set; }
@@ -37,10 +40,8 @@ internal sealed class HoldOrder(TransactionRows rows)
 
     /// <summary>Adds the keys to ask for next to an empty list. It stays empty if all keys are held.</summary>
     /// <param name="into">The list.</param>
-    /// <param name="memory">
-    /// Limits the keys. After a refusal, the wait is for all keys of the partition that fit, which ensures progress.
-    /// </param>
-    public void TakeNext(List<TransactionRow> into, MemoryReservation? memory)
+    /// <param name="keysMax">Limits the keys. After a refusal, it should allow for a whole partition.</param>
+    public void TakeNext(List<TransactionRow> into, int keysMax)
     {
         rows.Sort();
         int first = FirstMissingRank(), missingRanks = 0, lastMissing = -1, lastHeld = -1;
@@ -53,11 +54,10 @@ internal sealed class HoldOrder(TransactionRows rows)
             else
                 lastMissing = rank;
         }
-        MayWait = lastHeld < first && (lastHeld < 0 || _wasRefused || missingRanks <= SequentialPartitionsMax);
-        int keysMax = (MayWait && _wasRefused ? memory?.KeysMax : memory?.RoundKeys) ?? int.MaxValue;
+        MayWait = lastHeld < first && (lastHeld < 0 || WasRefused || missingRanks <= SequentialPartitionsMax);
         if (!MayWait)
             keysMax = Math.Min(keysMax, _triedKeysMax);
-        _wasRefused = false;
+        WasRefused = false;
         for (int index = 0; index < rows.Count; index++)
         {
             if (!rows[index].IsLocked && into.Count < keysMax && (!MayWait || rows.RankAt(index) == first))
@@ -70,7 +70,7 @@ internal sealed class HoldOrder(TransactionRows rows)
     /// <summary>Returns the keys to release, because a key that could not be waited for was in use.</summary>
     public List<TransactionRow> OnRefused(int triedKeys)
     {
-        _wasRefused = true;
+        WasRefused = true;
         _triedKeysMax = Math.Max(TriedKeysMin, triedKeys / 2);
         int first = FirstMissingRank();
         List<TransactionRow> later = [];

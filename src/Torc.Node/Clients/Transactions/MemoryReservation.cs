@@ -4,12 +4,15 @@ namespace Torc.Node.Clients.Transactions;
 
 /// <summary>
 /// One call's part of <see cref="TransactionMemory"/>. The size of a value is known only once it is held, so the call
-/// asks for its keys in rounds, estimates the next round from the values that it has, and reserves memory for that.
+/// asks for its keys in rounds, estimates the next round from the values that it holds, and reserves memory for that.
 /// </summary>
 /// <remarks>A call must hold no key while it waits here, because the calls that have the memory may need it.</remarks>
 internal sealed class MemoryReservation(TransactionMemory memory)
 {
     private const int Copies = TransactionMemory.CopiesOfValue;
+
+    /// <summary>The copies that exist as soon as a key is held. The others come with the commit or the reply.</summary>
+    private const int HeldCopies = Copies / 2;
 
     /// <summary>The size of the first round, for which there is no estimate.</summary>
     private const int FirstKeysMax = 4;
@@ -23,12 +26,15 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// <summary>A call that needs less than this part of the limit reserves nothing.</summary>
     private const int UnreservedOneIn = 128;
 
-    /// <summary>After this time, the stores have nothing more to give up.</summary>
+    /// <summary>If the host has made no room in this time, the call runs without it and does not ask again.</summary>
     private const long RoomWaitMicrosMax = 1_000_000;
 
     private Phase _phase;
     private long _bytes;
-    private long _sinceMicros; // when the phase began
+    private long _unusedBytes; // the part of the reservation that is not allocated yet
+    private long? _queuedMicros; // of the first reservation, so that a larger one keeps its place
+    private long _reservedMicros;
+    private bool _waitsForRoom = true;
     private long _averageValueBytes = 1;
     private int _sampledKeys;
 
@@ -43,49 +49,73 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// <summary>The limit on the total size of the call's values.</summary>
     public long ValueBytesMax => memory.BytesMax / Copies;
 
-    /// <summary>The number of keys to ask for in the next round.</summary>
-    public int RoundKeys =>
-        _sampledKeys == 0 ? FirstKeysMax : Math.Min(1 + (KeysMax / RoundOneIn), _sampledKeys * GrowthFactor);
+    /// <summary>The number of keys in the round that <see cref="TryCover"/> has planned.</summary>
+    public int RoundKeys { get; private set; } = FirstKeysMax;
 
-    /// <summary>About so many keys reach <see cref="ValueBytesMax"/>.</summary>
-    public int KeysMax => int.CreateSaturating(1 + (ValueBytesMax / _averageValueBytes));
+    /// <summary>Plans the next round. Returns false if the call has to pause, and then ask again.</summary>
+    /// <param name="heldBytes">The size of the values that the call holds.</param>
+    /// <param name="heldKeys">Their number.</param>
+    /// <param name="missingKeys">The number of keys that it does not hold yet.</param>
+    /// <param name="asksForAll">The round has all keys whose values are expected to fit within the limit.</param>
+    /// <param name="nowMicros">The monotonic time.</param>
+    public bool TryCover(long heldBytes, int heldKeys, int missingKeys, bool asksForAll, long nowMicros)
+    {
+        PlanRound(heldBytes, heldKeys, asksForAll);
+        long nextBytes = Copies * (heldBytes + (Math.Min(missingKeys, RoundKeys) * _averageValueBytes));
+        if (Math.Min(nextBytes, memory.BytesMax) > Math.Max(_bytes, memory.BytesMax / UnreservedOneIn))
+            Queue(nextBytes, allBytes: Copies * (heldBytes + (missingKeys * _averageValueBytes)), nowMicros);
+        if (_phase == Phase.Queued && memory.TryReserve(_bytes, _queuedMicros!.Value, nowMicros))
+        {
+            _phase = Phase.AwaitingRoom;
+            _reservedMicros = nowMicros;
+        }
+        if (_phase >= Phase.AwaitingRoom)
+            SetUnused(Math.Max(0, _bytes - (HeldCopies * heldBytes)));
+        if (_phase == Phase.AwaitingRoom)
+            _waitsForRoom &= nowMicros - _reservedMicros <= RoomWaitMicrosMax;
+        if (_phase == Phase.AwaitingRoom && (!_waitsForRoom || memory.PollRoom(nowMicros)))
+            _phase = Phase.Granted;
+        return _phase is Phase.None or Phase.Granted;
+    }
 
-    /// <summary>Returns whether the call may run its next round. Otherwise it has to ask again after a pause.</summary>
-    public bool TryCover(long heldBytes, int heldKeys, int missingKeys, long nowMicros)
+    public void Release()
+    {
+        if (_phase >= Phase.AwaitingRoom)
+            memory.Release(_bytes);
+        SetUnused(0);
+        _phase = Phase.None;
+        _bytes = 0;
+    }
+
+    private void PlanRound(long heldBytes, int heldKeys, bool asksForAll)
     {
         if (heldKeys > 0 && heldKeys >= _sampledKeys)
         {
             _sampledKeys = heldKeys;
             _averageValueBytes = 1 + (heldBytes / heldKeys);
         }
-        long nextBytes = Copies * (heldBytes + (Math.Min(missingKeys, RoundKeys) * _averageValueBytes));
-        if (Math.Min(nextBytes, memory.BytesMax) > Math.Max(_bytes, memory.BytesMax / UnreservedOneIn))
-        {
-            // Doubling instead of trusting the estimate keeps one large value among small ones from emptying the cache.
-            long allBytes = Copies * (heldBytes + (missingKeys * _averageValueBytes));
-            Release();
-            _bytes = Math.Min(Math.Min(2 * nextBytes, allBytes + (allBytes / 8)), memory.BytesMax);
-            Enter(Phase.Queued, nowMicros);
-        }
-        if (_phase == Phase.Queued && memory.TryReserve(_bytes, _sinceMicros, nowMicros))
-            Enter(Phase.AwaitingRoom, nowMicros);
-        bool hasWaitedEnough = nowMicros - _sinceMicros > RoomWaitMicrosMax;
-        if (_phase == Phase.AwaitingRoom && (hasWaitedEnough || memory.PollRoom(nowMicros)))
-            Enter(Phase.Granted, nowMicros);
-        return _phase is Phase.None or Phase.Granted;
+        int fittingKeys = int.CreateSaturating(1 + (ValueBytesMax / _averageValueBytes));
+        int usualKeys = Math.Min(1 + (fittingKeys / RoundOneIn), _sampledKeys * GrowthFactor);
+        if (_sampledKeys > 0)
+            RoundKeys = asksForAll ? fittingKeys : usualKeys;
     }
 
-    public void Release()
+    /// <summary>
+    /// A reservation grows by doubling, which limits how often the call starts over. It does not jump to the estimate
+    /// for all keys, because one large value among small ones would then empty the cache.
+    /// </summary>
+    private void Queue(long nextBytes, long allBytes, long nowMicros)
     {
-        if (_phase is Phase.AwaitingRoom or Phase.Granted)
-            memory.Release(_bytes);
-        _phase = Phase.None;
-        _bytes = 0;
+        long bytes = Math.Max(2 * _bytes, Math.Min(2 * nextBytes, allBytes + (allBytes / 8)));
+        Release();
+        _bytes = Math.Min(bytes, memory.BytesMax);
+        _queuedMicros ??= nowMicros;
+        _phase = Phase.Queued;
     }
 
-    private void Enter(Phase phase, long nowMicros)
+    private void SetUnused(long bytes)
     {
-        _phase = phase;
-        _sinceMicros = nowMicros;
+        memory.AddUnused(bytes - _unusedBytes);
+        _unusedBytes = bytes;
     }
 }

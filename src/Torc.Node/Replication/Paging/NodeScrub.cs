@@ -14,7 +14,7 @@ namespace Torc.Node.Replication.Paging;
 /// </summary>
 /// <param name="shard">The shard.</param>
 /// <param name="isLogDamaged">
-/// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the first scrub reads the rows too.
+/// Recovery has skipped corrupt records. A row may then have lost all of its nodes, so the rows are read too, once.
 /// </param>
 internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
 {
@@ -137,6 +137,8 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 owner.Trees.AddLease(roots, ChunkSweep.FormerMs(Shard), isComplete: false);
                 yield return wait;
             }
+            if (fetch.Missing is not null && Shard.Chunks.Shortage is not null)
+                Shard.Paging.Scrub._scrubbed.Remove(partition); // the next pass has to find the row again
             if (fetch.Missing is { } node && Shard.Chunks.Shortage is null && owner.Row == row && row.IsPaged)
                 owner.Trees.OnLost(node, row);
         }

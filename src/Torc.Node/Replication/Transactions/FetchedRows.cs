@@ -88,11 +88,22 @@ internal sealed class FetchedRows(Shard shard)
 
     private const int CountMax = 16_384, RetainedBytesMax = 64 << 10;
 
+    /// <summary>The copies of all shards may take this part of the <see cref="TransactionMemory"/>.</summary>
+    private const int MemoryOneIn = 16;
+
+    /// <summary>The weight of one copy in the average size, and the part of that average that a tick forgets.</summary>
+    private const int SampleOneIn = 16, ForgottenOneIn = 64;
+
     private readonly Dictionary<ulong, FetchedRow> _byKey = [];
     private readonly List<FetchedRow> _direct = [];
     private readonly ByteWriter _directReply = new();
+    private long _averageBytes; // of recent copies
 
     public RowMirrors Mirrors { get; } = new(shard);
+
+    /// <summary>Transactions that need further copies run on holds, which reserve memory for their values.</summary>
+    private bool IsMemoryFull =>
+        _byKey.Count * _averageBytes > shard.Node.TransactionMemory.BytesMax / MemoryOneIn / shard.Node.Shards.Count;
 
     public bool IsOnThisNode(ushort partition) =>
         shard.Node.IsCompleteHere(partition) && shard.View.Map!.IsReplica(partition, shard.View.Self);
@@ -109,7 +120,7 @@ internal sealed class FetchedRows(Shard shard)
         ulong gateKey = Promises.GateOf(key);
         if (!_byKey.TryGetValue(gateKey, out FetchedRow? row))
         {
-            if (_byKey.Count >= CountMax)
+            if (_byKey.Count >= CountMax || IsMemoryFull)
                 return null;
             _byKey.Add(gateKey, row = new FetchedRow(key.Keyspace, key.Partition, key.Key.ToArray()));
         }
@@ -186,6 +197,7 @@ internal sealed class FetchedRows(Shard shard)
     public void OnTick()
     {
         Mirrors.OnTick();
+        _averageBytes -= _averageBytes / ForgottenOneIn;
         foreach ((ulong gateKey, FetchedRow row) in _byKey)
         {
             if (row.RequestedMicros is null && row.State != FetchState.InUse)
@@ -252,6 +264,11 @@ internal sealed class FetchedRows(Shard shard)
             return true;
         if (state is FetchState.Ready or FetchState.Mirrored)
             (row.Bounds, row.Version) = (RowBounds.Read(ref body), body.ReadVersion());
+        if (state == FetchState.Ready)
+        {
+            _averageBytes += (body.Remaining - _averageBytes) / SampleOneIn;
+            state = IsMemoryFull ? FetchState.Unavailable : state;
+        }
         if (state == FetchState.Ready)
         {
             row.Bytes = body.TakeRest().ToArray();

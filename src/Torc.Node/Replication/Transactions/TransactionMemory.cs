@@ -6,20 +6,20 @@ namespace Torc.Node.Replication.Transactions;
 /// of megabytes before the host notices.
 /// </summary>
 /// <remarks>
-/// Any thread may use it. Only the reserved total is exact; a race on the other fields costs at most another poll.
+/// Any thread may use it. Only the totals are exact; a race on the other fields costs at most another poll.
 /// </remarks>
 public sealed class TransactionMemory
 {
     /// <summary>
-    /// A value is in memory about this often: as read from disk, at its coordinator, in the transaction, and then
-    /// either in the stages of the reply or as read again for the commit.
+    /// A value is in memory about this many times: as read from disk, at its coordinator, in the transaction, and
+    /// then either in the stages of the reply or as read again for the commit.
     /// </summary>
     internal const int CopiesOfValue = 8;
 
     /// <summary>A transaction that has not polled for this long has stopped waiting.</summary>
     private const long PollMicrosMax = 100_000;
 
-    private long _reservedBytes;
+    private long _reservedBytes, _unusedBytes;
     private long _wantsRoomUntilMicros;
     private long _oldestWaitMicros, _oldestWaitsUntilMicros;
 
@@ -34,9 +34,10 @@ public sealed class TransactionMemory
     internal bool IsLimited => BytesMax != long.MaxValue;
 
     /// <summary>The memory that the host should make room for.</summary>
-    public long WantedBytes(long nowMicros) => nowMicros < _wantsRoomUntilMicros ? ReservedBytes : 0;
+    public long WantedBytes(long nowMicros) =>
+        nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0;
 
-    /// <summary>Fails if the bytes do not fit beside the other reservations, or an older request is waiting.</summary>
+    /// <summary>Fails if an older request is waiting, or other reservations leave too little.</summary>
     internal bool TryReserve(long bytes, long waitsSinceMicros, long nowMicros)
     {
         if (nowMicros < _oldestWaitsUntilMicros && _oldestWaitMicros < waitsSinceMicros)
@@ -50,14 +51,16 @@ public sealed class TransactionMemory
         return fits;
     }
 
-    /// <summary>Returns whether the process has room for all reservations, and otherwise asks the host for it.</summary>
+    /// <summary>Returns whether the process has room for what is reserved, and otherwise asks for it.</summary>
     internal bool PollRoom(long nowMicros)
     {
-        if (ReservedBytes <= RoomBytes)
-            return true;
-        _wantsRoomUntilMicros = nowMicros + PollMicrosMax;
-        return false;
+        bool hasRoom = Interlocked.Read(ref _unusedBytes) <= RoomBytes;
+        _wantsRoomUntilMicros = hasRoom ? 0 : nowMicros + PollMicrosMax;
+        return hasRoom;
     }
+
+    /// <summary>Changes the amount of memory that is reserved but not allocated yet.</summary>
+    internal void AddUnused(long bytes) => Interlocked.Add(ref _unusedBytes, bytes);
 
     internal void Release(long bytes) => Interlocked.Add(ref _reservedBytes, -bytes);
 }

@@ -80,6 +80,9 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Of the row as it is now.</summary>
     public int Bytes => _bytes.Length;
 
+    /// <summary>Like <see cref="Bytes"/>, but the value of a hold stays in memory when a command replaces it.</summary>
+    public int LoadedBytes => Math.Max(_bytes.Length, _value.Length);
+
     /// <summary>Of a large row that stayed with its coordinator.</summary>
     public RemoteCommands? Remote { get; private set; }
 

@@ -74,7 +74,7 @@ internal sealed class MemoryGovernor(
             : Math.Max(0, GC.GetGCMemoryInfo().TotalCommittedBytes - GC.GetTotalMemory(forceFullCollection: false));
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
-        return Math.Max(0, wanted - reusable);
+        return limits.CanShrinkStores ? Math.Max(0, wanted - reusable) : 0;
     }
 
     private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)

@@ -1,3 +1,4 @@
+using Torc.Node;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Server.Hosting.Shards;
@@ -15,7 +16,10 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     private const int ReplyOneIn = 8;
     private const long ReplyBytesMin = 32 << 20;
     private const long TransactionBytesMin = 240 << 20;
-    private const int TransactionExcessOneIn = 14;
+    private const int TransactionPercent = 60;
+
+    /// <summary>A full node is at its limit, so without this margin every large transaction would wait.</summary>
+    private const int TransactionMarginPercent = 7;
 
     /// <summary>Without a limit in bytes, a store with files may hold this many whole segments in any case.</summary>
     private const int SegmentsPerShardMin = 6;
@@ -45,10 +49,13 @@ internal readonly record struct MemoryLimits(SettingValues Settings, long Availa
     internal long ReplyBytes => Math.Max(ProcessBytes / ReplyOneIn, ReplyBytesMin);
 
     /// <summary>The memory for all copies of the values that transactions load.</summary>
-    internal long TransactionBytes => Math.Max(ProcessBytes / 5 * 3, TransactionBytesMin);
+    internal long TransactionBytes => Math.Max(ProcessBytes / 100 * TransactionPercent, TransactionBytesMin);
 
-    /// <summary>Transactions may take the process up to here at once, so that most of them need not wait.</summary>
-    internal long TransactionCeilingBytes => ProcessBytes + (ProcessBytes / TransactionExcessOneIn);
+    /// <summary>A transaction waits for room if it would take the process above this size.</summary>
+    internal long TransactionCeilingBytes => ProcessBytes / 100 * (100 + TransactionMarginPercent);
+
+    /// <summary>Whether a lower share makes the stores free memory, instead of only refusing writes.</summary>
+    internal bool CanShrinkStores => HasFiles || Settings.Get(CacheSettings.Policy) != EvictionPolicy.None;
 
     private bool HasFiles => Settings.Get(SettingTable.Storage) == StorageChoice.Log;
 

@@ -4,7 +4,8 @@ using System.Globalization;
 namespace Torc.SystemTests.Clients.Matrix;
 
 /// <summary>
-/// All clients of the list against the same servers. What one of them answers wrongly is kept, and the others go on, so that one run tells everything.
+/// Runs all clients of the list against the same servers. A wrong answer is recorded and the other clients continue, so
+/// that one run reports every problem.
 /// </summary>
 internal sealed class MatrixRun : IDisposable
 {

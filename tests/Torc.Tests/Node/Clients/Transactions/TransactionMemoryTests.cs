@@ -71,6 +71,42 @@ public sealed class TransactionMemoryTests
     }
 
     [Fact]
+    public void A_script_that_has_flushed_does_not_give_up_its_keys_for_memory()
+    {
+        const string script = "local kept = redis.call('GET', KEYS[1]) redis.call('FLUSHDB') "
+            + "redis.call('SET', KEYS[1], kept) return redis.call('SET', 'undeclared', kept)";
+        LoopCluster cluster = Filled(3);
+        cluster[0].Node.TransactionMemory.RoomBytes = 0;
+
+        cluster.Ask(0, "EVAL", script, "1", "k0").ShouldBe("+OK");
+
+        cluster.Ask(0, "DBSIZE").ShouldBe(":2");
+    }
+
+    [Fact]
+    public void Values_that_a_script_has_deleted_still_count()
+    {
+        LoopCluster cluster = Filled(3);
+
+        cluster.Ask(0, "EVAL", "for key = 0, 199 do if not redis.call('GETDEL', 'k' .. key) then break end end", "0")
+            .ShouldStartWith(OverLimit);
+
+        cluster.Ask(0, "DBSIZE").ShouldBe(":200");
+    }
+
+    [Fact]
+    public void Copies_of_small_values_from_other_nodes_are_limited_too()
+    {
+        LoopCluster cluster = Filled(6, valueBytes: 50_000);
+        cluster.Ask(0, ["MGET", .. Keys]).ShouldStartWith(OverLimit);
+        long sent = cluster.BytesSent;
+
+        cluster.Ask(0, ["MGET", .. Keys]).ShouldStartWith(OverLimit);
+
+        (cluster.BytesSent - sent).ShouldBeLessThan(3_500_000, "the values on other nodes have 5 MB");
+    }
+
+    [Fact]
     public void A_client_that_leaves_gives_its_memory_back()
     {
         LoopCluster cluster = Filled(3);
@@ -128,11 +164,11 @@ public sealed class TransactionMemoryTests
         cluster.Ask(0, "INCRBY", tag + "last", "0").ShouldBe($":{committed}");
     }
 
-    private static LoopCluster Filled(int nodes, string tag = "")
+    private static LoopCluster Filled(int nodes, string tag = "", int valueBytes = 100_000)
     {
         var cluster = new LoopCluster(nodes, partitions: 64, shards: 1);
         foreach (string key in Keys)
-            cluster.Ask(0, "SET", tag + key, Value).ShouldBe("+OK");
+            cluster.Ask(0, "SET", tag + key, Value[..valueBytes]).ShouldBe("+OK");
         for (int node = 0; node < nodes; node++)
             cluster[node].Node.TransactionMemory.BytesMax = 16_000_000;
         return cluster;
