@@ -51,19 +51,37 @@ function increments(array $counters): int
     return incremented($counters, $pipeline->exec());
 }
 
-serve([
-    'connect' => function () use ($mode, $ports, &$client): string {
-        if ($mode === 'plain') {
-            $client = new Redis();
-            $client->connect('127.0.0.1', $ports[0]);
-        } else {
-            $client = new RedisCluster(null, array_map(fn (int $port): string => "127.0.0.1:$port", $ports), 5, 5);
-            readReplicas($mode === 'replicas');
+function connect(): string
+{
+    global $client, $mode, $ports;
+    if ($mode === 'plain') {
+        $client = new Redis();
+        $client->connect('127.0.0.1', $ports[0]);
+    } else {
+        $client = new RedisCluster(null, array_map(fn (int $port): string => "127.0.0.1:$port", $ports), 5, 5);
+        readReplicas($mode === 'replicas');
+    }
+    return 'connected';
+}
+
+/** With FAILOVER_DISTRIBUTE, version 5.3.7 does not follow MOVED for a dead master's slot until it reconnects. */
+function read(): int
+{
+    global $keys, $mode;
+    try {
+        return right($keys, array_map(fn (string $key): mixed => told(client()->get($key)), $keys));
+    } catch (RedisClusterException $problem) {
+        if ($mode === 'replicas') {
+            connect();
         }
-        return 'connected';
-    },
+        throw $problem;
+    }
+}
+
+serve([
+    'connect' => connect(...),
     'write' => fn (): int => count(array_filter($keys, fn (string $key): bool => told(client()->set($key, "value of $key")))),
-    'read' => fn (): int => right($keys, array_map(fn (string $key): mixed => told(client()->get($key)), $keys)),
+    'read' => read(...),
     'dbsize' => size(...),
     'scan' => function () use ($mode): string {
         // It would send each page to another node of a shard, and cursors belong to the node that gave them.
