@@ -1,5 +1,6 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Trees;
+using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Shards;
 
@@ -13,6 +14,12 @@ internal sealed class NodeCollector(Shard shard)
 {
     private const int GarbageOneIn = 8;
     private const int DeletesPerTurn = 128;
+
+    /// <summary>While checkpoints write nodes, a sweep has to outpace them, or garbage would fill the disk.</summary>
+    private const int BusyDeletesPerTurn = 512;
+
+    /// <summary>Replaced trees share most of their leaves. Finding one already deleted costs far less.</summary>
+    private const int LookupsPerDelete = 16;
 
     private readonly HashSet<ChunkOwner> _owners = [];
     private PendingIo? _running;
@@ -42,7 +49,9 @@ internal sealed class NodeCollector(Shard shard)
 
     private sealed class Sweep(Shard shard, ChunkOwner[] owners) : PendingIo(shard)
     {
-        private int _deletes;
+        private int _lookups; // in this turn; a delete counts as several
+        private long _writtenBytes = shard.Paging.WrittenBytes;
+        private int _deletesMax = DeletesPerTurn;
 
         protected override IEnumerable<PendingIoWait> Run() => owners.SelectMany(SweepKey);
 
@@ -72,13 +81,28 @@ internal sealed class NodeCollector(Shard shard)
                 if (node.Level > 0 && reader.Children.Length == 0)
                     Shard.Paging.Scrub.Request(owner.Key.Partition); // only a scrub can find its children now
                 Array.ForEach(node.Level > 0 ? reader.Children : [], doomed.Push);
+                long stored = CountNodes(owner);
                 while (!marks.Keeps(node.Id) && !owner.Trees.TryDelete(this, node.Id, out PendingIoWait wait))
                     yield return wait;
-                if (++_deletes % DeletesPerTurn == 0)
+                if (EndsTurn(hasDeleted: CountNodes(owner) != stored))
                     yield return PendingIoWait.ForOthers;
             }
             if (marks.IsStale)
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
+        }
+
+        private long CountNodes(ChunkOwner owner) =>
+            Shard.Store.Counts(KeyspaceSettings.NodesId, owner.Key.Partition).Records;
+
+        private bool EndsTurn(bool hasDeleted)
+        {
+            _lookups += hasDeleted ? LookupsPerDelete : 1;
+            if (_lookups < _deletesMax * LookupsPerDelete)
+                return false;
+            _lookups = 0;
+            _deletesMax = Shard.Paging.WrittenBytes > _writtenBytes ? BusyDeletesPerTurn : DeletesPerTurn;
+            _writtenBytes = Shard.Paging.WrittenBytes;
+            return true;
         }
     }
 }
