@@ -27,6 +27,9 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>It keeps writes for nodes that were down.</summary>
     public bool HasHints { get; init; }
 
+    /// <summary>Changes when the peer has considered this node down for a while, and so has sent it no writes.</summary>
+    public int ReportedOutages { get; init; }
+
     /// <summary>Classes of nearness, the lowest to be asked first: coarse, because small differences say nothing.</summary>
     public int Distance => Reluctance > 0 ? int.MaxValue - ReluctanceMax + Reluctance : BitOperations.Log2((ulong)Math.Max(LatencyMicros, 0) / NearMicros | 1);
 
@@ -145,7 +148,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         for (int i = 0; i < Peers.Length; i++)
         {
             PeerState a = Peers[i], b = other.Peers[i];
-            if (a.Responsiveness != b.Responsiveness)
+            if (a.Responsiveness != b.Responsiveness || a.ReportedOutages != b.ReportedOutages)
                 return false;
             if (a.IsUp != b.IsUp || a.IsAlive != b.IsAlive || a.HasSlowDisk != b.HasSlowDisk || a.HasFullDisk != b.HasFullDisk || a.IsStopping != b.IsStopping || a.HasHints != b.HasHints || a.Node != b.Node || a.MapEpoch != b.MapEpoch || a.Incomplete != b.Incomplete || IsOtherOffset(a, b) || IsOtherLatency(a, b))
                 return false;

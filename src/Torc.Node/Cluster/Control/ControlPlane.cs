@@ -494,8 +494,11 @@ public sealed class ControlPlane
         foreach (PeerState peer in next.Peers)
         {
             bool was = View?.IsUp(peer.Node.Id) ?? false;
-            if (was != peer.IsUp && peer.Node.Id != _self.Id)
-                outbox?.Events.Add(new NodeEvent(was ? NodeEventKind.PeerDown : NodeEventKind.PeerUp, Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
+            if (was == peer.IsUp || peer.Node.Id == _self.Id)
+                continue;
+            outbox?.Events.Add(new NodeEvent(was ? NodeEventKind.PeerDown : NodeEventKind.PeerUp, Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
+            if (!was && View?.PeerOf(peer.Node.Id) is not null)
+                _heartbeats.OnOutageEnded(peer.Node.Id);
         }
         View = next;
     }
@@ -517,6 +520,7 @@ public sealed class ControlPlane
                 HasFullDisk = _reports.HasFullDisk(listed.Id),
                 HasSlowDisk = _heartbeats.HasSlowDisk(listed.Id),
                 IsStopping = _heartbeats.IsStopping(listed.Id),
+                ReportedOutages = _reports.OutagesReportedBy(listed.Id),
                 MapEpoch = listed.Id == _self.Id ? map.Epoch : _reports.ReportedMapEpochOf(listed.Id),
             });
         }

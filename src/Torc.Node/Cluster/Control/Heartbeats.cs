@@ -13,6 +13,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     private readonly int _intervalMs = node.Options.HeartbeatIntervalMs;
     private readonly SlowDisks _slowDisks = new();
     private readonly HashSet<ushort> _knowOfStop = []; // over the present link
+    private readonly Dictionary<ushort, int> _outages = [];
     private long _stopsSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
     private int _round;
@@ -31,6 +32,12 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     /// <summary>A peer has answered a heartbeat that said that this node stops.</summary>
     public bool KnowsOfStop(ushort peer) => _knowOfStop.Contains(peer);
+
+    /// <summary>
+    /// This node has sent the peer no writes while it considered it down. The peer may not have noticed anything, so
+    /// the next heartbeat tells it (<see cref="PeerState.ReportedOutages"/>).
+    /// </summary>
+    public void OnOutageEnded(ushort peer) => _outages[peer] = _outages.GetValueOrDefault(peer) + 1;
 
     public void LinkDown(ushort from)
     {
@@ -105,6 +112,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
             HasHints = node.HasHints,
             HasFullDisk = node.HasFullDisk,
             IsStopping = IsSelfStopping,
+            Outages = _outages.GetValueOrDefault(to),
             Level = levelMax,
             Log = Positions.Own,
             IncompleteBits = reports.OwnIncompleteBits(),

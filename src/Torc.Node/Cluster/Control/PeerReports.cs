@@ -15,6 +15,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     private readonly Dictionary<ushort, ImmutableArray<bool>> _behind = [];
     private readonly Dictionary<ushort, ulong> _mapEpochs = [];
     private readonly Dictionary<ushort, byte> _levels = []; // over the present link
+    private readonly Dictionary<ushort, int> _outages = [];
     private readonly HashSet<ushort> _withHints = [];
     private readonly HashSet<ushort> _fullDisks = [];
     private readonly HashSet<ushort> _stopping = []; // over the present link
@@ -42,6 +43,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     {
         _mapEpochs[from] = heartbeat.MapEpoch;
         _levels[from] = heartbeat.Level;
+        _outages[from] = heartbeat.Outages;
         Take(_withHints, from, heartbeat.HasHints);
         Take(_fullDisks, from, heartbeat.HasFullDisk);
         Take(_stopping, from, heartbeat.IsStopping);
@@ -90,6 +92,8 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     public bool HasFullDisk(ushort of) => of == Self.Id ? node.HasFullDisk : _fullDisks.Contains(of);
 
     public bool IsStopping(ushort of) => _stopping.Contains(of);
+
+    public int OutagesReportedBy(ushort of) => _outages.GetValueOrDefault(of);
 
     public bool IsAlive(ushort of) => of == Self.Id || isAlive(of);
 

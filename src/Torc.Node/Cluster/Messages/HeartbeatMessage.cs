@@ -8,8 +8,9 @@ namespace Torc.Node.Cluster.Messages;
 /// </summary>
 /// <remarks>
 /// <c>sent at u64 (sender's monotonic microseconds) | wall clock i64 (ms) | map epoch u64 | sync time u32
-/// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk) | newest level u8 |
-/// log position | incomplete bits blob | behind bits blob</c>. See <see cref="LogPosition"/> for the log position.
+/// (microseconds, recent mean) | flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk, upper four bits:
+/// outages) | newest level u8 | log position | incomplete bits blob | behind bits blob</c>. See
+/// <see cref="LogPosition"/> for the log position.
 /// </remarks>
 public readonly ref struct HeartbeatMessage
 {
@@ -17,6 +18,7 @@ public readonly ref struct HeartbeatMessage
     private const int HintsFlag = 2;
     private const int StopsFlag = 4;
     private const int FullDiskFlag = 8;
+    private const int OutagesShift = 4;
 
     public long SentMicros { get; init; }
 
@@ -40,6 +42,12 @@ public readonly ref struct HeartbeatMessage
     /// <summary>The sender is about to end: it finishes what it was given, and is to be given nothing more that others can do.</summary>
     public bool IsStopping { get; init; }
 
+    /// <summary>
+    /// How often the sender has considered the recipient down and then up again, modulo 16. Only a change matters.
+    /// Older versions send 0 and ignore these bits.
+    /// </summary>
+    public int Outages { get; init; }
+
     /// <summary>The highest <see cref="Torc.Core.Maps.ClusterLevel"/> that the sender agrees to.</summary>
     public byte Level { get; init; }
 
@@ -59,7 +67,9 @@ public readonly ref struct HeartbeatMessage
         body.WriteInt64(WallMs);
         body.WriteUInt64(MapEpoch);
         body.WriteUInt32((uint)Math.Min(SyncMicros, uint.MaxValue));
-        body.WriteByte((byte)((HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0) | (IsStopping ? StopsFlag : 0) | (HasFullDisk ? FullDiskFlag : 0)));
+        int flags = (HasSlowDisk ? SlowDiskFlag : 0) | (HasHints ? HintsFlag : 0) | (IsStopping ? StopsFlag : 0)
+            | (HasFullDisk ? FullDiskFlag : 0) | (Outages << OutagesShift);
+        body.WriteByte(unchecked((byte)flags));
         body.WriteByte(Level);
         Log.Encode(body);
         body.WriteBlob(IncompleteBits);
@@ -84,6 +94,7 @@ public readonly ref struct HeartbeatMessage
             HasHints = (flags & HintsFlag) != 0,
             HasFullDisk = (flags & FullDiskFlag) != 0,
             IsStopping = (flags & StopsFlag) != 0,
+            Outages = flags >> OutagesShift,
             Level = reader.ReadByte(),
             Log = LogPosition.Decode(ref reader),
             IncompleteBits = reader.ReadBlob(),

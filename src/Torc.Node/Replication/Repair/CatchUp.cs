@@ -69,8 +69,8 @@ internal sealed class CatchUp(Shard shard)
         }
     }
 
-    /// <summary>A peer can be reached again: it may hold writes that did not get here meanwhile.</summary>
-    public void OnPeerUp(ushort node)
+    /// <summary>This node or the peer has considered the other down, so writes may be missing here.</summary>
+    public void OnOutageEnded(ushort node)
     {
         for (ushort partition = 0; partition < Map.PartitionCount; partition++)
         {
@@ -118,6 +118,9 @@ internal sealed class CatchUp(Shard shard)
         {
             (ushort partition, SortedSet<ushort> peers) = _toRefresh.First();
             if (shard.IsInSync(partition) && !_inProgress.ContainsKey(partition) && !IsReady(partition))
+                break;
+            // A comparison is short, but may have begun before the outage ended, or ask another peer.
+            if (_inProgress.GetValueOrDefault(partition) is { EndsByRule: false })
                 break;
             _toRefresh.Remove(partition);
             // One that completes asks for the others afterwards.

@@ -88,7 +88,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     public ulong PeerProvenMax { get; private set; }
 
     /// <summary>It ends when a rule is met, and waits for peers until then.</summary>
-    private bool EndsByRule => purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
+    public bool EndsByRule => purpose is ExchangePurpose.Complete or ExchangePurpose.CatchUp;
 
     /// <summary>The copy does not count yet: it goes by the floors of those that do.</summary>
     private bool Completes => purpose == ExchangePurpose.Complete;

@@ -525,8 +525,10 @@ public sealed class Shard
         OnPeersDown(previous);
         foreach (PeerState peer in view.Peers)
         {
-            if (peer.IsUp && previous.IsFormed && !previous.IsUp(peer.Node.Id))
-                _repair.CatchUp.OnPeerUp(peer.Node.Id);
+            bool wasCutOff = !previous.IsUp(peer.Node.Id)
+                || previous.PeerOf(peer.Node.Id)?.ReportedOutages != peer.ReportedOutages;
+            if (peer.IsUp && previous.IsFormed && peer.Node.Id != view.Self && wasCutOff)
+                _repair.CatchUp.OnOutageEnded(peer.Node.Id);
         }
     }
 

@@ -1,0 +1,31 @@
+using Torc.Node;
+
+namespace Torc.Tests.Node.Replication.Repair;
+
+/// <summary>A replica gets the writes that it has missed without waiting for a round of anti-entropy.</summary>
+public sealed class OutageTests
+{
+    private const int KeysPerOutage = 20;
+
+    /// <summary>Three nodes have no fallback for hints. The number of outages in a heartbeat wraps at 16.</summary>
+    [Fact]
+    public void A_replica_catches_up_after_outages_that_only_the_coordinator_noticed()
+    {
+        var cluster = new LoopCluster(3, options: new NodeOptions { RepairIntervalMs = 600_000 });
+        for (int outage = 1; outage <= 18; outage++)
+        {
+            cluster.Cut(0, 2);
+            while (cluster[2].Node.View.IsUp(0))
+                cluster.Elapse(20);
+            for (int key = 0; key < KeysPerOutage; key++)
+                cluster[2].Call("SET", $"key:{outage}:{key}", "value").ShouldBe("+OK");
+            cluster[0].Node.View.IsUp(2).ShouldBeTrue();
+            cluster[0].LiveRecords().ShouldBeLessThan(cluster[2].LiveRecords());
+
+            cluster.Heal(0, 2);
+            cluster.Elapse(2_000);
+
+            cluster[0].LiveRecords().ShouldBe(cluster[2].LiveRecords(), $"outage {outage}");
+        }
+    }
+}
