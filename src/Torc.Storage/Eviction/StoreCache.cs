@@ -93,7 +93,10 @@ public sealed class StoreCache : IDisposable
         if (_hasFiles && bytesMax > 0 && IsLimitImplied)
             rule = rule with { Order = EvictionOrder.Never };
         _now = now;
+        bool wasGiven = _limit.IsGiven;
         _limit.Set(bytesMax, rule.Order != EvictionOrder.Never);
+        if (_hasFiles && (_limit.IsGiven || wasGiven))
+            _segments.LimitMarks(_limit.IsGiven);
         _segments.PopulatesLittle = _limit.IsGiven;
         PartitionCounts counts = _limit.HasHand ? _partitions.Sum(rule.Keyspaces) : default;
         Tombstones = counts.Records - counts.Live;

@@ -22,7 +22,7 @@ internal struct RecordMarks(int segmentBytes)
     }
 
     public readonly bool IsMarked(int offset) =>
-        _words != null && (_words[offset / GranuleBytes >> 6] & 1UL << (offset / GranuleBytes & 63)) != 0;
+        _words is { } words && (words[offset / GranuleBytes >> 6] & 1UL << (offset / GranuleBytes & 63)) != 0;
 
     /// <summary>Asks the processor to load the word of a record that will be marked.</summary>
     public readonly unsafe void Prefetch(int offset)
@@ -39,11 +39,14 @@ internal struct RecordMarks(int segmentBytes)
         _words = null;
     }
 
+    /// <summary>The same while another thread may be reading them, so their memory is not reused.</summary>
+    public void Drop() => _words = null;
+
     private ulong[] Words()
     {
         if (_words == null)
         {
-            ulong[] words = ArrayPool<ulong>.Shared.Rent((segmentBytes / GranuleBytes / 64) + 1);
+            ulong[] words = ArrayPool<ulong>.Shared.Rent(((segmentBytes - 1) / GranuleBytes / 64) + 1);
             Array.Clear(words);
             Volatile.Write(ref _words, words); // who looks for marks outside the shard's lock finds none that were not made
         }

@@ -17,6 +17,7 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     private const int LineBytes = 64, AheadBytesMax = 4_096;
 
     private int _readers;
+    private bool _marksOnlyInMemory;
     private RecordMarks _touched = new(segmentBytes);
     private RecordMarks _dead = new(segmentBytes);
 
@@ -212,7 +213,19 @@ internal sealed unsafe class Segment(long sequence, int segmentBytes, int slot)
     public bool IsTouched(int offset) => _touched.IsMarked(offset);
 
     /// <summary>The record at the offset was replaced or forgotten, and never comes back: what compaction asks before it looks a key up. Not every dead record is known.</summary>
-    public void MarkDead(int offset) => _dead.Mark(offset);
+    public void MarkDead(int offset)
+    {
+        if (IsResident || !_marksOnlyInMemory)
+            _dead.Mark(offset);
+    }
+
+    /// <summary>Sets whether the segment has dead marks only while it is in memory.</summary>
+    public void LimitMarks(bool isLimited)
+    {
+        _marksOnlyInMemory = isLimited;
+        if (isLimited && !IsResident)
+            _dead.Drop();
+    }
 
     /// <summary>A change of the record at the offset is near.</summary>
     public void PrefetchMarks(int offset) => _dead.Prefetch(offset);

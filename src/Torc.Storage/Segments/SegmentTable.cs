@@ -182,6 +182,16 @@ internal sealed unsafe class SegmentTable : IHashSource, IDisposable
         return bytes;
     }
 
+    /// <summary>
+    /// Dead marks take 4 MB for each GB of log, and only save compaction a lookup in the key directory. Under a memory
+    /// limit, segments on disk therefore have none.
+    /// </summary>
+    public void LimitMarks(bool isLimited)
+    {
+        foreach (Segment segment in _ordered)
+            segment.LimitMarks(isLimited);
+    }
+
     /// <summary>No record of a resident segment is needed in memory before the one at an offset.</summary>
     public void Pass(Segment segment, int before)
     {
