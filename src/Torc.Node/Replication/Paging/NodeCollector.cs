@@ -1,6 +1,5 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Trees;
-using Torc.Core.Maps;
 using Torc.Node.Replication.Chunks;
 using Torc.Node.Replication.Shards;
 
@@ -81,18 +80,16 @@ internal sealed class NodeCollector(Shard shard)
                 if (node.Level > 0 && reader.Children.Length == 0)
                     Shard.Paging.Scrub.Request(owner.Key.Partition); // only a scrub can find its children now
                 Array.ForEach(node.Level > 0 ? reader.Children : [], doomed.Push);
-                long stored = CountNodes(owner);
-                while (!marks.Keeps(node.Id) && !owner.Trees.TryDelete(this, node.Id, out PendingIoWait wait))
+                bool wasStored = false;
+                while (!marks.Keeps(node.Id)
+                    && !owner.Trees.TryDelete(this, node.Id, out wasStored, out PendingIoWait wait))
                     yield return wait;
-                if (EndsTurn(hasDeleted: CountNodes(owner) != stored))
+                if (EndsTurn(wasStored))
                     yield return PendingIoWait.ForOthers;
             }
             if (marks.IsStale)
                 Shard.Paging.Scrub.Request(owner.Key.Partition);
         }
-
-        private long CountNodes(ChunkOwner owner) =>
-            Shard.Store.Counts(KeyspaceSettings.NodesId, owner.Key.Partition).Records;
 
         private bool EndsTurn(bool hasDeleted)
         {

@@ -34,7 +34,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
     {
         if (shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records > 0
             || (isLogDamaged && !_hasStarted && shard.Node.ShardOf(partition) == shard.Index))
-            _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.FormerMs(shard)));
+            Schedule(partition);
     }
 
     public void OnTick()
@@ -51,10 +51,21 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
         _running = new Pass(shard, next, readsRows: isLogDamaged && _scrubbed.Add(next)).Start();
     }
 
+    /// <summary>A pass had no space to complete a row. The row may have no nodes, so it has to be read again.</summary>
+    private void Repeat(ushort partition)
+    {
+        _scrubbed.Remove(partition);
+        Schedule(partition);
+    }
+
+    private void Schedule(ushort partition) =>
+        _dueMicros.TryAdd(partition, shard.Deadline(2 * ChunkSweep.FormerMs(shard)));
+
     private sealed class Pass(Shard shard, ushort partition, bool readsRows) : PendingIo(shard), IScanVisitor
     {
         private readonly List<byte[]> _names = [];
         private readonly Dictionary<ChunkOwner, (NodeMarks Marks, int Seen)> _keys = [];
+        private bool _hasDeleted; // in this step
 
         public void Visit(in RecordView record) => _names.Add(record.Key.ToArray());
 
@@ -76,12 +87,11 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
 
         private IEnumerable<PendingIoWait> CheckVisited()
         {
-            long records = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records;
+            _hasDeleted = false;
             foreach (PendingIoWait wait in _names.SelectMany(Check))
                 yield return wait;
             _names.Clear();
-            bool hasDeleted = Shard.Store.Counts(KeyspaceSettings.NodesId, partition).Records < records;
-            long nextMicros = hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
+            long nextMicros = _hasDeleted ? 0 : Shard.Deadline(Shard.Options.TickIntervalMs / 2);
             yield return PendingIoWait.ForOthers;
             while (Shard.Now.MonotonicMicros < nextMicros)
                 yield return PendingIoWait.Later;
@@ -118,8 +128,10 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
             }
             (NodeMarks marks, int seen) = known;
             _keys[owner] = (marks, seen + (marks.IsComplete && marks.Reaches(node) ? 1 : 0));
-            while (!marks.Keeps(node) && !owner.Trees.TryDelete(this, node, out PendingIoWait wait))
+            bool wasStored = false;
+            while (!marks.Keeps(node) && !owner.Trees.TryDelete(this, node, out wasStored, out PendingIoWait wait))
                 yield return wait;
+            _hasDeleted |= wasStored;
         }
 
         /// <summary>
@@ -138,7 +150,7 @@ internal sealed class NodeScrub(Shard shard, bool isLogDamaged)
                 yield return wait;
             }
             if (fetch.Missing is not null && Shard.Chunks.Shortage is not null)
-                Shard.Paging.Scrub._scrubbed.Remove(partition); // the next pass has to find the row again
+                Shard.Paging.Scrub.Repeat(partition);
             if (fetch.Missing is { } node && Shard.Chunks.Shortage is null && owner.Row == row && row.IsPaged)
                 owner.Trees.OnLost(node, row);
         }

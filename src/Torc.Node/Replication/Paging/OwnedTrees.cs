@@ -118,14 +118,16 @@ internal sealed class OwnedTrees(ChunkOwner owner) : IChunkStore
     }
 
     /// <summary>Returns false if the task has to wait and ask again.</summary>
-    public bool TryDelete(PendingIo task, ChunkId node, out PendingIoWait wait)
+    public bool TryDelete(PendingIo task, ChunkId node, out bool wasStored, out PendingIoWait wait)
     {
         wait = default;
+        wasStored = true;
         Shard.Paging.Cache.Remove(node);
         if (Shard.Store.TryForgetNow(_source.KeyOf(node), node.Length))
             return true;
         FindOutcome found = Shard.Store.Find(_source.KeyOf(node), task.Finished, out _, out ColdRead? cold);
         wait = new PendingIoWait(cold);
+        wasStored = found != FindOutcome.NotFound;
         return found != FindOutcome.Cold && Shard.Store.Forget(_source.KeyOf(node)) == PutOutcome.Done;
     }
 
