@@ -22,7 +22,7 @@ internal static class ExistenceCommands
             with { Event = "del", Traits = DeleteTraits },
         Counting("exists", "1.0.0", CommandFlags.Passive,
             "Counts how many of the given keys exist. At QUORUM and above, it never sees part of a transaction.")
-            with { Traits = CommandTraits.MetadataOnly | CommandTraits.AtomicAtQuorum },
+            with { Traits = CommandTraits.MetadataOnly | CommandTraits.AtomicAtQuorum | CommandTraits.IgnoresValues },
         Counting("touch", "3.2.1", CommandFlags.None,
             "Resets the idle time of the given keys, and counts how many of them exist.")
             with { Traits = CommandTraits.MetadataOnly | CommandTraits.AlwaysTouches },
@@ -38,7 +38,8 @@ internal static class ExistenceCommands
     ];
 
     private static CommandTraits DeleteTraits =>
-        CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum;
+        CommandTraits.MetadataOnly | CommandTraits.DeletesKeys | CommandTraits.AtomicAtQuorum
+        | CommandTraits.IgnoresValues;
 
     private static CommandSpec Deleting(string name, string since, IReadOnlyList<string> categories, CommandFlags flags, string summary) => new()
     {

@@ -22,7 +22,7 @@ internal static class MultiStringCommands
         {
             Name = "mset", Arity = -3, Kind = CommandKind.Plan, MakePlan = static () => new ManySets(), Check = CheckPairs,
             Flags = CommandFlags.Write | CommandFlags.DenyOutOfMemory, Keys = new KeyPositions(1, -1, 2), Categories = CategoryNames.StringWriteSlow,
-            Tips = CommandTips.EachKeySucceeds, Traits = CommandTraits.AtomicAtQuorum,
+            Tips = CommandTips.EachKeySucceeds, Traits = CommandTraits.AtomicAtQuorum | CommandTraits.IgnoresValues,
             Group = "string", Since = "1.0.1", Syntax = "key value [key value ...]", Complexity = "O(N) for N keys",
             Summary = "Writes several strings. At QUORUM and above, all keys are set or none. At lower "
                 + "consistency levels, each key is written separately.",

@@ -144,5 +144,8 @@ public static class ClusterLevel
     /// </summary>
     public const byte PagedRows = 9;
 
+    /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
+    public const byte HoldsWithoutValues = 9;
+
     public static bool IsKnown(int level) => level is >= Oldest and <= Newest;
 }

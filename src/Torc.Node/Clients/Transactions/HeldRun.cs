@@ -57,6 +57,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
     private Transaction? _afterFlush;
     private int _pausePart;
     private long? _lastMemoryWaitMicros;
+    private bool? _ignoresValues;
 
     /// <summary>Which replies the run is waiting for.</summary>
     private enum Phase
@@ -93,6 +94,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     /// <summary>The keys whose values the current run may depend on.</summary>
     private IEnumerable<TransactionRow> ReadRows => _rows.Locked.Where(static row => !row.IsFlushed);
+
+    /// <summary>All commands only check, delete or replace their keys.</summary>
+    private bool IgnoresValues => Session.View.Map!.Level >= ClusterLevel.HoldsWithoutValues
+        && (_ignoresValues ??= (body.QueuedCommands ?? [_context.Call]).All(IgnoresValue));
 
     private Session Session => _context.Session;
 
@@ -170,6 +175,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return;
         }
         _isConfirmed = false;
+        bool ignoresValues = IgnoresValues;
         ulong flags = (_attempts > 0 ? HoldClaim.IsRetry : 0) | (_rows.Locked.Any() ? HoldClaim.HoldsOthers : 0);
         foreach (TransactionRow row in _asked.ToArray())
         {
@@ -179,6 +185,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             Request request = NewRequest(row, LockCommands.Lock);
             if (!_order.MayWait)
                 request.Arguments.Add(LockCommands.NoWait);
+            if (ignoresValues)
+                request.Arguments.Add(LockCommands.NoValue);
             _context.Issue(request);
         }
     }
@@ -224,6 +232,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             HoldNext();
     }
 
+    private static bool IgnoresValue(Request command) => command.Spec.Has(CommandTraits.IgnoresValues)
+        || (command.Spec.SetForm is not null
+            && (command.Spec.KindFor?.Invoke(command.Arguments) ?? command.Spec.Kind) == CommandKind.Write);
+
     /// <summary>Returns false if the transaction has failed instead, or has released its keys to wait.</summary>
     private bool TryReserveMemory()
     {
@@ -239,8 +251,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         }
         long nowMicros = Session.Now.MonotonicMicros;
         int missingKeys = _rows.Count - heldKeys;
+        // Coordinators load even the values that they do not send, so those limit the size of a round too.
+        memory.Sample(IgnoresValues ? _rows.Locked.Sum(static row => (long)row.StoredBytes) : heldBytes, heldKeys);
         // The values are in memory already if all keys are held, so waiting would gain nothing.
-        if (missingKeys == 0 || memory.TryCover(heldBytes, heldKeys, missingKeys, _order.WasRefused, nowMicros))
+        if (missingKeys == 0 || memory.TryCover(heldBytes, missingKeys, _order.WasRefused, nowMicros))
             return true;
         if (nowMicros - transaction.StartedMicros > MemoryWaitMsMax * Instant.MicrosPerMs && heldKeys == 0)
         {

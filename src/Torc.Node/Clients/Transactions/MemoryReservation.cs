@@ -52,15 +52,23 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// <summary>The number of keys in the round that <see cref="TryCover"/> has planned.</summary>
     public int RoundKeys { get; private set; } = FirstKeysMax;
 
+    /// <summary>Takes the total size of the values of all held keys as the estimate for the others.</summary>
+    public void Sample(long valueBytes, int keys)
+    {
+        if (keys == 0 || keys < _sampledKeys)
+            return;
+        _sampledKeys = keys;
+        _averageValueBytes = 1 + (valueBytes / keys);
+    }
+
     /// <summary>Plans the next round. Returns false if the call has to pause, and then ask again.</summary>
     /// <param name="heldBytes">The size of the values that the call holds.</param>
-    /// <param name="heldKeys">Their number.</param>
     /// <param name="missingKeys">The number of keys that it does not hold yet.</param>
     /// <param name="asksForAll">The round has all keys whose values are expected to fit within the limit.</param>
     /// <param name="nowMicros">The monotonic time.</param>
-    public bool TryCover(long heldBytes, int heldKeys, int missingKeys, bool asksForAll, long nowMicros)
+    public bool TryCover(long heldBytes, int missingKeys, bool asksForAll, long nowMicros)
     {
-        PlanRound(heldBytes, heldKeys, asksForAll);
+        PlanRound(asksForAll);
         long nextBytes = Copies * (heldBytes + (Math.Min(missingKeys, RoundKeys) * _averageValueBytes));
         if (Math.Min(nextBytes, memory.BytesMax) > Math.Max(_bytes, memory.BytesMax / UnreservedOneIn))
             Queue(nextBytes, allBytes: Copies * (heldBytes + (missingKeys * _averageValueBytes)), nowMicros);
@@ -87,13 +95,8 @@ internal sealed class MemoryReservation(TransactionMemory memory)
         _bytes = 0;
     }
 
-    private void PlanRound(long heldBytes, int heldKeys, bool asksForAll)
+    private void PlanRound(bool asksForAll)
     {
-        if (heldKeys > 0 && heldKeys >= _sampledKeys)
-        {
-            _sampledKeys = heldKeys;
-            _averageValueBytes = 1 + (heldBytes / heldKeys);
-        }
         int fittingKeys = int.CreateSaturating(1 + (ValueBytesMax / _averageValueBytes));
         int usualKeys = Math.Min(1 + (fittingKeys / RoundOneIn), _sampledKeys * GrowthFactor);
         if (_sampledKeys > 0)

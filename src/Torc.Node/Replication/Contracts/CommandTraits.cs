@@ -65,4 +65,7 @@ internal enum CommandTraits
 
     /// <summary>Reports when or how often its key was accessed, which a transaction cannot see: OBJECT.</summary>
     ReadsAccessTime = 1 << 18,
+
+    /// <summary>Only checks, deletes or replaces its keys, so a transaction need not fetch their values.</summary>
+    IgnoresValues = 1 << 19,
 }

@@ -81,7 +81,8 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
     protected override RequestId PromiseRequestId => Request.RequestId;
 
     /// <summary>
-    /// The row that was read, without the elements of a large one. The view is valid until the hold ends.
+    /// The row that was read, without its elements if it is large or the transaction needs no value. The view is valid
+    /// until the hold ends.
     /// </summary>
     public RowView Row
     {
@@ -285,7 +286,6 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         _sinceMicros = Shard.Now.MonotonicMicros;
         _renewsAllMicros = Shard.Deadline(RenewAllMs);
         _isLarge = row is { Large: not null, IsLoaded: true };
-        _version = RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
         _state = State.Locked;
         Shard.WriteCounts.CountHold();
         Register();
@@ -296,6 +296,12 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         Request.RouteByKey(1, Map);
         Request.ApplyPolicy(Map);
         bool isAgreed = (Replicas.Length == 1 || Reading.IsAgreed || row.HasTotals) && Shard.Registers.MayLend(this, row);
+        // A row that may be an incomplete write could have to be written again, which takes its value.
+        bool omitsValue = LockCommands.IsNoValue(asked) && isAgreed && Request.Policy == KeyspacePolicy.Lww
+            && LockedValue.HasUsableHeader(row, Shard.Now.WallMs);
+        _version = omitsValue
+            ? LockedValue.HeaderOf(row).WriteRow(_row, row.MaxVersion)
+            : RowWriter.Copy(_row, _isLarge ? row.WithoutElements : row);
         LockedValue value = row.HasEnded(Shard.Now.WallMs) ? LockedValue.Expired : Value;
         if (value.Kind == RowKind.None && Map.Level >= ClusterLevel.Absences)
         {

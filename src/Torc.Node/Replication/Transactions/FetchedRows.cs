@@ -252,6 +252,12 @@ internal sealed class FetchedRows(Shard shard)
             _direct.Add(row);
     }
 
+    private bool TryAdmitCopy(int bytes)
+    {
+        _averageBytes += (bytes - _averageBytes) / SampleOneIn;
+        return !IsMemoryFull;
+    }
+
     private bool TryTakeReply(ref ByteReader body)
     {
         var state = (FetchState)body.ReadByte();
@@ -264,12 +270,11 @@ internal sealed class FetchedRows(Shard shard)
             return true;
         if (state is FetchState.Ready or FetchState.Mirrored)
             (row.Bounds, row.Version) = (RowBounds.Read(ref body), body.ReadVersion());
-        if (state == FetchState.Ready)
+        if (state == FetchState.Ready && !TryAdmitCopy(body.Remaining))
         {
-            _averageBytes += (body.Remaining - _averageBytes) / SampleOneIn;
-            state = IsMemoryFull ? FetchState.Unavailable : state;
+            state = FetchState.Unavailable;
         }
-        if (state == FetchState.Ready)
+        else if (state == FetchState.Ready)
         {
             row.Bytes = body.TakeRest().ToArray();
             if (body.Failed || !RowView.TryDecode(row.Version, row.Bytes, out _))

@@ -16,7 +16,7 @@ namespace Torc.Node.Replication.Transactions;
 internal static class LockCommands
 {
     /// <summary>
-    /// <c>torc.hold key hold [now | awaited]</c>: waits for the key, holds it, and answers its row: length,
+    /// <c>torc.hold key hold [[now] [novalue] | awaited]</c>: waits for the key, holds it, and answers its row: length,
     /// <see cref="LockedValue"/>, version, the version that its change will have, and whether a quorum is known to have
     /// it. The value of a large row is a patch that changes nothing. With an <see cref="AwaitedRow"/> the key is held
     /// when there is one, and the answer is <see cref="Nothing"/> when there was none in time. With
@@ -49,6 +49,12 @@ internal static class LockCommands
 
     /// <summary>The unit holds keys that others may wait for: it must not wait for them.</summary>
     public static ReadOnlySpan<byte> NoWait => "now"u8;
+
+    /// <summary>
+    /// From cluster level 9: the transaction will not look at the value, so the reply may have only its header
+    /// (<see cref="LockedValue.HeaderOf"/>).
+    /// </summary>
+    public static ReadOnlySpan<byte> NoValue => "novalue"u8;
 
     private const int LockIdAt = 2;
 
@@ -102,7 +108,9 @@ internal static class LockCommands
     public static bool IsForLockedKey(CommandSpec spec) =>
         IsRelease(spec) || IsExtend(spec) || RemoteRunCommand.Is(spec);
 
-    public static bool IsNoWait(Request request) => request.Arguments.Count == LockIdAt + 2;
+    public static bool IsNoWait(Request request) => HasOption(request, NoWait);
+
+    public static bool IsNoValue(Request request) => HasOption(request, NoValue);
 
     /// <summary>The number that names the hold.</summary>
     public static ulong LockIdOf(Request request) => NumberArgument.At(request.Arguments, LockIdAt);
@@ -131,6 +139,13 @@ internal static class LockCommands
         reply.BulkInteger(isAgreed ? 1 : 0);
         if (rowBase is not null)
             reply.Bulk(rowBase);
+    }
+
+    private static bool HasOption(Request request, ReadOnlySpan<byte> option)
+    {
+        CommandBuffer arguments = request.Arguments;
+        return arguments.Count is LockIdAt + 2 or LockIdAt + 3
+            && (arguments[LockIdAt + 1].SequenceEqual(option) || arguments[arguments.Count - 1].SequenceEqual(option));
     }
 
     private static void Answer(ByteWriter reply, Version version)

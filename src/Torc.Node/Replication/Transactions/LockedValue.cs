@@ -57,6 +57,16 @@ internal readonly ref struct LockedValue(RowKind kind, ReadOnlySpan<byte> value,
     /// <summary>The same of a large row, as a patch that changes nothing.</summary>
     public static LockedValue Unchanged(scoped in RowView row, long wallMs) => row.IsExpired(wallMs) ? default : new LockedValue(row.Kind, ValuePatch.Keeping(row), row.DeadlineMs, row.MaxVersion);
 
+    /// <summary>Whether <see cref="HeaderOf"/> can stand in for a row, except where its elements are read.</summary>
+    public static bool HasUsableHeader(scoped in RowView row, long wallMs) =>
+        row is { IsWhole: true, Large: null, HasTotals: false, HasFieldDeadlines: false } && row.IsLive(wallMs)
+        && row.Kind is RowKind.String or RowKind.Json or RowKind.Hash or RowKind.Set or RowKind.SortedSet
+            or RowKind.List or RowKind.Stream;
+
+    /// <summary>A row's type, expiry time and header, without its elements or bytes.</summary>
+    public static LockedValue HeaderOf(scoped in RowView row) =>
+        new(row.Kind, row.Value[..ValuePatch.HeaderBytesOf(row.Kind, row.Value)], row.DeadlineMs);
+
     public static LockedValue Read(ReadOnlySpan<byte> head, ReadOnlySpan<byte> value)
     {
         var reader = new ByteReader(head);

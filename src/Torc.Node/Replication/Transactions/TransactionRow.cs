@@ -83,6 +83,9 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Like <see cref="Bytes"/>, but the value of a hold stays in memory when a command replaces it.</summary>
     public int LoadedBytes => Math.Max(_bytes.Length, _value.Length);
 
+    /// <summary>The length of a row that its coordinator had to load whole, even if it sent only a header.</summary>
+    public int StoredBytes => IsSmall ? _readBytes : 0;
+
     /// <summary>Of a large row that stayed with its coordinator.</summary>
     public RemoteCommands? Remote { get; private set; }
 

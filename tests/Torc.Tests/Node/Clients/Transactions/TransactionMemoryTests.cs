@@ -13,19 +13,81 @@ public sealed class TransactionMemoryTests
     private static readonly string[] Keys = [.. Enumerable.Range(0, 200).Select(static key => $"k{key}")];
 
     [Theory]
-    [InlineData(1, "MGET")]
-    [InlineData(3, "MGET")]
-    [InlineData(3, "DEL")]
-    public void A_command_whose_values_do_not_fit_is_refused_and_changes_nothing(int nodes, string command)
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_command_whose_values_do_not_fit_is_refused_and_changes_nothing(int nodes)
     {
         LoopCluster cluster = Filled(nodes);
 
-        cluster.Ask(0, [command, .. Keys]).ShouldStartWith(OverLimit);
+        cluster.Ask(0, ["MGET", .. Keys]).ShouldStartWith(OverLimit);
 
         cluster[0].Node.TransactionMemory.ReservedBytes.ShouldBe(0);
         cluster.Ask(0, "DBSIZE").ShouldBe(":200");
         cluster.Ask(0, ["MGET", .. Keys[..15]]).Split(Value).Length.ShouldBe(16);
         cluster.Ask(0, ["DEL", .. Keys[..15]]).ShouldBe(":15");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(6)]
+    public void Commands_that_need_no_values_are_not_limited_by_them(int nodes)
+    {
+        LoopCluster cluster = Filled(nodes);
+        long sent = cluster.BytesSent;
+
+        cluster.Ask(0, ["EXISTS", "missing", .. Keys]).ShouldBe(":200");
+        cluster.Ask(0, "GET", "k7").ShouldEndWith(Value);
+        cluster.Ask(0, ["MSET", .. Keys[..60].SelectMany(static key => new[] { key, "new" })]).ShouldBe("+OK");
+        cluster.Ask(0, ["DEL", "missing", .. Keys[60..120]]).ShouldBe(":60");
+        cluster.Ask(0, "MULTI").ShouldBe("+OK");
+        foreach (string key in Keys[120..])
+            cluster.Ask(0, "UNLINK", key).ShouldBe("+QUEUED");
+        cluster.Ask(0, "SET", "k0", "newer").ShouldBe("+QUEUED");
+        cluster.Ask(0, "EXEC").ShouldBe($"*81 {string.Concat(Enumerable.Repeat(":1 ", 80))}+OK");
+
+        (cluster.BytesSent - sent).ShouldBeLessThan(2_000_000, "the values have 20 MB");
+        cluster.Ask(0, "DBSIZE").ShouldBe(":60");
+        cluster.Ask(0, "MGET", "k0", "k59", "k60").ShouldBe("*3 $5 newer $3 new $-1");
+        cluster[0].Node.TransactionMemory.ReservedBytes.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData("HSET", "field")]
+    [InlineData("SADD")]
+    [InlineData("ZADD", "1")]
+    [InlineData("RPUSH")]
+    [InlineData("XADD", "*", "field")]
+    [InlineData("JSON.SET", "$")]
+    public void Neither_do_they_load_small_collections(string command, params string[] arguments)
+    {
+        var cluster = new LoopCluster(3, partitions: 64, shards: 1);
+        foreach (string key in Keys)
+            cluster.Ask(0, [command, key, .. arguments, $"\"{Value[..10_000]}\""]).ShouldNotStartWith("-");
+        cluster[0].Node.TransactionMemory.BytesMax = 4_000_000;
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ALL").ShouldBe("+OK"); // so they take holds
+
+        cluster.Ask(0, ["EXISTS", .. Keys]).ShouldBe(":200");
+        cluster.Ask(0, ["MSET", .. Keys[..100].SelectMany(static key => new[] { key, "new" })]).ShouldBe("+OK");
+        cluster.Ask(0, ["DEL", .. Keys[100..]]).ShouldBe(":100");
+
+        cluster.Ask(0, "DBSIZE").ShouldBe(":100");
+    }
+
+    [Fact]
+    public void A_check_that_completes_an_incomplete_write_keeps_its_value()
+    {
+        LoopCluster cluster = Filled(3);
+        cluster.Ask(0, "TORC.CONSISTENCY", "READ", "ALL", "WRITE", "ONE").ShouldBe("+OK");
+        cluster.Cut(0, 2);
+        foreach (string key in Keys[..8])
+            cluster.Ask(0, "SET", key, Value + "!").ShouldBe("+OK");
+        cluster.Lose(0, 2);
+        cluster.Heal(0, 2);
+
+        cluster.Ask(0, ["EXISTS", .. Keys[..8]]).ShouldBe(":8");
+
+        foreach (string key in Keys[..8])
+            cluster.Ask(2, "GET", key).ShouldEndWith(Value + "!");
     }
 
     [Theory]
