@@ -101,6 +101,12 @@ public sealed class TorcNode
 
     public TransactionMemory TransactionMemory { get; } = new();
 
+    /// <summary>
+    /// Takes the bytes that a shard has just allocated, and returns whether the process is above its memory limit. The
+    /// host sets it, and must make it return false again soon. Any thread may call it.
+    /// </summary>
+    public Func<long, bool> MemoryBrake { get; set; } = static _ => false;
+
     /// <summary>The limit on the reply to a command that reads several keys, such as MGET.</summary>
     public int CommandReplyBytesMax => (int)Math.Min(Options.ReplyBytesMax, ReplyMemoryBytes);
 

@@ -25,6 +25,9 @@ namespace Torc.Simulator.Cluster;
 /// </summary>
 internal sealed class NodeHost
 {
+    /// <summary>In runs with tiny pages, the process is above its memory limit for a part of each period.</summary>
+    private const long BrakePeriodMicros = 1_700_000, BrakedMicros = 90_000;
+
     private const long LetGoMicrosMax = 2_000_000;
     private const long LookMicros = 10_000;
     private const int QuietLooks = 3;
@@ -51,6 +54,8 @@ internal sealed class NodeHost
         _pages = Random.Fork($"pages {identity.Incarnation}");
         Node = new TorcNode(identity, formation with { LevelMax = machine.LevelMax }, context.Settings.Node, Protocols.Resp.RespLimits.Default, new SimulatedHost(this), context.Commands);
         Node.ShardLocks = new SimulatedShardLocks(Random, busyOneIn: 6);
+        if (context.Settings.Paging.DropChance > 0)
+            Node.MemoryBrake = _ => Now.MonotonicMicros % BrakePeriodMicros < BrakedMicros;
         Processor = context.Costs is { } costs ? new SimulatedProcessor(costs, (micros, action) => context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action))) : null;
         _links = new PeerLinks(this);
         _door = new ClientListener(this);

@@ -170,6 +170,7 @@ internal sealed class NodeHost : IDisposable
         foreach (IEnumerable<ShardHost> ofLoop in hosts.GroupBy(host => _transport.LoopFor(host.Index)))
             ShardCommitter.FormTeam([.. ofLoop.Select(static host => host.Committer)]);
         _parts.Node.ShardLocks = new ShardLocks(hosts);
+        _parts.Node.MemoryBrake = _brake.IsOn;
         _governor = new MemoryGovernor(
             _parts.Node.Shards, _parts.Node.TransactionMemory, _live, _home.Identity.SegmentBytes, _brake, _log);
         _governor.Look();

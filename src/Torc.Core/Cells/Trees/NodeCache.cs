@@ -33,9 +33,15 @@ public sealed class NodeCache(TreeShape shape)
     public long BytesMax { get; private set; } = long.MaxValue;
 
     /// <summary>
-    /// Dirty nodes have used up their memory, so changes wait in the journal until a checkpoint has run.
+    /// Dirty nodes have used up their memory, or the process is above its limit, so changes wait in the journal.
     /// </summary>
     public bool DefersChanges { get; set; }
+
+    /// <summary>
+    /// Is told the size of each new leaf, and returns whether to defer changes at once. A write can allocate twenty
+    /// times its own size, so the end of the turn would be too late.
+    /// </summary>
+    public Func<long, bool> Brake { get; init; } = static _ => false;
 
     /// <summary>The most memory that one command may use for its reply, or for the nodes that it changes.</summary>
     public long CommandBytesMax { get; set; } = long.MaxValue;
@@ -117,6 +123,7 @@ public sealed class NodeCache(TreeShape shape)
     {
         byte[] bytes = RentBytes(packed.Length + spareBytes);
         packed.CopyTo(bytes.AsSpan(NodeCodec.HeaderBytes));
+        DefersChanges = DefersChanges || Brake(bytes.Length);
         return new TreeNode(level: 0) { Bytes = bytes, Size = packed.Length };
     }
 

@@ -35,7 +35,7 @@ internal sealed class PagedRows
     {
         _shard = shard;
         Options = options;
-        Cache = new NodeCache(options.Shape);
+        Cache = new NodeCache(options.Shape) { Brake = bytes => shard.Node.MemoryBrake(bytes) };
         Memory = new RowMemory(shard, this);
         Records = new ColdRecords(shard, this);
         Collector = new NodeCollector(shard);

@@ -11,7 +11,8 @@ namespace Torc.Node.Replication.Paging;
 /// <summary>
 /// Keeps a shard's large rows and its cache of nodes within their common budget. The cache gets what the rows leave.
 /// When the rows take too much, a clock visits them: it pages those that are wholly in memory, checkpoints those with
-/// changed nodes, and unloads the rest. Writers wait while the budget is exceeded and such work is under way.
+/// changed nodes, and unloads the rest. Writers wait while the budget is exceeded and such work is under way, and
+/// while the garbage collector has fallen so far behind them that the process is above its limit.
 /// </summary>
 internal sealed class RowMemory(Shard shard, PagedRows paging)
 {
@@ -94,8 +95,8 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         _releases.RemoveAll(static release => release.Work.IsOver);
         bool wasFull = IsFull;
         // An order command is a write itself, so it may be queued behind a write that waits for memory.
-        cache.DefersChanges = Rows.Bytes > budget
-            && _releases.Exists(static release => release.Work is not OrderCommand);
+        bool isOverBudget = Rows.Bytes > budget && _releases.Exists(static release => release.Work is not OrderCommand);
+        cache.DefersChanges = isOverBudget || (wasFull && cache.Brake(0));
         if (IsFull)
             _explainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
         if (_wakesWaiters || (wasFull && !IsFull))
