@@ -27,7 +27,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>It keeps writes for nodes that were down.</summary>
     public bool HasHints { get; init; }
 
-    /// <summary>Changes when the peer has considered this node down for a while, and so has sent it no writes.</summary>
+    /// <summary>Changes when the peer has considered this node down, and so has sent it no writes.</summary>
     public int ReportedOutages { get; init; }
 
     /// <summary>Classes of nearness, the lowest to be asked first: coarse, because small differences say nothing.</summary>
