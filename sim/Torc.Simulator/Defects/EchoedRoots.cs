@@ -1,6 +1,5 @@
 using Torc.Base;
 using Torc.Core.Maps;
-using Torc.Core.Repair;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Shards;
 using Torc.Simulator.Cluster;
@@ -21,17 +20,17 @@ internal sealed class EchoedRoots(NodeHost host) : FrameTampering
             Write(to, message, message.Body);
             return;
         }
-        var anew = new PeerBuffer();
-        bool hasFloors = reply.Rest.Length % RootBytes != 0;
-        reply.TryReadRest(hasFloors, out ulong floor, out ulong proven, out _);
-        ByteWriter body = TreeRootsReply.Begin(
-            anew, message.Partition, new TreeRootsMessage(reply.Operation, hasFloors), reply.Complete, new ReplicaWatermark(floor, proven, proven));
+        using var body = new ByteWriter();
+        body.Write(message.Body[..^(reply.Rest.Length - BytesBeforeRoots(reply.Rest.Length))]);
         Shard shard = host.Shards[host.Node.ShardOf(message.Partition)].Shard;
         foreach (byte keyspace in Keyspaces)
             WriteOwn(body, shard, keyspace, message.Partition);
-        anew.End();
-        Write(to, message, anew);
+        Write(to, message, body.Written);
     }
+
+    /// <summary>Watermarks and a promise may precede the roots. Only the length tells whether they do.</summary>
+    private static int BytesBeforeRoots(int restBytes) =>
+        ((int[])[0, 16, 32]).First(before => restBytes >= before && (restBytes - before) % RootBytes == 0);
 
     private static void WriteOwn(ByteWriter to, Shard shard, byte keyspace, int partition)
     {
