@@ -39,7 +39,7 @@ internal struct RecordMarks(int segmentBytes)
         _words = null;
     }
 
-    /// <summary>The same while another thread may be reading them, so their memory is not reused.</summary>
+    /// <summary>Like <see cref="Clear"/>, but safe while another thread reads: the array is not pooled.</summary>
     public void Drop() => _words = null;
 
     private ulong[] Words()

@@ -38,8 +38,8 @@ public sealed class NodeCache(TreeShape shape)
     public bool DefersChanges { get; set; }
 
     /// <summary>
-    /// Is told the size of each new leaf, and returns whether to defer changes at once. A write can allocate twenty
-    /// times its own size, so the end of the turn would be too late.
+    /// Called with the size of each new leaf. Returns true to defer further changes immediately. A write can allocate
+    /// twenty times its own size, so checking at the end of the turn would be too late.
     /// </summary>
     public Func<long, bool> Brake { get; init; } = static _ => false;
 

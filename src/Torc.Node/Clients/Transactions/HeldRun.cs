@@ -97,7 +97,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
 
     /// <summary>All commands only check, delete or replace their keys.</summary>
     private bool IgnoresValues => Session.View.Map!.Level >= ClusterLevel.HoldsWithoutValues
-        && (_ignoresValues ??= (body.QueuedCommands ?? [_context.Call]).All(IgnoresValue));
+        && (_ignoresValues ??= (body.QueuedCommands ?? [_context.Call]).All(static command =>
+            command.Spec.Has(CommandTraits.IgnoresValues) || command.Spec.IsPlainSet(command.Arguments)));
 
     private Session Session => _context.Session;
 
@@ -231,10 +232,6 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         else
             HoldNext();
     }
-
-    private static bool IgnoresValue(Request command) => command.Spec.Has(CommandTraits.IgnoresValues)
-        || (command.Spec.SetForm is not null
-            && (command.Spec.KindFor?.Invoke(command.Arguments) ?? command.Spec.Kind) == CommandKind.Write);
 
     /// <summary>Returns false if the transaction has failed instead, or has released its keys to wait.</summary>
     private bool TryReserveMemory()

@@ -52,7 +52,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
     /// <summary>The number of keys in the round that <see cref="TryCover"/> has planned.</summary>
     public int RoundKeys { get; private set; } = FirstKeysMax;
 
-    /// <summary>Takes the total size of the values of all held keys as the estimate for the others.</summary>
+    /// <summary>Estimates the size of the remaining values from the total size of the held ones.</summary>
     public void Sample(long valueBytes, int keys)
     {
         if (keys == 0 || keys < _sampledKeys)

@@ -271,6 +271,10 @@ public sealed record CommandSpec
     /// </summary>
     public Func<CommandBuffer, CommandKind>? KindFor { get; init; }
 
+    /// <summary>Whether a call is a SET that does not depend on the key's current value.</summary>
+    internal bool IsPlainSet(CommandBuffer arguments) =>
+        SetForm is not null && (KindFor?.Invoke(arguments) ?? Kind) == CommandKind.Write;
+
     public bool Has(CommandFlags flag) => (Flags & flag) != 0;
 
     internal bool Has(CommandTraits trait) => (Traits & trait) != 0;

@@ -527,7 +527,7 @@ public sealed class Shard
         {
             bool wasCutOff = !previous.IsUp(peer.Node.Id)
                 || previous.PeerOf(peer.Node.Id)?.ReportedOutages != peer.ReportedOutages;
-            if (peer.IsUp && previous.IsFormed && peer.Node.Id != view.Self && wasCutOff)
+            if (peer.IsUp && previous.IsFormed && wasCutOff)
                 _repair.CatchUp.OnOutageEnded(peer.Node.Id);
         }
     }

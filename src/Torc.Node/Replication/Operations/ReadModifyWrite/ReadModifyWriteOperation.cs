@@ -93,8 +93,8 @@ internal class ReadModifyWriteOperation : ReadThenWriteOperation
     /// A SET that runs here only to have a request ID. Like INCR it changes any value, so it may skip the read. A
     /// superseded write may not, because <see cref="OutcomeCheck"/> relies on its read.
     /// </summary>
-    private bool IsUnconditionalSet => Request is { Kind: CommandKind.ReadModifyWrite, Spec.SetForm: not null }
-        && (Request.Spec.KindFor?.Invoke(Request.Arguments) ?? Request.Spec.Kind) == CommandKind.Write;
+    private bool IsUnconditionalSet =>
+        Request.Kind == CommandKind.ReadModifyWrite && Request.Spec.IsPlainSet(Request.Arguments);
 
     /// <summary>
     /// The request ID to send with the promise request, or none if no other attempt can have been committed.
