@@ -62,6 +62,7 @@ public sealed class NRedisStackTests(SharedCluster shared) : IDisposable
         (kinds.GetRow(0).GetString("kind"), kinds.GetRow(0).GetDouble("mean"), kinds.GetRow(1).GetLong("mean")).ShouldBe(("black", 4.5, 12));
         search[0].AggregateEnumerable(index, new AggregationRequest("*").Load(new FieldName("price")).Cursor(2)).Sum(static row => row.GetLong("price")).ShouldBe(21);
 
+        Wait.Until("the index is built, so that its figures are complete", () => search[1].Info(index).Indexing == 0);
         InfoResult about = search[1].Info(index);
         (about.IndexName, about.NumDocs, about.Attributes.Length).ShouldBe((index, 3, 4));
         search[2].TagVals(index, "kind").Select(static value => value.ToString()).ShouldBe(["black", "white"], ignoreOrder: true);
