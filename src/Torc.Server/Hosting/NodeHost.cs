@@ -53,7 +53,7 @@ internal sealed class NodeHost : IDisposable
     private ShardHost[] _shards = [];
     private PeerListener? _door;
     private PeerDialers? _dialers;
-    private HostTimer? _timer;
+    private HostTimer? _timer, _memoryTimer;
     private MemoryGovernor? _governor;
     private HeapGovernor? _heapGovernor;
     private StorageTotals _totals = new() { Shards = [] };
@@ -196,7 +196,9 @@ internal sealed class NodeHost : IDisposable
         _parts.Links.Loopback = _door.OnLoopback;
         _dialers = new PeerDialers(_transport, Tls.Outbound, _parts.Links, _door.OnDialled, _log, _stopping.Token);
         _control.Dial(_dialers);
-        _timer = new HostTimer(_parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fate);
+        _timer = new HostTimer("ticks", _parts.Node.Options.TickIntervalMs, Tick, Housekeep, _fate);
+        // A tick waits for each shard, and a long turn is exactly when garbage has to be collected.
+        _memoryTimer = new HostTimer("memory", _parts.Node.Options.TickIntervalMs, _governor!.Look, slow: null, _fate);
         _startedMicros = HostClock.MonotonicMicros;
         IsServing = true;
         LogAddressChange();
@@ -325,6 +327,7 @@ internal sealed class NodeHost : IDisposable
     public void Dispose()
     {
         _timer?.Dispose();
+        _memoryTimer?.Dispose();
         _coldReaders.Dispose();
         _parts.Alarms.Dispose();
         foreach (ShardHost shard in _shards)
@@ -394,9 +397,8 @@ internal sealed class NodeHost : IDisposable
 
     private void Tick()
     {
-        _governor!.Look();
         _clientBudget.Tick(MemoryLimits.ProcessBytes, HostClock.MonotonicMicros);
-        _parts.Node.ReplyMemoryBytes = _governor.IsEnforcing ? MemoryLimits.ReplyBytes : long.MaxValue;
+        _parts.Node.ReplyMemoryBytes = _governor!.IsEnforcing ? MemoryLimits.ReplyBytes : long.MaxValue;
         _heapGovernor!.Tick();
         foreach (ShardHost shard in _shards)
             shard.Tick();

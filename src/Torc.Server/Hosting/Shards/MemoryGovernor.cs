@@ -44,7 +44,7 @@ internal sealed class MemoryGovernor(
     /// <summary>Whether the stores have a limit in bytes. Read from anywhere.</summary>
     internal bool IsEnforcing { get; private set; }
 
-    /// <summary>Before each tick of the shards, from one thread.</summary>
+    /// <summary>Call it at every tick interval, from one thread that does not wait for the shards.</summary>
     internal void Look()
     {
         var limits = new MemoryLimits(settings.Now, ProcessLimits.MemoryBytes);

@@ -2,16 +2,16 @@ using System.Diagnostics;
 
 namespace Torc.Server.Platform.Runtime;
 
-/// <summary>The thread that gives a node its ticks: a fast one for shards and control plane, a slow one for housekeeping.</summary>
+/// <summary>A thread that runs one action at a short interval, and optionally another once a second.</summary>
 internal sealed class HostTimer : IDisposable
 {
     private const long SlowIntervalMs = 1_000;
     private readonly ManualResetEventSlim _stop = new(false, spinCount: 0); // it is waited for with nothing to come soon
     private readonly Thread _thread;
 
-    internal HostTimer(int intervalMs, Action fast, Action slow, IFatalErrorHandler fate)
+    internal HostTimer(string name, int intervalMs, Action fast, Action? slow, IFatalErrorHandler fate)
     {
-        _thread = new Thread(() => Run(intervalMs, fast, slow, fate)) { IsBackground = true, Name = "ticks" };
+        _thread = new Thread(() => Run(intervalMs, fast, slow, fate)) { IsBackground = true, Name = name };
         _thread.Start();
     }
 
@@ -22,7 +22,7 @@ internal sealed class HostTimer : IDisposable
         _stop.Dispose();
     }
 
-    private void Run(int intervalMs, Action fast, Action slow, IFatalErrorHandler fate)
+    private void Run(int intervalMs, Action fast, Action? slow, IFatalErrorHandler fate)
     {
         try
         {
@@ -33,7 +33,7 @@ internal sealed class HostTimer : IDisposable
                 if (sinceSlow.ElapsedMilliseconds < SlowIntervalMs)
                     continue;
                 sinceSlow.Restart();
-                slow();
+                slow?.Invoke();
             }
         }
         catch (Exception error)
