@@ -62,10 +62,10 @@ internal sealed class PagedContentCopier(ShardJob job, byte[] key, Version versi
         }
         catch (PageFaultException fault)
         {
-            HasFailed = fault.Fault is not (PageFault.Cold or PageFault.Missing);
+            HasFailed = !fault.IsTemporary;
             if (HasFailed)
                 return null;
-            _faults.Add(fault);
+            _faults.Add(fault, shard.Now);
             return new PendingIoWait(shard.Paging.Load(name, fault));
         }
     }

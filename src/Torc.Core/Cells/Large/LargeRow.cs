@@ -78,8 +78,9 @@ public sealed class LargeRow : LargeValue
         {
             if (_all.Length == 0)
             {
-                if (Paged is { } paged && Length > Math.Min(WholeBytesMax, paged.Cache.CommandBytesMax))
+                if (Paged is not null && Length > WholeBytesMax)
                     throw new PageFaultException(PageFault.TooLarge);
+                Paged?.Cache.CheckWhole(Length, Count);
                 CopyTo(_all.GetSpan((int)Length));
                 _all.Advance((int)Length);
             }

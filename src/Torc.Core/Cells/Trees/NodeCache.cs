@@ -43,6 +43,11 @@ public sealed class NodeCache(TreeShape shape)
     /// </summary>
     public Func<long, bool> Brake { get; init; } = static _ => false;
 
+    /// <summary>
+    /// Returns whether the process can grow by a number of bytes. If not, the host begins to make room for them.
+    /// </summary>
+    public Func<long, bool> TryTakeRoom { get; init; } = static _ => true;
+
     /// <summary>The most memory that one command may use for its reply, or for the nodes that it changes.</summary>
     public long CommandBytesMax { get; set; } = long.MaxValue;
 
@@ -181,11 +186,3 @@ public sealed class NodeCache(TreeShape shape)
         Release(node);
     }
 }
-
-/// <summary>What happens when a node is not in memory. By default, the thread waits for the disk.</summary>
-/// <param name="MayFault">A read that would wait throws <see cref="PageFault.Cold"/> instead.</param>
-/// <param name="ReadAhead">The number of following nodes that such a fault asks for.</param>
-/// <param name="Reply">The reply of the running command, if any.</param>
-/// <param name="ReplyStart">Where that reply begins.</param>
-public readonly record struct NodeAccess(
-    bool MayFault, int ReadAhead = 0, ByteWriter? Reply = null, int ReplyStart = 0);

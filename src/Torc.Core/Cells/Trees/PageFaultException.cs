@@ -17,6 +17,9 @@ public enum PageFault
 
     /// <summary>The command would need more memory than one command may use.</summary>
     TooLarge,
+
+    /// <summary>The command needs much memory, and the process has to make room for it first.</summary>
+    NoRoom,
 }
 
 /// <summary>
@@ -30,6 +33,12 @@ public sealed class PageFaultException(PageFault fault, params ChunkId[] nodes) 
     public PageFault Fault => fault;
 
     public IReadOnlyList<ChunkId> Nodes => nodes;
+
+    /// <summary>The memory that a command with <see cref="PageFault.NoRoom"/> is waiting for.</summary>
+    public long WantedBytes { get; init; }
+
+    /// <summary>Whether the command can run again later. Otherwise it has failed.</summary>
+    public bool IsTemporary => fault is PageFault.Cold or PageFault.Missing or PageFault.NoRoom;
 }
 
 /// <summary>The stored nodes of one key.</summary>

@@ -36,11 +36,7 @@ internal sealed class TreeElements(PagedTree main, PagedTree side, TreeNodes nod
     public static (int Rank, long Offset) Before(PagedTree tree, double score, scoped ReadOnlySpan<byte> name) =>
         Before(tree, tree.Layout.KeyOf(score, name), name);
 
-    public override void CheckMemory(long bytes)
-    {
-        if (bytes > nodes.Cache.CommandBytesMax)
-            throw new PageFaultException(PageFault.TooLarge);
-    }
+    public override void CheckMemory(long bytes) => nodes.Cache.CheckCollected(bytes);
 
     public override ReadOnlySpan<byte> From(long offset)
     {

@@ -33,6 +33,8 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
             node = cache.Find(id) ?? Read(id, following);
             subtree.Node = node;
         }
+        if (node.Level == 0)
+            cache.CheckReply(); // also for the last leaf, because equal leaves are one node
         if (node == _lastLeaf)
             return node;
         node.IsReferenced = true;
@@ -40,7 +42,6 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
         {
             _lastLeaf = node;
             cache.Hits++;
-            CheckReplySize();
         }
         return node;
     }
@@ -116,7 +117,7 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
 
     private TreeNode Read(ChunkId id, ReadOnlySpan<NodeRef> following)
     {
-        CheckReplySize();
+        cache.CheckReply();
         PageFault fault = source.Read(id, !cache.Access.MayFault, out ReadOnlySpan<byte> stored);
         if (fault != PageFault.None)
             throw new PageFaultException(fault, fault == PageFault.Cold ? WithReadAhead(id, following) : [id]);
@@ -134,11 +135,5 @@ internal sealed class TreeNodes(NodeCache cache, INodeSource source)
                 ids.Add(next.Id);
         }
         return [.. ids];
-    }
-
-    private void CheckReplySize()
-    {
-        if (cache.Access.Reply?.Length - cache.Access.ReplyStart > cache.CommandBytesMax)
-            throw new PageFaultException(PageFault.TooLarge);
     }
 }

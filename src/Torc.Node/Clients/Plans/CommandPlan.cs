@@ -140,7 +140,7 @@ public sealed class PlanContext(Session session, Request call, CommandPlan plan)
     /// <summary>Sends a request to its key's shard; returns its part number.</summary>
     public int Issue(Request request, int keyAt = 1)
     {
-        request.Kind = request.Spec.KindFor?.Invoke(request.Arguments) ?? request.Spec.Kind;
+        request.Kind = request.Spec.KindOf(request.Arguments);
         request.RouteByKey(keyAt, Session.View.Map!);
         return Send(request);
     }

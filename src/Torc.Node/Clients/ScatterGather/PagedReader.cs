@@ -49,9 +49,9 @@ internal sealed class PagedReader(Shard shard)
             _faults = default;
         _keyHash = key.Hash;
         PageFaultException? fault = Attempt(shard, _faults, key.Key, row, visit);
-        if (fault is { Fault: PageFault.Cold or PageFault.Missing })
+        if (fault is { IsTemporary: true })
         {
-            _faults.Add(fault);
+            _faults.Add(fault, shard.Now);
             return new PagedRead(new PendingIoWait(shard.Paging.Load(key, fault)), null);
         }
         _faults = default;

@@ -51,7 +51,7 @@ internal static class CommandGate
             return RequestCommand.TryUnwrap(request, reply) && TryAdmit(session, request, reply, isOfScript)
                 && (session.View.Map is not { } map || RequestCommand.Check(request, map, reply));
         }
-        request.Kind = spec.KindFor?.Invoke(arguments) ?? spec.Kind;
+        request.Kind = spec.KindOf(arguments);
         if (request.Kind == CommandKind.Write && !request.RequestId.IsNone)
             request.Kind = CommandKind.ReadModifyWrite; // TORC.REQUEST was unwrapped before the command had to wait
         if (session.View.Refusal is { } refusal && !spec.Has(CommandFlags.Loading) && (request.Kind != CommandKind.Session || session.View.Membership == MembershipState.Forming))

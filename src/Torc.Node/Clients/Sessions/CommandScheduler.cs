@@ -272,7 +272,7 @@ internal sealed class CommandScheduler(Session session, Queue<Request> commands)
 
     private static CommandKind? KindOf(CommandSpec? spec, Request request) =>
         spec is not null && spec.AcceptsArgumentCount(request.Arguments.Count)
-            ? spec.KindFor?.Invoke(request.Arguments) ?? spec.Kind
+            ? spec.KindOf(request.Arguments)
             : null;
 
     /// <summary>

@@ -241,9 +241,7 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         int heldKeys = _rows.Locked.Count();
         if (heldBytes > memory.ValueBytesMax)
         {
-            FailIfValid(Encoding.ASCII.GetBytes(
-                $"ERR the values of these keys are over the limit of {memory.ValueBytesMax} bytes for one command, "
-                + "transaction or script; use fewer keys at a time, or raise maxmemory"));
+            FailForSize(memory.ValueBytesMax);
             return false;
         }
         long nowMicros = Session.Now.MonotonicMicros;
@@ -264,6 +262,10 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         Pause(Phase.AwaitingMemory, Session.Node.Options.TickIntervalMs / 2);
         return false;
     }
+
+    private void FailForSize(long bytesMax) => FailIfValid(Encoding.ASCII.GetBytes(
+        $"ERR the values of these keys are over the limit of {bytesMax} bytes for one command, transaction or script; "
+        + "use fewer keys at a time, or raise maxmemory"));
 
     /// <summary>Begins a new round of requests. Replies to earlier ones are ignored from now on.</summary>
     private void BeginRound(Phase phase = Phase.Holding)
@@ -338,7 +340,17 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return false;
         BeginRound(Phase.Evaluating);
         bool hasFlushed = transaction.Flushes.HasFlushed;
-        _asked.AddRange(_rows.Locked.Where(row => row.IsRemote && (hasFlushed || !row.Remote!.AreKnown)));
+        IEnumerable<TransactionRow> remote = _rows.Locked.Where(static row => row.IsRemote);
+        long bytesMax = Session.Node.TransactionMemory.BytesMax / TransactionMemory.CopiesOfValue;
+        if (hasFlushed)
+        {
+            _asked.AddRange(remote);
+        }
+        else if (!EvaluationOrder.TryTakeNext(remote, bytesMax, _asked))
+        {
+            FailForSize(bytesMax);
+            return true;
+        }
         foreach (TransactionRow row in _asked)
         {
             Request request = NewRequest(row, RemoteRunCommand.Name);
@@ -399,6 +411,11 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         if (transaction.Flushes.HasDiverged)
         {
             Fail("another client changed the keys that the script had read"u8);
+            return;
+        }
+        if (_rows.Locked.FirstOrDefault(static row => row.IsRemote && !row.Remote!.Refusal.IsEmpty) is { } refused)
+        {
+            FailIfValid(refused.Remote!.Refusal.ToArray());
             return;
         }
         foreach (TransactionRow row in _rows.Locked)

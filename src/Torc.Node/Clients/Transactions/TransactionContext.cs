@@ -86,7 +86,7 @@ internal readonly struct TransactionContext(
 
     private ReadOnlySpan<byte> RunStep()
     {
-        step.Kind = step.Spec.KindFor?.Invoke(step.Arguments) ?? step.Spec.Kind;
+        step.Kind = step.Spec.KindOf(step.Arguments);
         stepReply.Clear();
         executor.Run(step, stepReply);
         return stepReply.Written;

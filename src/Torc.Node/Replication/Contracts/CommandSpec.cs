@@ -272,8 +272,9 @@ public sealed record CommandSpec
     public Func<CommandBuffer, CommandKind>? KindFor { get; init; }
 
     /// <summary>Whether a call is a SET that does not depend on the key's current value.</summary>
-    internal bool IsPlainSet(CommandBuffer arguments) =>
-        SetForm is not null && (KindFor?.Invoke(arguments) ?? Kind) == CommandKind.Write;
+    internal bool IsPlainSet(CommandBuffer arguments) => SetForm is not null && KindOf(arguments) == CommandKind.Write;
+
+    internal CommandKind KindOf(CommandBuffer arguments) => KindFor?.Invoke(arguments) ?? Kind;
 
     public bool Has(CommandFlags flag) => (Flags & flag) != 0;
 

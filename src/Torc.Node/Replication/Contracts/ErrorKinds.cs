@@ -11,6 +11,9 @@ internal enum ErrorKind
     KeyLocked,
 
     ValueTooLarge,
+
+    /// <summary>The command needs too much memory on a paged value.</summary>
+    CommandTooLarge,
 }
 
 /// <summary>
@@ -28,10 +31,13 @@ internal static class ErrorKinds
     /// <summary>Begins every error about a value that exceeds a size limit.</summary>
     public const string ValueTooLarge = "ERR the value is too large";
 
+    public const string CommandTooLarge = "ERR this command needs more than the";
+
     /// <param name="error">The error's text, without the leading minus sign.</param>
     public static ErrorKind Of(ReadOnlySpan<byte> error) =>
         StartsWith(error, KeyLocked) ? ErrorKind.KeyLocked
         : StartsWith(error, ValueTooLarge) ? ErrorKind.ValueTooLarge
+        : StartsWith(error, CommandTooLarge) ? ErrorKind.CommandTooLarge
         : ErrorKind.Other;
 
     /// <summary>The first word of an error's text.</summary>

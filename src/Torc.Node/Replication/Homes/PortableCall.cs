@@ -93,7 +93,7 @@ internal sealed record PortableCall(CallTraits Traits, byte[] User, ulong Rules,
         command.Spec = arguments.Count > 1 ? spec.FindSubcommand(arguments[1]) ?? spec : spec;
         if (!command.Spec.AcceptsArgumentCount(arguments.Count))
             return null;
-        command.Kind = command.Spec.KindFor?.Invoke(arguments) ?? command.Spec.Kind;
+        command.Kind = command.Spec.KindOf(arguments);
         command.ReadLevel = command.WriteLevel = ConsistencyLevel.Quorum;
         return command;
     }

@@ -306,7 +306,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     /// <summary>Parks the operation until the page that its handler has missed has been read.</summary>
     protected void WaitForPage(PageFaultException fault)
     {
-        _faults.Add(fault);
+        _faults.Add(fault, Shard.Now);
         Park(Shard.Paging.Load(RecordKey, fault));
         int count = 0;
         foreach (KeyOperation waiter in Shard.Gate.WaitersOf(GateKey))

@@ -142,7 +142,7 @@ internal sealed class LockOperation(Shard shard) : ReadModifyWriteOperation(shar
         }
         else if (RemoteRunCommand.Answer(shard, request, row, reply, faults) is { } fault)
         {
-            faults.Add(fault);
+            faults.Add(fault, shard.Now);
             shard.Park(new RepeatedTry(shard, request, faults), shard.Paging.Load(held.RecordKey, fault));
             return;
         }

@@ -1,6 +1,7 @@
 using Torc.Core.Cells.Chunks;
 using Torc.Core.Cells.Trees;
 using Torc.Node.Replication.Chunks;
+using Torc.Node.Replication.Contracts;
 using Torc.Protocols.Resp;
 
 namespace Torc.Node.Replication.Paging;
@@ -18,25 +19,52 @@ internal struct PageFaults
     private const int FaultsOfSearch = 3;
     private const int ReadAheadBitsMax = 6;
 
+    /// <summary>A request runs without room after this time, which is well within the lifetime of a hold.</summary>
+    private const long RoomWaitMicrosMax = 750_000;
+
     private List<ChunkId>? _missed;
     private bool _blocks;
+    private bool _ignoresRoom;
+    private long _wantedBytes;
+    private long? _roomWaitEndMicros;
+    private long? _earlierReplyBytes;
 
     /// <summary>For code that cannot be parked.</summary>
-    public static PageFaults Blocking => new() { _blocks = true };
+    public static PageFaults Blocking => new() { _blocks = true, _ignoresRoom = true };
 
-    public void Add(PageFaultException fault)
+    public void Add(PageFaultException fault, Instant now)
     {
+        if (fault.Fault == PageFault.NoRoom)
+        {
+            _wantedBytes = fault.WantedBytes;
+            _roomWaitEndMicros ??= now.MonotonicMicros + RoomWaitMicrosMax;
+            _ignoresRoom = now.MonotonicMicros >= _roomWaitEndMicros;
+            return;
+        }
         _missed ??= [];
         _blocks |= _missed.Count == CountMax || _missed.Contains(fault.Nodes[0]);
         if (!_blocks)
             _missed.Add(fault.Nodes[0]);
     }
 
+    /// <summary>
+    /// The same for a command of a transaction. Its limit also covers earlier replies, and exceeding it is returned as
+    /// a fault, because the whole transaction has to fail.
+    /// </summary>
+    public readonly PageFaults AfterReplies(long bytes) =>
+        this with { _earlierReplyBytes = _earlierReplyBytes.GetValueOrDefault() + bytes };
+
     /// <summary>Makes the cache treat misses as this attempt wants, until the scope is disposed.</summary>
     public readonly Scope Enter(NodeCache cache, ByteWriter? reply)
     {
         int bits = Math.Min((_missed?.Count ?? 0) - FaultsOfSearch, ReadAheadBitsMax);
-        return new Scope(cache, new NodeAccess(!_blocks, bits < 0 ? 0 : 1 << bits, reply, reply?.Length ?? 0));
+        return new Scope(cache, new NodeAccess(!_blocks, bits < 0 ? 0 : 1 << bits, reply, reply?.Length ?? 0)
+        {
+            WaitsForRoom = reply is not null && !_ignoresRoom,
+            WantedBytes = _wantedBytes,
+            GrantedBytes = cache.Access.GrantedBytes,
+            EarlierReplyBytes = _earlierReplyBytes,
+        });
     }
 
     public static void WriteRetryError(ByteWriter reply) => reply.Error(ChunkedRows.LoadingError);
@@ -45,9 +73,10 @@ internal struct PageFaults
         $"DAMAGED a part of {value} cannot be read from disk, and there is no other replica; run torc inspect for "
         + "details, or write the key again to replace it";
 
-    private static string TooLargeError(NodeCache cache) =>
-        $"ERR this command needs more than the {cache.CommandBytesMax} bytes of memory that one command may use on a "
-        + "value that is kept on disk; read or change fewer elements at a time, or raise maxmemory";
+    public static string TooLargeError(NodeCache cache) =>
+        $"{ErrorKinds.CommandTooLarge} {cache.CommandBytesMax} bytes of memory that one command, transaction or script "
+        + "may use on a value that is kept on disk, so it changed nothing; read or change fewer elements at a time, or "
+        + "raise maxmemory";
 
     public readonly ref struct Scope
     {
@@ -62,19 +91,21 @@ internal struct PageFaults
         }
 
         /// <summary>
-        /// Discards the command's reply. Returns the fault if the command can run again later, and otherwise writes its
-        /// error.
+        /// Discards the command's reply. Returns the fault if the command can run again later or its transaction has
+        /// to fail, and otherwise writes its error.
         /// </summary>
         public PageFaultException? Abandon(PageFaultException fault)
         {
             ByteWriter reply = _cache.Access.Reply!;
             reply.Truncate(_cache.Access.ReplyStart);
-            if (fault.Fault is PageFault.Cold or PageFault.Missing)
+            if (fault.IsTemporary || (fault.Fault == PageFault.TooLarge && _cache.Access.EarlierReplyBytes is not null))
                 return fault;
             reply.Error(fault.Fault == PageFault.Damaged ? DamagedError("this value") : TooLargeError(_cache));
             return null;
         }
 
-        public void Dispose() => _cache.Access = _outer;
+        /// <summary>The commands of a transaction share the room that they have found.</summary>
+        public void Dispose() =>
+            _cache.Access = _outer.Reply is null ? _outer : _outer with { GrantedBytes = _cache.Access.GrantedBytes };
     }
 }

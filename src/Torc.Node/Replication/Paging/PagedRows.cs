@@ -35,8 +35,12 @@ internal sealed class PagedRows
     {
         _shard = shard;
         Options = options;
-        Cache = new NodeCache(options.Shape) { Brake = bytes => shard.Node.MemoryBrake(bytes) };
         Memory = new RowMemory(shard, this);
+        Cache = new NodeCache(options.Shape)
+        {
+            Brake = bytes => shard.Node.MemoryBrake(bytes),
+            TryTakeRoom = Memory.TryTakeRoom,
+        };
         Records = new ColdRecords(shard, this);
         Collector = new NodeCollector(shard);
         Scrub = new NodeScrub(shard, isLogDamaged);
@@ -113,7 +117,7 @@ internal sealed class PagedRows
     public ColdRead? Load(in RecordKey key, PageFaultException fault)
     {
         if (fault.Fault != PageFault.Cold)
-            return null; // the source has already started to look for it
+            return null; // the search for the node, or for memory, has already started
         Faults++;
         ChunkOwner owner = _shard.Chunks.OwnerOf(key);
         ColdRead? first = null;

@@ -79,6 +79,15 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
         return true;
     }
 
+    /// <summary>See <see cref="NodeCache.TryTakeRoom"/>.</summary>
+    public bool TryTakeRoom(long bytes)
+    {
+        if (shard.Node.TransactionMemory.TryTakeRoom(bytes, shard.Now.MonotonicMicros))
+            return true;
+        _explainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+        return false;
+    }
+
     public void EndReservation(long bytes)
     {
         _reservedBytes -= bytes;

@@ -44,12 +44,12 @@ internal sealed class TreeLoad(PendingIo task, ChunkOwner owner, LargeRow row)
         }
         catch (PageFaultException fault)
         {
-            HasFailed = fault.Fault is not (PageFault.Cold or PageFault.Missing);
+            HasFailed = !fault.IsTemporary;
             if (HasFailed)
                 return [];
             Paging.Faults++;
             _faults = row.Replay.BacklogBytes < backlog ? default : _faults;
-            _faults.Add(fault);
+            _faults.Add(fault, owner.Shard.Now);
             return LoadNode(fault.Nodes[0]).Append(PendingIoWait.ForOthers);
         }
         finally

@@ -37,6 +37,18 @@ internal sealed class RemoteCommands(int rowBytes)
 
     public bool WereTried => _rounds > 0;
 
+    /// <summary>The size of the row, which rarely is less than that of the replies.</summary>
+    public int RowBytes => rowBytes;
+
+    public long ReplyBytes => _answers.Sum(static answer => (long)answer.Reply.Length);
+
+    /// <summary>The error that fails the transaction, if a command of this run needed too much memory.</summary>
+    public ReadOnlySpan<byte> Refusal =>
+        _next > 0 && _answers[_next - 1].Reply is var last && ReplyReader.IsError(last)
+            && ErrorKinds.Of(ReplyReader.ErrorText(last)) == ErrorKind.CommandTooLarge
+            ? ReplyReader.ErrorText(last)
+            : default;
+
     /// <summary>Of the key after the commands of this run so far; null before the first.</summary>
     public RowKind? Kind => _next == 0 || IsIncomplete ? null : _answers[_next - 1].Kind;
 

@@ -20,6 +20,8 @@ namespace Torc.Node.Replication.Transactions;
 /// <remarks>
 /// The reply has each command's reply, its events and the key's type after it, then whether the key changed, and its
 /// new <see cref="LockedValue"/>. Without commands, it has the entire value. Null means that the lock has been lost.
+/// A command that exceeds the memory for a paged value gets an error, and so do all later ones. It is not the error of
+/// the whole request, because a script that did not know the earlier replies may not issue that command after all.
 /// </remarks>
 internal static class RemoteRunCommand
 {
@@ -74,14 +76,19 @@ internal static class RemoteRunCommand
         row.Read(held, isLive: true, Version.None, absence: default);
         using var answer = new ByteWriter();
         Request command = FreeList<Request>.Rent();
-        for (int at = FirstAt; at < arguments.Count && row.Fault is null; at++)
+        for (int at = FirstAt; at < arguments.Count && row.Fault is null or { Fault: PageFault.TooLarge }; at++)
         {
             answer.Clear();
             KeyEventList events = default;
             if (ForwardMessage.TryRead(new PeerMessage(PeerMessageKind.Forward, request.Partition, 0, arguments[at]), shard.Commands, shard.View.Map!, command))
-                events = row.Run(command, now, shard, answer, faults);
+                events = row.Run(command, now, shard, answer, faults.AfterReplies(reply.Length));
             else
                 answer.Error("ERR the key's coordinator does not support this command; upgrade that node"u8);
+            if (row.Fault is { Fault: PageFault.TooLarge })
+            {
+                answer.Clear();
+                answer.Error(PageFaults.TooLargeError(shard.Paging.Cache));
+            }
             reply.Bulk(answer.Written);
             if (shard.View.Map!.Level < ClusterLevel.Redis8)
                 events = KeyEvents.ForOlderNodes(events);
@@ -93,7 +100,7 @@ internal static class RemoteRunCommand
         row.EndDraft();
         reply.BulkInteger(row.IsToBeWritten ? 1 : 0);
         row.ValueAt(now.WallMs).Answer(reply);
-        PageFaultException? fault = row.Fault;
+        PageFaultException? fault = row.Fault is { Fault: PageFault.TooLarge } ? null : row.Fault;
         row.Return();
         return fault;
     }

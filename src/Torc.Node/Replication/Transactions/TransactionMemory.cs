@@ -3,7 +3,7 @@ namespace Torc.Node.Replication.Transactions;
 /// <summary>
 /// The memory for the values that a node's transactions load. A transaction with large values reserves its part before
 /// it loads them, and the host then shrinks the stores to make room. Without that, the process would grow by hundreds
-/// of megabytes before the host notices.
+/// of megabytes before the host notices. Large commands on paged values ask for room in the same way.
 /// </summary>
 /// <remarks>
 /// Any thread may use it. Only the totals are exact; a race on the other fields costs at most another poll.
@@ -21,6 +21,7 @@ public sealed class TransactionMemory
 
     private long _reservedBytes, _unusedBytes;
     private long _wantsRoomUntilMicros;
+    private long _commandBytes, _commandWaitsUntilMicros;
     private long _oldestWaitMicros, _oldestWaitsUntilMicros;
 
     /// <summary>The limit for one transaction, and for all reservations together. The host sets it.</summary>
@@ -35,7 +36,26 @@ public sealed class TransactionMemory
 
     /// <summary>The memory that the host should make room for.</summary>
     public long WantedBytes(long nowMicros) =>
-        nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0;
+        (nowMicros < _wantsRoomUntilMicros ? Interlocked.Read(ref _unusedBytes) : 0)
+        + (nowMicros < _commandWaitsUntilMicros ? _commandBytes : 0);
+
+    /// <summary>
+    /// Returns whether the process has room for a command that allocates everything in this turn, and otherwise asks
+    /// for it. Such a command needs no reservation, because the host's next measurement includes its memory.
+    /// </summary>
+    internal bool TryTakeRoom(long bytes, long nowMicros)
+    {
+        if (!IsLimited)
+            return true;
+        if (bytes <= RoomBytes)
+        {
+            RoomBytes -= bytes;
+            return true;
+        }
+        _commandBytes = nowMicros < _commandWaitsUntilMicros ? Math.Max(_commandBytes, bytes) : bytes;
+        _commandWaitsUntilMicros = nowMicros + PollMicrosMax;
+        return false;
+    }
 
     /// <summary>Fails if an older request is waiting, or other reservations leave too little.</summary>
     internal bool TryReserve(long bytes, long waitsSinceMicros, long nowMicros)

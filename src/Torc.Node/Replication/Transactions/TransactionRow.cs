@@ -113,7 +113,9 @@ internal sealed class TransactionRow : ITurnRow
     /// <summary>Whether the last command found the key, or null if that command did not look it up.</summary>
     public bool? WasFound { get; private set; }
 
-    /// <summary>A command has missed a page, so its reply is a placeholder, and the run has to be discarded.</summary>
+    /// <summary>
+    /// A command has missed a page or lacked memory, so its reply is a placeholder, and the run has to be discarded.
+    /// </summary>
     public PageFaultException? Fault { get; private set; }
 
     /// <summary>
@@ -380,7 +382,8 @@ internal sealed class TransactionRow : ITurnRow
     {
         if (_draft?.Paged is not { } paged)
             return RunCommand(request, now, limits, reply, faults);
-        using PageFaults.Scope scope = faults.Enter(paged.Cache, reply);
+        PageFaults ofCommand = faults.AfterReplies(reply.Length);
+        using PageFaults.Scope scope = ofCommand.Enter(paged.Cache, reply);
         try
         {
             if (Fault is null)
@@ -390,7 +393,7 @@ internal sealed class TransactionRow : ITurnRow
         {
             Fault = fault;
         }
-        KeyEventList events = Fault is null ? RunCommand(request, now, limits, reply, faults) : default;
+        KeyEventList events = Fault is null ? RunCommand(request, now, limits, reply, ofCommand) : default;
         if (Fault is not null)
             PageFaults.WriteRetryError(reply);
         return events;

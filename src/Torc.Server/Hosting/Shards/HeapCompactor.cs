@@ -3,8 +3,8 @@ using Torc.Server.Platform.Runtime;
 namespace Torc.Server.Hosting.Shards;
 
 /// <summary>
-/// The last resort when the process is above its limit and the stores have nothing left to give up. A background
-/// collection leaves the free space between large buffers resident, and only a compaction returns it to the system.
+/// The last resort when the stores cannot bring the process below its limit, or make room for a command. A background
+/// collection leaves the free space between objects resident, and only a compaction returns it to the system.
 /// That stops the node, so it is done only while the heap has few small objects, and for a small part of the time.
 /// </summary>
 internal sealed class HeapCompactor

@@ -32,6 +32,10 @@ internal sealed class MemoryGovernor(
 
     private const long CompactedAfterBytes = 32L << 20;
 
+    /// <summary>A command that waits for room gives the stores this long to shrink before the heap is compacted.</summary>
+    private const int LooksBeforeCompaction = 6;
+    private const int FreeHeapOneIn = 8;
+
     private readonly MemoryShares _shares = new();
     private readonly HeapCompactor _compactor = new();
     private readonly long[] _usedBytes = new long[shards.Count];
@@ -39,6 +43,7 @@ internal sealed class MemoryGovernor(
     private long _collectsFromMicros, _warnsFromMicros;
     private long _warnedLimitBytes;
     private long _allocatedBytes;
+    private int _looksWithoutRoom;
     private bool _isMemoryShort; // it stays set, because enforcing the limit is what ends the shortage
 
     /// <summary>Whether the stores have a limit in bytes. Read from anywhere.</summary>
@@ -69,13 +74,27 @@ internal sealed class MemoryGovernor(
     private long LimitTransactions(MemoryLimits limits, long resident, long now)
     {
         long wanted = transactions.WantedBytes(now);
-        // Free space in the heap is resident already, and new values go there first.
-        long reusable = wanted == 0 ? 0
-            : Math.Max(0, GC.GetGCMemoryInfo().TotalCommittedBytes - GC.GetTotalMemory(forceFullCollection: false));
+        long reusable = wanted == 0 ? 0 : ReusableBytes();
         transactions.BytesMax = IsEnforcing ? limits.TransactionBytes : long.MaxValue;
         transactions.RoomBytes = limits.TransactionCeilingBytes - resident + reusable;
+        _looksWithoutRoom = wanted > 0 && wanted > transactions.RoomBytes ? _looksWithoutRoom + 1 : 0;
+        if (_looksWithoutRoom >= LooksBeforeCompaction && HasMuchFreeHeap(limits.ProcessBytes))
+            _compactor.Request(now);
         return limits.CanShrinkStores ? Math.Max(0, wanted - reusable) : 0;
     }
+
+    /// <summary>Free space in the heap is resident already, but a large buffer cannot use the gaps between small ones.</summary>
+    private static long ReusableBytes()
+    {
+        GCMemoryInfo heap = GC.GetGCMemoryInfo();
+        long gaps = heap.GenerationInfo[GC.MaxGeneration].FragmentationAfterBytes;
+        return Math.Max(0, heap.TotalCommittedBytes - gaps - GC.GetTotalMemory(forceFullCollection: false));
+    }
+
+    /// <summary>Whether a compaction would free much. Collections that have just been evicted count as free.</summary>
+    private bool HasMuchFreeHeap(long limitBytes) =>
+        GC.GetGCMemoryInfo().TotalCommittedBytes - shards.Sum(static shard => shard.Eviction.LargeBytes)
+            > limitBytes / FreeHeapOneIn;
 
     private (long Share, long StoresBytes) ShareOf(MemoryLimits limits, long resident, long now)
     {

@@ -1,0 +1,58 @@
+// Bounds the memory of a command on a paged value. A reply or a copy of the value is in memory several times, so one
+// command could take the process far above its limit before the host notices. A command therefore reports what it has
+// collected so far. It is refused beyond a fixed limit, and below that limit it waits until the process has room.
+
+namespace Torc.Core.Cells.Trees;
+
+public static class CommandMemory
+{
+    /// <summary>A command that needs less than this never waits.</summary>
+    public const long UnaskedBytesMax = 4 << 20;
+
+    /// <summary>A reply leaves outgrown buffers behind, and is then copied to its connection.</summary>
+    private const int CopiesOfReply = 4;
+
+    /// <summary>Other data is also copied into a transaction, and often into a new value.</summary>
+    private const int CopiesOfValue = 8;
+
+    /// <summary>A command that takes a whole value builds tables, which cost as much as this many more bytes.</summary>
+    private const int BytesPerElement = 16;
+
+    /// <summary>The final size of growing data is unknown, so a command asks for this multiple of its need.</summary>
+    private const int GrowthFactor = 2;
+
+    /// <summary>Checks the reply so far, together with the earlier replies of its transaction.</summary>
+    internal static void CheckReply(this NodeCache cache)
+    {
+        if (cache.Access.Reply is not { } reply)
+            return;
+        long? earlier = cache.Access.EarlierReplyBytes;
+        long bytes = reply.Length - cache.Access.ReplyStart + earlier.GetValueOrDefault();
+        Demand(cache, bytes, earlier is null ? CopiesOfReply : CopiesOfValue, GrowthFactor);
+    }
+
+    /// <summary>Checks other data that a command has collected so far.</summary>
+    internal static void CheckCollected(this NodeCache cache, long bytes) =>
+        Demand(cache, bytes, CopiesOfValue, GrowthFactor);
+
+    /// <summary>Call it before a whole value is copied.</summary>
+    internal static void CheckWhole(this NodeCache cache, long length, int elements) =>
+        Demand(cache, length + ((long)elements * BytesPerElement), CopiesOfValue, growthFactor: 1);
+
+    private static void Demand(NodeCache cache, long bytes, int copies, int growthFactor)
+    {
+        if (bytes > cache.CommandBytesMax)
+            throw new PageFaultException(PageFault.TooLarge);
+        if (Math.Max(bytes * copies, cache.Access.WantedBytes) > Math.Max(cache.Access.GrantedBytes, UnaskedBytesMax))
+            AskForRoom(cache, Math.Min(bytes * growthFactor, cache.CommandBytesMax) * copies);
+    }
+
+    private static void AskForRoom(NodeCache cache, long bytes)
+    {
+        NodeAccess access = cache.Access;
+        bytes = Math.Max(bytes, access.WantedBytes);
+        if (access.WaitsForRoom && !cache.TryTakeRoom(bytes - access.GrantedBytes))
+            throw new PageFaultException(PageFault.NoRoom) { WantedBytes = bytes };
+        cache.Access = access with { GrantedBytes = bytes };
+    }
+}
