@@ -12,7 +12,7 @@ public static class CommandMemory
     /// <summary>A reply leaves outgrown buffers behind, and is then copied to its connection.</summary>
     private const int CopiesOfReply = 4;
 
-    /// <summary>Other data is also copied into a transaction, and often into a new value.</summary>
+    /// <summary>Other data is also copied between the steps of a command or a transaction.</summary>
     private const int CopiesOfValue = 8;
 
     /// <summary>A command that takes a whole value builds tables, which cost as much as this many more bytes.</summary>
@@ -36,8 +36,12 @@ public static class CommandMemory
         Demand(cache, bytes, CopiesOfValue, GrowthFactor);
 
     /// <summary>Call it before a whole value is copied.</summary>
-    internal static void CheckWhole(this NodeCache cache, long length, int elements) =>
-        Demand(cache, length + ((long)elements * BytesPerElement), CopiesOfValue, growthFactor: 1);
+    internal static void CheckWhole(this NodeCache cache, long length, int elements)
+    {
+        long bytes = length + ((long)elements * BytesPerElement);
+        int values = cache.Access.EarlierReplyBytes is null ? 1 : 2; // a transaction may store a value as large
+        Demand(cache, values * bytes, CopiesOfValue, growthFactor: 1);
+    }
 
     private static void Demand(NodeCache cache, long bytes, int copies, int growthFactor)
     {

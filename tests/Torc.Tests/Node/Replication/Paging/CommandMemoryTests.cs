@@ -51,6 +51,16 @@ public sealed class CommandMemoryTests
     }
 
     [Fact]
+    public void A_whole_value_counts_twice_if_the_result_is_stored()
+    {
+        LoopCluster cluster = WithLists(1, Tight, elements: 200, "l");
+
+        cluster.Ask(0, "SORT", "l", "ALPHA").Split(Element).Length.ShouldBe(201);
+        cluster.Ask(0, "SORT", "l", "ALPHA", "STORE", "sorted").ShouldContain(TooLarge);
+        cluster.Ask(0, "EXISTS", "sorted").ShouldBe(":0");
+    }
+
+    [Fact]
     public void A_command_that_a_script_only_tries_does_not_fail_it()
     {
         const string script =
