@@ -11,7 +11,7 @@ public readonly record struct NodeAccess(
     /// <summary>A command that needs much memory may throw <see cref="PageFault.NoRoom"/>.</summary>
     public bool WaitsForRoom { get; init; }
 
-    /// <summary>The memory that an earlier attempt has lacked. This attempt asks for it before it does any work.</summary>
+    /// <summary>The memory that an earlier attempt lacked. This attempt asks for it before it does any work.</summary>
     public long WantedBytes { get; init; }
 
     /// <summary>The memory for which this attempt has found room.</summary>

@@ -32,7 +32,7 @@ internal sealed class MemoryGovernor(
 
     private const long CompactedAfterBytes = 32L << 20;
 
-    /// <summary>A command that waits for room gives the stores this long to shrink before the heap is compacted.</summary>
+    /// <summary>While a command waits for room, the stores get this long to shrink before a compaction.</summary>
     private const int LooksBeforeCompaction = 6;
     private const int FreeHeapOneIn = 8;
 
@@ -83,7 +83,7 @@ internal sealed class MemoryGovernor(
         return limits.CanShrinkStores ? Math.Max(0, wanted - reusable) : 0;
     }
 
-    /// <summary>Free space in the heap is resident already, but a large buffer cannot use the gaps between small ones.</summary>
+    /// <summary>Free heap is resident already, but a large buffer cannot use the gaps between small objects.</summary>
     private static long ReusableBytes()
     {
         GCMemoryInfo heap = GC.GetGCMemoryInfo();
