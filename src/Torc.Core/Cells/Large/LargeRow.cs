@@ -76,11 +76,11 @@ public sealed class LargeRow : LargeValue
     {
         get
         {
+            if (Paged is not null && Length > WholeBytesMax)
+                throw new PageFaultException(PageFault.TooLarge);
+            Paged?.Cache.CheckWhole(Length, Count); // even if the copy exists, because the command makes others
             if (_all.Length == 0)
             {
-                if (Paged is not null && Length > WholeBytesMax)
-                    throw new PageFaultException(PageFault.TooLarge);
-                Paged?.Cache.CheckWhole(Length, Count);
                 CopyTo(_all.GetSpan((int)Length));
                 _all.Advance((int)Length);
             }

@@ -4,10 +4,10 @@
 
 namespace Torc.Core.Cells.Trees;
 
-public static class CommandMemory
+internal static class CommandMemory
 {
     /// <summary>A command that needs less than this never waits.</summary>
-    public const long UnaskedBytesMax = 4 << 20;
+    private const long UnaskedBytesMax = 4 << 20;
 
     /// <summary>A reply leaves outgrown buffers behind, and is then copied to its connection.</summary>
     private const int CopiesOfReply = 4;
@@ -47,7 +47,8 @@ public static class CommandMemory
     {
         if (bytes > cache.CommandBytesMax)
             throw new PageFaultException(PageFault.TooLarge);
-        if (Math.Max(bytes * copies, cache.Access.WantedBytes) > Math.Max(cache.Access.GrantedBytes, UnaskedBytesMax))
+        long neededBytes = Math.Max(bytes * copies, cache.Access.WantedBytes);
+        if (neededBytes > UnaskedBytesMax && neededBytes > cache.Access.GrantedBytes && cache.Access.WaitsForRoom)
             AskForRoom(cache, Math.Min(bytes * growthFactor, cache.CommandBytesMax) * copies);
     }
 
@@ -55,7 +56,7 @@ public static class CommandMemory
     {
         NodeAccess access = cache.Access;
         bytes = Math.Max(bytes, access.WantedBytes);
-        if (access.WaitsForRoom && !cache.TryTakeRoom(bytes - access.GrantedBytes))
+        if (!cache.TryTakeRoom(bytes - access.GrantedBytes))
             throw new PageFaultException(PageFault.NoRoom) { WantedBytes = bytes };
         cache.Access = access with { GrantedBytes = bytes };
     }
