@@ -135,6 +135,7 @@ public ref struct StreamEdit
         if (_changesGroup || Producers is not null || References is { IsChanged: true })
         {
             scratch.Clear();
+            scratch.GetSpan(_groups.Length + (_groups.Length / 16)); // avoids growing through every smaller size
             PackGroupsAndProducers(scratch);
             patch.Differing(_blocks.Length, _groups, scratch.Written);
         }

@@ -65,10 +65,17 @@ public sealed class StreamGroup : IDisposable
 
     private const int KeptItemsMax = 4_096;
     private const int KeptBytesMax = 64 * 1024;
+    private const int PackedEntryBytesMin = 5, SpareOneIn = 8;
+
+    /// <summary>
+    /// The list of the last large group, for the next command. It can take many megabytes, so the reference is weak.
+    /// </summary>
+    [ThreadStatic]
+    private static WeakReference<List<PendingEntry>?>? _sparePending;
 
     private readonly ByteWriter _names = new();
     private readonly List<StreamConsumer> _consumers = [];
-    private readonly List<PendingEntry> _pending = [];
+    private List<PendingEntry> _pending = [];
     private long _lastReleaseOrder;
 
     /// <summary>The last entry that was given to any consumer.</summary>
@@ -99,8 +106,11 @@ public sealed class StreamGroup : IDisposable
         StreamGroup group = Create(parts.Id(), unchecked((long)parts.Number() - 1));
         for (int left = parts.Count(); left > 0; left--)
             group.Enter(parts.Bytes(), (long)parts.Number(), unchecked((long)parts.Number() - 1));
+        int count = parts.Count();
+        if (count > KeptItemsMax)
+            group._pending = TakeLargeList(Math.Min(count, parts.Rest.Length / PackedEntryBytesMin));
         ulong ms = 0;
-        for (int left = parts.Count(); left > 0; left--)
+        for (int left = count; left > 0; left--)
         {
             unchecked
             {
@@ -260,7 +270,9 @@ public sealed class StreamGroup : IDisposable
         _pending.Clear();
         PendingCount = 0;
         _lastReleaseOrder = 0;
-        if (_pending.Capacity <= KeptItemsMax && _consumers.Capacity <= KeptItemsMax)
+        if (_pending.Capacity > KeptItemsMax)
+            (_sparePending ??= new(null)).SetTarget(_pending);
+        else if (_consumers.Capacity <= KeptItemsMax)
             FreeList<StreamGroup>.Return(this);
     }
 
@@ -288,6 +300,15 @@ public sealed class StreamGroup : IDisposable
             to.Number((ulong)pending.Deliveries);
             ms = pending.Id.Ms;
         }
+    }
+
+    private static List<PendingEntry> TakeLargeList(int count)
+    {
+        if (_sparePending is null || !_sparePending.TryGetTarget(out List<PendingEntry>? spare)
+            || spare.Capacity < count)
+            return new List<PendingEntry>(count + (count / SpareOneIn));
+        _sparePending.SetTarget(null);
+        return spare;
     }
 
     private void Enter(ReadOnlySpan<byte> name, long seenMs, long activeMs)

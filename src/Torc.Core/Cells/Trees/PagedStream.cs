@@ -14,13 +14,14 @@ internal sealed class PagedStream : PagedValue
 
     private readonly List<(long Offset, long Removed, Range Added)> _regions = [];
     private readonly ByteWriter _added = ByteWriter.Small();
-    private byte[]? _groups, _storedGroups; // never changed in place
-    private byte[]? _preparedGroups;
+    private GroupBuffer? _groups;
+    private ByteWriter? _groupsBeforeDraft; // a pooled copy, made when a draft first changes the groups
+    private bool _hasChangedGroups; // they differ from the side tree
 
     public PagedStream(TreeRoots roots, NodeCache cache, INodeSource source)
         : base(RowKind.Stream, roots, cache, source) => Content = new Blocks(this);
 
-    public override long PinnedBytes => base.PinnedBytes + (_groups?.Length ?? 0) + _added.Capacity;
+    public override long PinnedBytes => base.PinnedBytes + (_groups?.MemoryBytes ?? 0) + _added.Capacity;
 
     internal override LargeContent Content { get; }
 
@@ -45,45 +46,54 @@ internal sealed class PagedStream : PagedValue
                 groups.Write(pieces.ReadBlob());
             offset += packed.Length;
         }
-        _groups = _storedGroups = groups.Written.ToArray();
+        _groups = new GroupBuffer(groups.Written);
     }
 
     internal override TreeSnapshot Freeze()
     {
-        if (_groups != _storedGroups)
+        if (_hasChangedGroups)
         {
             Side.State = default;
-            Side.Replace(0, 0, PackGroups(_groups, Cache.Shape));
-            _storedGroups = _groups;
+            Side.Replace(0, 0, PackGroups(_groups!.Packed, Cache.Shape));
+            _hasChangedGroups = false;
         }
         return base.Freeze();
     }
 
     internal override Action BeginDraft()
     {
-        byte[]? groups = _groups;
-        return base.BeginDraft() + (() => _groups = groups);
+        bool hadChangedGroups = _hasChangedGroups;
+        return base.BeginDraft() + (() =>
+        {
+            if (_groupsBeforeDraft is { } saved)
+                _groups!.Reset(saved.Written);
+            _groupsBeforeDraft?.Dispose();
+            _groupsBeforeDraft = null;
+            _hasChangedGroups = hadChangedGroups;
+        });
     }
 
     private protected override bool Prepare(ValuePatch patch)
     {
         _regions.Clear();
         _added.ClearAndKeep(KeptBytesMax);
-        long length = Content.Length, copied = 0, gained = 0;
-        bool changesGroups = false;
+        _groups!.DiscardSplices();
+        long blocksLength = new StreamHeader(patch.Header).BlocksLength, copied = 0, gained = 0;
+        bool keepsBoundary = KeepsBoundary(patch, blocksLength);
         for (ValuePatch splices = patch; splices.MoveNext(); gained += splices.Added.Length - splices.Removed)
         {
-            if (splices.Offset < copied || splices.Removed < 0 || splices.Offset > length - splices.Removed)
-                throw new PageFaultException(PageFault.Damaged);
-            Widen(splices.Offset, splices.Removed, splices.Added, ref copied);
-            changesGroups |= copied > Main.Length;
+            if (keepsBoundary && IsInGroups(splices.Offset, gained, blocksLength))
+                _groups.Splice((int)(splices.Offset - Main.Length), (int)splices.Removed, splices.Added);
+            else
+                Widen(splices.Offset, splices.Removed, splices.Added, ref copied);
         }
-        long groupsLength = length + gained - new StreamHeader(patch.Header).BlocksLength;
-        changesGroups |= groupsLength != _groups!.Length;
-        if (changesGroups)
-            Widen(length, 0, default, ref copied);
+        if (!keepsBoundary)
+            Widen(Content.Length, 0, default, ref copied);
         EndRegion(copied);
-        _preparedGroups = changesGroups ? TakeGroups(groupsLength) : _groups;
+        if (!keepsBoundary)
+            TakeGroups(Content.Length + gained - blocksLength);
+        if (_groups.HasSplices && _groups.LengthAfterCommit <= 0)
+            throw new PageFaultException(PageFault.Damaged);
         foreach ((long offset, long removed, _) in _regions)
             Main.Touch(offset, removed);
         return true;
@@ -97,9 +107,41 @@ internal sealed class PagedStream : PagedValue
             Main.Replace(offset + moved, removed, _added.Written[range]);
             moved += _added.Written[range].Length - removed;
         }
-        _groups = _preparedGroups;
         _added.ClearAndKeep(KeptBytesMax);
+        if (!_groups!.HasSplices)
+            return;
+        if (Nodes.IsDraft && _groupsBeforeDraft is null)
+        {
+            _groupsBeforeDraft = new ByteWriter(_groups.Packed.Length);
+            _groupsBeforeDraft.Write(_groups.Packed);
+        }
+        _groups.Commit();
+        _hasChangedGroups = true;
     }
+
+    /// <summary>
+    /// Validates the splices, and returns whether each one changes either only blocks or only groups. A command's patch
+    /// nearly always does, but a difference between two whole rows need not.
+    /// </summary>
+    private bool KeepsBoundary(ValuePatch splices, long blocksLength)
+    {
+        long end = 0, gained = 0, endInBlocks = 0, gainedInBlocks = 0;
+        for (; splices.MoveNext(); gained += splices.Added.Length - splices.Removed)
+        {
+            if (splices.Offset < end || splices.Removed < 0 || splices.Offset > Content.Length - splices.Removed)
+                throw new PageFaultException(PageFault.Damaged);
+            end = splices.Offset + splices.Removed;
+            if (IsInGroups(splices.Offset, gained, blocksLength))
+                continue;
+            endInBlocks = end;
+            gainedInBlocks += splices.Added.Length - splices.Removed;
+        }
+        return endInBlocks <= Main.Length && Main.Length + gainedInBlocks == blocksLength;
+    }
+
+    /// <summary>Whether a splice begins after the blocks, in both the old stream and the new one.</summary>
+    private bool IsInGroups(long offset, long gained, long blocksLength) =>
+        offset >= Main.Length && offset + gained >= blocksLength;
 
     /// <summary>Adds a splice to the last region if their blocks touch, and otherwise begins a region.</summary>
     private void Widen(long offset, long removed, ReadOnlySpan<byte> added, ref long copied)
@@ -128,13 +170,13 @@ internal sealed class PagedStream : PagedValue
     }
 
     /// <summary>Takes the new groups off the end of the last region, which then covers only blocks.</summary>
-    private byte[] TakeGroups(long length)
+    private void TakeGroups(long length)
     {
         (long offset, _, Range added) = _regions[^1];
         if (length <= 0 || length > _added.Length - added.Start.Value)
             throw new PageFaultException(PageFault.Damaged);
         _regions[^1] = (offset, Main.Length - offset, added.Start..(_added.Length - (int)length));
-        return _added.Written[^(int)length..].ToArray();
+        _groups!.Splice(0, _groups.Packed.Length, _added.Written[^(int)length..]);
     }
 
     private void CopyOld(long start, long end)
@@ -158,18 +200,18 @@ internal sealed class PagedStream : PagedValue
 
     private sealed class Blocks(PagedStream stream) : BlockContent
     {
-        public override long Length => stream.Main.Length + stream._groups!.Length;
+        public override long Length => stream.Main.Length + stream._groups!.Packed.Length;
 
         public override long MemoryBytes => 0;
 
-        public override ulong Sum => stream.Main.Sum + StableHash.Hash64(stream._groups);
+        public override ulong Sum => stream.Main.Sum + StableHash.Hash64(stream._groups!.Packed);
 
         public override int BlockCount => stream.Main.Count;
 
         public override ReadOnlySpan<byte> From(long offset)
         {
             if (offset >= stream.Main.Length)
-                return stream._groups.AsSpan((int)(offset - stream.Main.Length));
+                return stream._groups!.Packed[(int)(offset - stream.Main.Length)..];
             Leaf leaf = stream.Main.AtOffset(offset);
             return leaf.Packed[(int)(offset - leaf.Offset)..];
         }
