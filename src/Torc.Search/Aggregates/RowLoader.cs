@@ -18,6 +18,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
     private readonly byte[]?[]?[] _tags = new byte[]?[]?[width];
 
     private readonly PathWork _pathWork = new();
+    private readonly Dictionary<Source[], byte[][]?> _fieldsBySources = [];
 
     private long _codesEpoch;
 
@@ -39,7 +40,7 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         {
             if (source.NeedsRow && !isRead)
             {
-                if (matches.Read(id, out document) is not DocumentRead.Found and var outcome)
+                if (matches.Read(id, FieldsOf(sources), out document) is not DocumentRead.Found and var outcome)
                     return outcome;
                 isRead = true;
                 _pathWork.Begin(document);
@@ -61,6 +62,16 @@ internal sealed class RowLoader(int width, int dialect, Budget budget)
         SourceKind.StampHigh => Value.Of((uint)(matches.Version(id).High >> 32)),
         _ => Value.Of((uint)matches.Version(id).High),
     };
+
+    /// <summary>The fields of a hash that some sources read, or null for all.</summary>
+    private byte[][]? FieldsOf(Source[] sources)
+    {
+        if (_fieldsBySources.TryGetValue(sources, out byte[][]? fields))
+            return fields;
+        return _fieldsBySources[sources] = sources.Any(static source => source.Kind == SourceKind.Everything)
+            ? null
+            : [.. sources.Where(static source => source.NeedsRow).Select(static source => source.Path!.Name)];
+    }
 
     private Value TextOf(Source source, int id, Matches matches)
     {

@@ -16,6 +16,9 @@ public enum DocumentRead
 public interface IDocumentSource
 {
     DocumentRead Read(ReadOnlySpan<byte> key, out Document document);
+
+    /// <summary>Reads at least the named fields of a hash, or all if that is null. JSON is always read whole.</summary>
+    DocumentRead Read(ReadOnlySpan<byte> key, byte[][]? fields, out Document document) => Read(key, out document);
 }
 
 /// <summary>A view of what a key holds: the pairs of a hash, or JSON text.</summary>

@@ -101,7 +101,7 @@ public sealed class LookupQuery : IndexQuery
             int taken = 0;
             for (; taken < ids.Length && (taken == 0 || !matches.IsSpent); taken++)
             {
-                DocumentRead read = matches.Read(ids[taken], out Document document);
+                DocumentRead read = matches.Read(ids[taken], fields: null, out Document document);
                 if (read == DocumentRead.NotNow)
                     break;
                 if (read == DocumentRead.Found)

@@ -22,6 +22,8 @@ internal sealed class SearchCollector : Collector
     private readonly PathWork _pathWork = new();
     private readonly ByteWriter _scratch = new(16);
     private readonly ByteWriter _pairs = new(16);
+    private readonly byte[][]? _shownFields;
+    private byte[][]? _sortFields;
     private long? _changes;
     private Intake? _intake;
 
@@ -33,6 +35,7 @@ internal sealed class SearchCollector : Collector
         (_options, _partial) = (question.Options, new SearchPartial(question));
         HitOrder order = _order = _partial.Order;
         _best = new PriorityQueue<Hit, Hit>(Comparer<Hit>.Create((x, y) => order.Compare(y, x)));
+        _shownFields = _options.FieldsShown();
     }
 
     public override Partial Result => _partial;
@@ -107,7 +110,7 @@ internal sealed class SearchCollector : Collector
         }
         else
         {
-            DocumentRead read = matches.Read(id, out Document document);
+            DocumentRead read = matches.Read(id, _sortFields ??= [field.Path.Name], out Document document);
             if (read == DocumentRead.NotNow)
                 return false;
             ReadOnlySpan<byte> values = default;
@@ -193,7 +196,7 @@ internal sealed class SearchCollector : Collector
         }
         if (_options.Count > 0 && (_options.WithContent || _options.WithPayloads))
         {
-            DocumentRead read = matches.Read(hit.Id, out Document document);
+            DocumentRead read = matches.Read(hit.Id, _shownFields, out Document document);
             if (read != DocumentRead.Found)
                 return read;
             if (!TryShow(hit, document, matches))

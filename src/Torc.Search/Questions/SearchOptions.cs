@@ -70,6 +70,17 @@ internal sealed class SearchOptions
         .Where(items => items.All(item => item.HasAtSign))
         .Select(items => Encoding.UTF8.GetBytes(items.Key)));
 
+    /// <summary>The fields of a hash that a hit shows, or null for all. Call <see cref="Resolve"/> first.</summary>
+    public byte[][]? FieldsShown()
+    {
+        if (WithContent && ShowsAll)
+            return null;
+        IEnumerable<FieldPath?> paths = WithContent ? Shown.Select(static shown => shown.Path) : [];
+        if (WithPayloads)
+            paths = paths.Append(_definition.PayloadPath);
+        return [.. paths.OfType<FieldPath>().Select(static path => path.Name)];
+    }
+
     /// <summary>Finds the names that were given among the fields and the distances of the query.</summary>
     public void Resolve(Query query)
     {

@@ -21,7 +21,12 @@ internal sealed class ColumnReader
     {
         _scan = scan;
         _paths = [.. scan.Columns.Select(column => column.Origin == Origin.Field ? FieldPath.Parse(column.Path, scan.Kind != DocumentKind.Hash) : null)];
+        if (scan.Columns.All(static column => column.Origin != Origin.Document))
+            FieldsRead = [.. _paths.OfType<FieldPath>().Select(static path => path.Name)];
     }
+
+    /// <summary>The fields of a hash that the columns need, or null for all.</summary>
+    public byte[][]? FieldsRead { get; }
 
     /// <summary>Whether the last cell came from a value that the checks of the scan refuse.</summary>
     public bool IsMisfit { get; private set; }

@@ -93,7 +93,7 @@ public sealed class RowsQuery(IndexDefinition definition, RowScan scan) : IndexQ
                 matches.Spend(_work);
                 if (TryAddKept(ids[taken], matches))
                     continue;
-                DocumentRead read = matches.Read(ids[taken], out Document document);
+                DocumentRead read = matches.Read(ids[taken], _sieve.Columns.FieldsRead, out Document document);
                 if (read == DocumentRead.NotNow)
                     break;
                 if (read == DocumentRead.Found)

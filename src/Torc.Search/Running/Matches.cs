@@ -113,10 +113,13 @@ public sealed class Matches
         return vectors.Distance(target.Vector, id);
     }
 
-    /// <summary>The whole document, from its row. After "not now" the collector returns at once.</summary>
-    public DocumentRead Read(int id, out Document document)
+    /// <summary>
+    /// Reads a document from its row: at least the named fields, or all if that is null. After
+    /// <see cref="DocumentRead.NotNow"/> the collector must return at once.
+    /// </summary>
+    public DocumentRead Read(int id, byte[][]? fields, out Document document)
     {
-        DocumentRead read = _source!.Read(Key(id), out document);
+        DocumentRead read = _source!.Read(Key(id), fields, out document);
         IsWaiting = read == DocumentRead.NotNow;
         Spend(WorkOfRead + (read == DocumentRead.Found ? document.Bytes.Length / 16 : 0));
         return read;

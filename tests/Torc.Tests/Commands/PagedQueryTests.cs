@@ -110,6 +110,29 @@ public sealed class PagedQueryTests
         Run("map-reduce").ShouldMatch("^-ERR the value of 'd:.' is kept on disk, and is larger than the");
     }
 
+    [Theory]
+    [InlineData("FT.SEARCH i @n:[1,1] RETURN 1 n", "$1 n $1 1")]
+    [InlineData("FT.SEARCH i @n:[1,1] RETURN 2 missing field7", "*2 $6 field7 $10 value-of-7")]
+    [InlineData("FT.SEARCH i @n:[1,1] NOCONTENT WITHPAYLOADS", "$3 d:1")]
+    [InlineData("FT.AGGREGATE i @n:[1,1] LOAD 2 @t @field9", "$1 t $3 red $6 field9 $10 value-of-9")]
+    public void A_query_reads_only_the_fields_that_it_needs(string query, string expected)
+    {
+        Start("documents", nodes: 1, commandBytes: 1);
+        _cluster[0].Disks[0].IsCached = static () => false;
+
+        _cluster.Call(0, [.. query.Split(' ').Select(word => word.Replace(',', ' '))]).ShouldContain(expected);
+    }
+
+    [Theory]
+    [InlineData("FT.SEARCH i *")]
+    [InlineData("FT.AGGREGATE i * LOAD *")]
+    public void A_query_for_all_fields_of_too_large_a_hash_says_how_to_ask_for_fewer(string query)
+    {
+        Start("documents", nodes: 1, commandBytes: 1);
+
+        _cluster.Ask(0, query).ShouldMatch("^-ERR the value of 'd:.' .* RETURN or LOAD, use NOCONTENT");
+    }
+
     private static void CheckReply(string query, string reply)
     {
         switch (query)

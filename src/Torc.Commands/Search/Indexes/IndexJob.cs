@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Torc.Core.Cells;
+using Torc.Core.Cells.Large;
 using Torc.Core.Maps;
 using Torc.Node.Clients.ScatterGather;
 using Torc.Node.Replication.Chunks;
@@ -26,6 +27,7 @@ internal delegate bool QuestionReader(IndexDefinition definition, CommandBuffer 
 internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, IDocumentSource
 {
     private const string Changed = "UNAVAILABLE the index is being changed";
+    private const string FewerFields = "ask for fewer fields with RETURN or LOAD, use NOCONTENT";
 
     private ShardIndex? _index;
     private IndexQuery _question = null!;
@@ -34,8 +36,11 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
     private bool _hasBegun;
     private PendingIoWait _waitsFor;
     private ulong _coldHash; // of the key whose row it waited for
+    private byte[][]? _wantedFields; // of the paged hash that is being read
 
     public override bool HasDigests => _digested is not null;
+
+    protected override string TooLargeRemedy => FewerFields;
 
     private ShardIndexes Indexes => Shard.Indexes;
 
@@ -113,7 +118,9 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
             keys.Add(PartitionOf(key), key, version.Low);
     }
 
-    public DocumentRead Read(ReadOnlySpan<byte> key, out Document document)
+    public DocumentRead Read(ReadOnlySpan<byte> key, out Document document) => Read(key, fields: null, out document);
+
+    public DocumentRead Read(ReadOnlySpan<byte> key, byte[][]? fields, out Document document)
     {
         document = default;
         var record = new RecordKey(Keyspace, PartitionOf(key), key);
@@ -122,10 +129,11 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
             OnDamaged(record.Partition);
         if (found != FindOutcome.Cold && !(RowDocuments.Fits(_question.Definition, row) && row.IsLive(WallMs)))
             return DocumentRead.Missing;
-        if (found != FindOutcome.Cold && row.Length > Limits.MemoryBytesMax)
+        bool isPaged = found != FindOutcome.Cold && row.Large is LargeRow { IsPaged: true };
+        if (found != FindOutcome.Cold && (fields is null || !isPaged) && row.Length > Limits.MemoryBytesMax)
         {
             Fail($"ERR a document exceeds the {Limits.MemoryBytesMax} bytes that a query may use (search-memory-max); "
-                + "use NOCONTENT, or raise that setting");
+                + $"{(isPaged ? FewerFields : "use NOCONTENT")}, or raise that setting");
             return DocumentRead.Missing;
         }
         if (found == FindOutcome.Cold || !row.IsLoaded)
@@ -136,15 +144,17 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
             return DocumentRead.NotNow;
         }
         if (PagedReader.IsPaged(row))
-            return ReadPaged(record, row, out document);
+            return ReadPaged(record, row, fields, out document);
         document = Indexes.Documents.Whole(row, WallMs);
         return DocumentRead.Found;
     }
 
-    private DocumentRead ReadPaged(scoped in RecordKey key, scoped in RowView row, out Document document)
+    private DocumentRead ReadPaged(
+        scoped in RecordKey key, scoped in RowView row, byte[][]? fields, out Document document)
     {
         document = default;
-        if (ReadAll(key, row, CopyFields) is { } wait)
+        _wantedFields = fields;
+        if ((fields is null ? ReadAll(key, row, CopyFields) : ReadSome(key, row, CopyFields)) is { } wait)
         {
             _waitsFor = wait;
             _coldHash = 0;
@@ -156,7 +166,8 @@ internal sealed class IndexJob(QuestionReader read, bool hasQuery) : ShardJob, I
         return DocumentRead.Found;
     }
 
-    private void CopyFields(ReadOnlySpan<byte> key, in RowView row) => Indexes.Documents.CopyFields(row, WallMs);
+    private void CopyFields(ReadOnlySpan<byte> key, in RowView row) =>
+        Indexes.Documents.CopyFields(row, WallMs, _wantedFields);
 
     /// <summary>The query fails if it needs a key that cannot be indexed, because it could miss that key.</summary>
     private void FailForUnreadableKey()

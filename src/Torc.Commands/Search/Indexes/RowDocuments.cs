@@ -42,8 +42,27 @@ internal sealed class RowDocuments
     /// <summary>All of a loaded row that <see cref="Fits"/>.</summary>
     public Document Whole(scoped in RowView row, long wallMs) => row.Kind == RowKind.Hash ? Pairs(row, wallMs, null) : Document.OfJson(row.Value);
 
-    /// <summary>Copies the fields of a hash, for a caller that cannot receive a document directly.</summary>
-    public void CopyFields(scoped in RowView row, long wallMs) => Pairs(row, wallMs, null);
+    /// <summary>
+    /// Copies the named fields of a paged hash, or all if that is null, for a caller that cannot receive a document
+    /// directly.
+    /// </summary>
+    public void CopyFields(scoped in RowView row, long wallMs, byte[][]? names)
+    {
+        if (names is null)
+        {
+            Pairs(row, wallMs, null);
+            return;
+        }
+        _pairs.ClearAndKeep(KeptBytesMax);
+        foreach (byte[] name in names)
+        {
+            var field = new ElementReader(row, wallMs);
+            if (!field.MoveTo(name))
+                continue;
+            field.CheckMemory((long)_pairs.Length + field.Value.Length);
+            Add(field);
+        }
+    }
 
     /// <summary>What an index reads of it. Of a large hash no other field is looked at.</summary>
     public Document Indexed(IndexDefinition definition, scoped in RowView row, long wallMs)

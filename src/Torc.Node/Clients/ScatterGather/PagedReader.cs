@@ -22,8 +22,10 @@ internal readonly record struct PagedRead(PendingIoWait? Wait, string? Error);
 /// A fault stops the visit at an arbitrary element, so the visit must be safe to repeat. Unless the row has been read,
 /// its view is no longer valid after the call.
 /// </remarks>
-internal sealed class PagedReader(Shard shard)
+internal sealed class PagedReader(Shard shard, string tooLargeRemedy = PagedReader.ExcludeKey)
 {
+    public const string ExcludeKey = "exclude the key from the query";
+
     private const int ShownKeyBytesMax = 100;
 
     private PageFaults _faults;
@@ -82,5 +84,5 @@ internal sealed class PagedReader(Shard shard)
     private PagedRead Failure(ReadOnlySpan<byte> key, PageFault fault) => new(null, fault == PageFault.Damaged
         ? PageFaults.DamagedError(Describe(key))
         : $"ERR {Describe(key)} is kept on disk, and is larger than the {shard.Paging.Cache.CommandBytesMax} bytes of "
-            + "memory that one command may use; exclude the key from the query, or raise maxmemory");
+            + $"memory that one command may use; {tooLargeRemedy}, or raise maxmemory");
 }

@@ -16,8 +16,6 @@ namespace Torc.Node.Clients.ScatterGather;
 /// </remarks>
 internal abstract class ShardJob
 {
-    private PagedReader? _pages;
-
     public Shard Shard { get; private set; } = null!;
 
     /// <summary>The client's command.</summary>
@@ -42,6 +40,11 @@ internal abstract class ShardJob
 
     /// <summary>Whether <see cref="DigestOf"/> tells anything, when its work is over.</summary>
     public virtual bool HasDigests => false;
+
+    /// <summary>What the error suggests if a paged value is too large to copy.</summary>
+    protected virtual string TooLargeRemedy => PagedReader.ExcludeKey;
+
+    private PagedReader Pages => field ??= new PagedReader(Shard, TooLargeRemedy);
 
     /// <summary>The sum of a hash of key and version of the rows that it matched in a partition.</summary>
     public virtual ulong DigestOf(ushort partition) => 0;
@@ -79,13 +82,12 @@ internal abstract class ShardJob
     /// Runs a visit that copies a loaded row (see <see cref="PagedReader"/>). Returns what to wait for before the next
     /// attempt, or null if the visit is complete or the job has failed.
     /// </summary>
-    protected PendingIoWait? ReadAll(in RecordKey key, scoped in RowView row, RowVisit visit)
-    {
-        PagedRead read = (_pages ??= new PagedReader(Shard)).ReadAll(key, row, visit);
-        if (read.Error is { } error)
-            Fail(error);
-        return read.Wait;
-    }
+    protected PendingIoWait? ReadAll(in RecordKey key, scoped in RowView row, RowVisit visit) =>
+        WaitOrFail(Pages.ReadAll(key, row, visit));
+
+    /// <summary>Like <see cref="ReadAll"/>, for a visit that reads a few elements of a row of any size.</summary>
+    protected PendingIoWait? ReadSome(in RecordKey key, scoped in RowView row, RowVisit visit) =>
+        WaitOrFail(Pages.Read(key, row, visit));
 
     /// <summary>Lists all live rows of a prefix.</summary>
     protected IEnumerable<PendingIoWait> ListRows(byte[] prefix, KeyListing keys)
@@ -100,5 +102,12 @@ internal abstract class ShardJob
             while (!walk.IsOver)
                 yield return walk.Step(Finished) ?? PendingIoWait.ForOthers;
         }
+    }
+
+    private PendingIoWait? WaitOrFail(PagedRead read)
+    {
+        if (read.Error is { } error)
+            Fail(error);
+        return read.Wait;
     }
 }
