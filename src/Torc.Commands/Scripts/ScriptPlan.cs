@@ -130,8 +130,29 @@ internal sealed class ScriptPlan : CommandPlan, ITransactionBody
     void ITransactionBody.OnFailed(Transaction unit, ReadOnlySpan<byte> error)
     {
         _context.Reply.Clear();
-        _context.Reply.Error(error);
+        if (ErrorKinds.CodeOf(error) == "ERR" && ExceededRoundLimit(unit.Rows) is { } rounds)
+        {
+            _context.Reply.Error(
+                $"ERR the script has more than {rounds} commands that each depend on the previous reply, on a value "
+                + $"that is too large to fetch (a single node allows {ScriptRun.CallsInTurn} commands if their pages "
+                + "are in memory); split the script, or read several elements with one command such as HMGET");
+        }
+        else
+        {
+            _context.Reply.Error(error);
+        }
         Finish();
+    }
+
+    /// <summary>The limit of any row that has used up its round trips and could not be fetched.</summary>
+    private static int? ExceededRoundLimit(TransactionRows rows)
+    {
+        for (int index = 0; index < rows.Count; index++)
+        {
+            if (rows[index].Remote is { IsOutOfRounds: true } remote)
+                return remote.RoundsAllowed;
+        }
+        return null;
     }
 
     private void OnLooked(ReadOnlySpan<byte> reply)

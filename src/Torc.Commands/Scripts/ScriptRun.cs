@@ -29,7 +29,7 @@ internal sealed class ScriptRun : IDisposable
     private const int CallsInSlice = 500, BytesInSlice = 256 << 10;
 
     /// <summary>A script that stops in a turn of a shard begins anew with held keys, which costs far more than to go on for a while.</summary>
-    private const int CallsInTurn = 10 * CallsInSlice;
+    public const int CallsInTurn = 10 * CallsInSlice;
 
     /// <summary>The cost of commands in steps: per call, per request to a partition, and by bytes handled.</summary>
     private const int StepsPerCall = 200, StepsPerRequest = 100, BytesPerStep = 16;

@@ -10,7 +10,8 @@ namespace Torc.Node.Replication.Transactions;
 /// <remarks>
 /// One run of the transaction collects the commands, the coordinator evaluates them (<see cref="RemoteRunCommand"/>),
 /// and the transaction runs again with their replies. A script may then issue different commands, so this repeats until
-/// a run issues exactly the commands that were evaluated.
+/// a run issues exactly the commands that were evaluated. The row cannot change while it is held, so reads that precede
+/// the first write are evaluated only once.
 /// </remarks>
 /// <param name="rowBytes">Of the row.</param>
 internal sealed class RemoteCommands(int rowBytes)
@@ -24,7 +25,15 @@ internal sealed class RemoteCommands(int rowBytes)
     private readonly List<Answer> _answers = [];
     private byte[] _head = [], _value = [];
     private int _next, _tried, _rounds;
+    private int _leadingReads; // the commands before the first one that may write
+    private int _skipped; // the commands that the current round has not sent
     private bool _changes;
+
+    /// <summary>The number of rounds after which the row is fetched instead.</summary>
+    public int RoundsAllowed => Math.Clamp(rowBytes / BytesOfRound, RoundsMin, RoundsMax);
+
+    /// <summary>The last round has asked for the whole row, because no more rounds were allowed.</summary>
+    public bool IsOutOfRounds => _rounds > RoundsAllowed;
 
     /// <summary>This run has had just the commands that were tried last, or none.</summary>
     public bool AreKnown => _next == 0 || (_next == _tried && !IsIncomplete);
@@ -67,6 +76,8 @@ internal sealed class RemoteCommands(int rowBytes)
         if (_next == _commands.Count || !command.Written.SequenceEqual(_commands[_next]))
         {
             ForgetRest();
+            if (_leadingReads == _next && request.Kind == CommandKind.Read)
+                _leadingReads++;
             _commands.Add(command.Written.ToArray());
         }
         Answer answer = _answers.ElementAtOrDefault(_next++);
@@ -78,12 +89,14 @@ internal sealed class RemoteCommands(int rowBytes)
     /// <summary>Adds what a <see cref="RemoteRunCommand"/> has behind the hold.</summary>
     public void Ask(CommandBuffer arguments, Instant now, bool forWhole)
     {
-        if (++_rounds > Math.Clamp(rowBytes / BytesOfRound, RoundsMin, RoundsMax) || forWhole)
+        if (++_rounds > RoundsAllowed || forWhole)
             _next = 0;
         ForgetRest();
         NumberArgument.Add(arguments, (ulong)now.MonotonicMicros);
         NumberArgument.Add(arguments, (ulong)now.WallMs);
-        foreach (byte[] command in _commands)
+        // The last command is always sent, because a request without any asks for the whole row.
+        _skipped = Math.Min(Math.Min(_leadingReads, _answers.Count), Math.Max(_commands.Count - 1, 0));
+        foreach (byte[] command in _commands.Skip(_skipped))
             arguments.Add(command);
     }
 
@@ -92,8 +105,8 @@ internal sealed class RemoteCommands(int rowBytes)
     {
         var reader = new ReplyReader(reply);
         reader.ArrayHeader();
-        _answers.Clear();
-        for (_tried = 0; _tried < _commands.Count; _tried++)
+        _answers.RemoveRange(_skipped, _answers.Count - _skipped);
+        for (_tried = _skipped; _tried < _commands.Count; _tried++)
         {
             _answers.Add(new Answer(
                 reader.Bulk().ToArray(), new KeyEventList(reader.BulkNumber()), (RowKind)reader.BulkNumber()));
@@ -106,6 +119,7 @@ internal sealed class RemoteCommands(int rowBytes)
     private void ForgetRest()
     {
         _commands.RemoveRange(_next, _commands.Count - _next);
+        _leadingReads = Math.Min(_leadingReads, _next);
         if (_answers.Count > _next)
             _answers.RemoveRange(_next, _answers.Count - _next);
     }
