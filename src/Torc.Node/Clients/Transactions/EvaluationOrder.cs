@@ -15,7 +15,7 @@ internal static class EvaluationOrder
     {
         ILookup<bool, TransactionRow> byKnown = remote.ToLookup(static row => row.Remote!.AreKnown);
         int answered = byKnown[true].Count(static row => row.Remote!.WereTried);
-        long replyBytes = byKnown[true].Sum(static row => row.Remote!.ReplyBytes);
+        long replyBytes = byKnown.SelectMany(static rows => rows).Sum(static row => row.Remote!.ReplyBytes);
         long leftBytes = bytesMax - replyBytes;
         long expectedToFit = answered == 0 ? 1
             : Math.Clamp(leftBytes / (1 + (replyBytes / answered)), 1, (long)answered * GrowthFactor);

@@ -19,7 +19,11 @@ internal sealed class RemoteCommands(int rowBytes)
     /// <summary>A round costs about as much as to fetch so many bytes. After more rounds than the row is worth it is fetched.</summary>
     private const int BytesOfRound = 64 << 10, RoundsMin = 4, RoundsMax = 512;
 
-    private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind);
+    private readonly record struct Answer(byte[] Reply, KeyEventList Events, RowKind Kind)
+    {
+        public bool IsRefusal =>
+            ReplyReader.IsError(Reply) && ErrorKinds.Of(ReplyReader.ErrorText(Reply)) == ErrorKind.CommandTooLarge;
+    }
 
     private readonly List<byte[]> _commands = [];
     private readonly List<Answer> _answers = [];
@@ -53,9 +57,8 @@ internal sealed class RemoteCommands(int rowBytes)
 
     /// <summary>The error that fails the transaction, if a command of this run needed too much memory.</summary>
     public ReadOnlySpan<byte> Refusal =>
-        _next > 0 && _answers[_next - 1].Reply is var last && ReplyReader.IsError(last)
-            && ErrorKinds.Of(ReplyReader.ErrorText(last)) == ErrorKind.CommandTooLarge
-            ? ReplyReader.ErrorText(last)
+        _answers.Take(_next).FirstOrDefault(static answer => answer.IsRefusal).Reply is { } reply
+            ? ReplyReader.ErrorText(reply)
             : default;
 
     /// <summary>Of the key after the commands of this run so far; null before the first.</summary>
