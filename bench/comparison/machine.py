@@ -44,6 +44,16 @@ def disk_bytes(directory: str) -> int:
     return total
 
 
+def read_files(directory: str) -> None:
+    """Brings the files in a directory into the operating system's cache."""
+    buffer = bytearray(1 << 20)
+    for folder, _, names in os.walk(directory):
+        for name in names:
+            with contextlib.suppress(FileNotFoundError), open(os.path.join(folder, name), "rb", buffering=0) as file:
+                while file.readinto(buffer):
+                    pass
+
+
 def processor_ticks():
     """Busy and all ticks of all processors since the machine started."""
     with open("/proc/stat") as stat:

@@ -45,6 +45,9 @@ def add_options(parser: argparse.ArgumentParser) -> None:
                             f"{catalog.Series.element_bytes} (default %(default)s)")
     group.add_argument("--scale", type=int, default=1, metavar="N",
                        help="make each collection N times as large; strings get N times as many keys")
+    group.add_argument("--warm-files", action="store_true",
+                       help="after the loading, wait for the whole of --quiet-wait if the machine is busy, and then "
+                            "read the files into the operating system's cache")
     group.add_argument("--restart", action="store_true",
                        help="kill Torc after the writes, and measure the time and the memory of its restart")
     group.add_argument("--no-peer", action="store_true", help="measure only Torc")
@@ -103,7 +106,9 @@ class Side:
         self.figures.loading_s = time.monotonic() - began
 
     def finish_loading(self) -> None:
-        self.settle(LOADED_SETTLE_MAX_S)
+        self.settle(self.settings.wait_s if self.options.warm_files else LOADED_SETTLE_MAX_S)
+        if self.options.warm_files:
+            machine.read_files(self.server.directory)
         self.note_peak()
         self.figures.loading_peak_bytes = self.figures.peak_bytes
         self.figures.loaded_disk_bytes = machine.disk_bytes(self.server.directory)
