@@ -56,6 +56,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     /// </summary>
     private const int RestFailuresMax = 3;
 
+    /// <summary>After this many attempts in which a row could not be fetched, the next peer is asked first.</summary>
+    private const int RowFailuresMax = 16;
+
     private static readonly byte[] KeyspaceOrder =
         [KeyspaceSettings.SystemId, .. Enumerable.Range(0, KeyspaceSettings.UserKeyspacesMax).Select(id => (byte)id)];
 
@@ -63,7 +66,7 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     private readonly RangeListing _local = new();
     private PartitionExchange? _exchange;
     private ReplicaSet _finished, _completeAtStart;
-    private int _nextFetch, _merged, _fetchedInTick, _restFailures;
+    private int _nextFetch, _merged, _fetchedInTick, _restFailures, _rowFailures;
     private ulong _holding, _peerWatermark, _peerProven;
     private bool _wantsWatermarks, _wantsPromises, _asksAgain;
     private bool _waitsForLog; // to take the peer's promises or rows: it begins again with the next tick
@@ -113,8 +116,9 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
         Shard.Operations.Renew(this);
         if (Completes)
             Shard.GcWatermarks.ObservePeer(partition, PeerWatermarkMax);
-        for (int i = 0; i < sources.Length; i++)
+        for (int tried = 0; tried < sources.Length; tried++)
         {
+            int i = (tried + (_rowFailures / RowFailuresMax)) % sources.Length;
             if (_finished.Contains(i) || !Shard.View.IsUp(sources[i]))
                 continue;
             _exchange = new PartitionExchange(
@@ -290,6 +294,8 @@ internal sealed class ExchangeOperation(Shard shard, ushort partition, ushort[] 
     {
         if (exchange != _exchange)
             return;
+        // A peer may have lost a page that no other replica has, although the others have the same row.
+        _rowFailures++;
         // Without space an immediate retry would fail again, in a busy loop with the peer.
         if (Shard.Store.IsMemoryFull || Shard.Store.IsDiskFull)
             _waitsForLog = true;

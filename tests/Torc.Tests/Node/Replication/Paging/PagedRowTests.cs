@@ -181,6 +181,30 @@ public sealed class PagedRowTests
     }
 
     [Fact]
+    public void A_replica_turns_to_another_peer_if_the_first_has_lost_a_node_that_only_it_had()
+    {
+        LoopCluster cluster = ChunkedCluster.Of(3, paging: Paging);
+        var key = new RecordKey(0, 0, "h"u8);
+        cluster.FillHash("h", 10);
+        cluster.Elapse(150_000);
+        cluster.Ask(0, "HSET", "h", "last", "1").ShouldBe(":1");
+        cluster.ShardOf(0).Chunks.Checkpoint(cluster.ShardOf(0).Chunks.OwnerOf(key), cluster.RowOf(0, "h")!);
+        cluster.Ask(0, "HGET", "h", "last").ShouldBe("$1 1"); // this turn performs the checkpoint's reads
+        cluster.Elapse(1_000);
+        Torc.Core.Cells.Chunks.ChunkId root = cluster.RowOf(0, "h")!.Parts!.Trees!.Main.Node.Id;
+        root.ShouldNotBe(cluster.RowOf(2, "h")!.Parts!.Trees!.Main.Node.Id);
+        var source = new NodeSource(cluster.ShardOf(0), key);
+        cluster.StoreOf(0).TryForgetNow(source.KeyOf(root), root.Length).ShouldBeTrue();
+
+        cluster.Kill(1);
+        cluster.RestartEmpty(1, wiped: false, starts: 2);
+        cluster.Elapse(30_000);
+
+        cluster.ShardOf(1).IsInSync(0).ShouldBeTrue();
+        cluster.RowOf(1, "h")!.Count.ShouldBe(10_001);
+    }
+
+    [Fact]
     public void Unreadable_nodes_fail_only_the_commands_that_need_them_on_an_only_replica()
     {
         LoopCluster cluster = ChunkedCluster.Of(1, residentBytes: 1, paging: new PagingOptions());
