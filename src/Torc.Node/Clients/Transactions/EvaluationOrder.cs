@@ -11,15 +11,14 @@ internal static class EvaluationOrder
     private const int GrowthFactor = 16;
 
     /// <summary>Returns false if rows remain although the replies so far exceed the limit.</summary>
-    public static bool TryTakeNext(IEnumerable<TransactionRow> remote, long bytesMax, List<TransactionRow> next)
+    public static bool TryTakeNext(TransactionRow[] remote, long bytesMax, List<TransactionRow> next)
     {
-        ILookup<bool, TransactionRow> byKnown = remote.ToLookup(static row => row.Remote!.AreKnown);
-        int answered = byKnown[true].Count(static row => row.Remote!.WereTried);
-        long replyBytes = byKnown.SelectMany(static rows => rows).Sum(static row => row.Remote!.ReplyBytes);
+        int answered = remote.Count(static row => row.Remote is { AreKnown: true, WereTried: true });
+        long replyBytes = remote.Sum(static row => row.Remote!.ReplyBytes);
         long leftBytes = bytesMax - replyBytes;
         long expectedToFit = answered == 0 ? 1
             : Math.Clamp(leftBytes / (1 + (replyBytes / answered)), 1, (long)answered * GrowthFactor);
-        foreach (TransactionRow row in byKnown[false])
+        foreach (TransactionRow row in remote.Where(static row => !row.Remote!.AreKnown))
         {
             if (replyBytes > bytesMax)
                 return false;

@@ -100,6 +100,8 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         && (_ignoresValues ??= (body.QueuedCommands ?? [_context.Call]).All(static command =>
             command.Spec.Has(CommandTraits.IgnoresValues) || command.Spec.IsPlainSet(command.Arguments)));
 
+    private long ValueBytesMax => Session.Node.TransactionMemory.ValueBytesMax;
+
     private Session Session => _context.Session;
 
     public void OnReply(int part, ReadOnlySpan<byte> reply)
@@ -239,9 +241,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         MemoryReservation memory = _context.Memory ??= new MemoryReservation(Session.Node.TransactionMemory);
         long heldBytes = _rows.Locked.Sum(static row => (long)row.LoadedBytes);
         int heldKeys = _rows.Locked.Count();
-        if (heldBytes > memory.ValueBytesMax)
+        if (heldBytes > ValueBytesMax)
         {
-            FailForSize(memory.ValueBytesMax);
+            FailForSize();
             return false;
         }
         long nowMicros = Session.Now.MonotonicMicros;
@@ -263,9 +265,9 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
         return false;
     }
 
-    private void FailForSize(long bytesMax) => FailIfValid(Encoding.ASCII.GetBytes(
-        $"ERR the values of these keys are over the limit of {bytesMax} bytes for one command, transaction or script; "
-        + "use fewer keys at a time, or raise maxmemory"));
+    private void FailForSize() => FailIfValid(Encoding.ASCII.GetBytes(
+        $"ERR the values of these keys are over the limit of {ValueBytesMax} bytes for one command, transaction or "
+        + "script; use fewer keys at a time, or raise maxmemory"));
 
     /// <summary>Begins a new round of requests. Replies to earlier ones are ignored from now on.</summary>
     private void BeginRound(Phase phase = Phase.Holding)
@@ -340,15 +342,14 @@ internal sealed class HeldRun(Transaction transaction, ITransactionBody body)
             return false;
         BeginRound(Phase.Evaluating);
         bool hasFlushed = transaction.Flushes.HasFlushed;
-        IEnumerable<TransactionRow> remote = _rows.Locked.Where(static row => row.IsRemote);
-        long bytesMax = Session.Node.TransactionMemory.BytesMax / TransactionMemory.CopiesOfValue;
+        TransactionRow[] remote = [.. _rows.Locked.Where(static row => row.IsRemote)];
         if (hasFlushed)
         {
             _asked.AddRange(remote);
         }
-        else if (!EvaluationOrder.TryTakeNext(remote, bytesMax, _asked))
+        else if (!EvaluationOrder.TryTakeNext(remote, ValueBytesMax, _asked))
         {
-            FailForSize(bytesMax);
+            FailForSize();
             return true;
         }
         foreach (TransactionRow row in _asked)

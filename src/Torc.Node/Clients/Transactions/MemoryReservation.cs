@@ -46,9 +46,6 @@ internal sealed class MemoryReservation(TransactionMemory memory)
         Granted,
     }
 
-    /// <summary>The limit on the total size of the call's values.</summary>
-    public long ValueBytesMax => memory.BytesMax / Copies;
-
     /// <summary>The number of keys in the round that <see cref="TryCover"/> has planned.</summary>
     public int RoundKeys { get; private set; } = FirstKeysMax;
 
@@ -97,7 +94,7 @@ internal sealed class MemoryReservation(TransactionMemory memory)
 
     private void PlanRound(bool asksForAll)
     {
-        int fittingKeys = int.CreateSaturating(1 + (ValueBytesMax / _averageValueBytes));
+        int fittingKeys = int.CreateSaturating(1 + (memory.ValueBytesMax / _averageValueBytes));
         int usualKeys = Math.Min(1 + (fittingKeys / RoundOneIn), _sampledKeys * GrowthFactor);
         if (_sampledKeys > 0)
             RoundKeys = asksForAll ? fittingKeys : usualKeys;

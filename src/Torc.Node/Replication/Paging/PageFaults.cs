@@ -48,8 +48,8 @@ internal struct PageFaults
     }
 
     /// <summary>
-    /// The same for a command of a transaction. Its limit also covers earlier replies, and exceeding it is returned as
-    /// a fault, because the whole transaction has to fail.
+    /// Returns these faults for a command inside a transaction. Its memory limit also covers the earlier replies, and
+    /// exceeding it is returned as a fault, because the whole transaction has to fail.
     /// </summary>
     public readonly PageFaults AfterReplies(long bytes) =>
         this with { _earlierReplyBytes = _earlierReplyBytes.GetValueOrDefault() + bytes };

@@ -50,7 +50,7 @@ internal sealed class RemoteCommands(int rowBytes)
 
     public bool WereTried => _rounds > 0;
 
-    /// <summary>The size of the row, which rarely is less than that of the replies.</summary>
+    /// <summary>The size of the row. It serves as an upper estimate of the size of the replies.</summary>
     public int RowBytes => rowBytes;
 
     public long ReplyBytes => _answers.Sum(static answer => (long)answer.Reply.Length);

@@ -32,6 +32,9 @@ public sealed class TransactionMemory
 
     public long ReservedBytes => Interlocked.Read(ref _reservedBytes);
 
+    /// <summary>The limit on the total size of one transaction's values.</summary>
+    internal long ValueBytesMax => BytesMax / CopiesOfValue;
+
     internal bool IsLimited => BytesMax != long.MaxValue;
 
     /// <summary>The memory that the host should make room for.</summary>
