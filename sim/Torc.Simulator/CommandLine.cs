@@ -21,6 +21,7 @@ public sealed record CommandLine
           --defect NAME       switch on a deliberate defect: the run must fail
           --provoke NAME      the faults and settings that show a defect, without it: the run must not fail
           --changes           change the cluster's members in every run, not only with some seeds
+          --rebalance         like --changes, with frequent rebalances; with --capacity: rebalance before measuring
           --units             send units of commands, and wait for elements of lists, in every run
           --only-units        like --units, without the other clients, which makes a run cheaper
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
@@ -74,6 +75,9 @@ public sealed record CommandLine
     /// <summary>Every run has an operator.</summary>
     public bool Changes { get; init; }
 
+    /// <summary>The operator also requests rebalances.</summary>
+    public bool Rebalance { get; init; }
+
     /// <summary>Every run has clients that send units, and such that wait.</summary>
     public bool Units { get; init; }
 
@@ -116,6 +120,8 @@ public sealed record CommandLine
             settings = settings with { Shards = shards, HasMixedShards = false };
         if (Ordered == OrderedCommands.All)
             settings = settings with { Sloppy = false }; // a SET that hints have acknowledged is not visible at once
+        if (Rebalance)
+            settings = settings with { Changes = settings.Changes.WithRebalances() };
         if (OnlyUnits)
         {
             WorkloadOptions idle = settings.Workload with { Clients = 0 };
@@ -168,6 +174,8 @@ public sealed record CommandLine
         "--node-down" => this with { Capacity = Capacity with { HasNodeDown = true } },
         "--any-node" => this with { Capacity = Capacity with { GoesToOwner = false } },
         "--changes" => this with { Changes = true },
+        "--rebalance" =>
+            this with { Changes = true, Rebalance = true, Capacity = Capacity with { IsRebalanced = true } },
         "--cache" => this with { Cache = true },
         "--indexes" => this with { Indexes = true },
         "--paging" => this with { Paging = true },

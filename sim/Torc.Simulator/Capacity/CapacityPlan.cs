@@ -28,6 +28,9 @@ public sealed record CapacityPlan
     /// <summary>If above 0, the cluster starts with three nodes, and the others join this many at a time.</summary>
     public int NodesPerJoin { get; init; }
 
+    /// <summary>The cluster is rebalanced after the last join.</summary>
+    public bool IsRebalanced { get; init; }
+
     /// <summary>The last node is down during the measurement.</summary>
     public bool HasNodeDown { get; init; }
 

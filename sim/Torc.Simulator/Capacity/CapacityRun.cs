@@ -28,6 +28,8 @@ public static class CapacityRun
         using var cluster = new LoadedCluster(settings, day.Costs, plan.Seed);
         while (cluster.Map.Nodes.Count < plan.Nodes)
             AddNodes(cluster, Math.Min(plan.NodesPerJoin, plan.Nodes - cluster.Map.Nodes.Count));
+        if (plan.IsRebalanced)
+            cluster.Change(new ChangeRequest.Rebalance());
 
         LoadShape shape = DayPlan.Shape with { Keys = plan.Keys, GoesToOwner = plan.GoesToOwner };
         double high = PerSecondPerNodeMax * plan.Nodes;

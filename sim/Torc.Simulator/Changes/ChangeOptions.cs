@@ -27,10 +27,19 @@ public sealed record ChangeOptions
 
     public bool IsAny => Kinds.Count > 0;
 
+    /// <summary>Adds frequent rebalances, and the joins that scatter the replicas between them.</summary>
+    public ChangeOptions WithRebalances() => this with
+    {
+        Kinds = [.. Kinds, ChangeKind.Join, ChangeKind.Join, .. Enumerable.Repeat(ChangeKind.Rebalance, 3)],
+        IntervalMeanMicros = 2_000_000,
+        NodesMax = 10,
+    };
+
     public static ChangeOptions Draw(SeededRandom random)
     {
         double share = 0.3 + random.Unit() * 0.7;
-        ChangeKind[] kinds = [.. Enum.GetValues<ChangeKind>().Where(_ => random.Chance(share))];
+        ChangeKind[] kinds =
+            [.. Enum.GetValues<ChangeKind>().Where(kind => kind != ChangeKind.Rebalance && random.Chance(share))];
         return new ChangeOptions
         {
             IntervalMeanMicros = random.Between(2_000_000, 25_000_000),

@@ -91,6 +91,9 @@ internal sealed class Operator
                 Ask(random, ChangeKind.Keyspace, view => view.Map!.KeyspaceOf(0) is not { } keyspace ? null : new OperatorRequest.Change(
                     new ChangeRequest.Keyspaces([keyspace with { Read = DrawLevel(random), Write = DrawLevel(random) }])));
                 break;
+            case ChangeKind.Rebalance:
+                Ask(random, ChangeKind.Rebalance, _ => new OperatorRequest.Change(new ChangeRequest.Rebalance()));
+                break;
             case ChangeKind.Cancel:
                 Ask(random, ChangeKind.Cancel, _ => new OperatorRequest.Cancel());
                 break;

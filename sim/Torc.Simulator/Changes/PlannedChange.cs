@@ -26,6 +26,9 @@ public enum ChangeKind
 
     /// <summary>The change under way is to end early.</summary>
     Cancel,
+
+    /// <summary>Only in runs that ask for it (<see cref="ChangeOptions.WithRebalances"/>).</summary>
+    Rebalance,
 }
 
 /// <summary>One thing that the operator wants. <see cref="Seed"/> gives it random numbers of its own, so that leaving others out does not change it.</summary>

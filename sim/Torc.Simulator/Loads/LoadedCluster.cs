@@ -1,8 +1,10 @@
 using Torc.Base;
 using Torc.Commands;
+using Torc.Core.Changes;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Node;
+using Torc.Node.Cluster.Control;
 using Torc.Node.Replication.Contracts;
 using Torc.Simulator.Changes;
 using Torc.Simulator.Checkers;
@@ -23,6 +25,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 {
     private const long StepMicros = 10_000;
     private const long FormationMicrosMax = 60_000_000;
+    private const long ChangeMicrosMax = 600_000_000;
     private static readonly CommandTable Commands = CommandFamilies.CreateTable();
     private readonly PlacementLog _placements = new();
     private readonly ClusterContext _context;
@@ -88,6 +91,18 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         Machines.Add(machine);
         Machines.Install(machine);
         return machine;
+    }
+
+    /// <summary>Requests a topology change through the first node, and runs until the change has finished.</summary>
+    public void Change(ChangeRequest change)
+    {
+        if (ChangePlanner.Plan(Map, change).Refusal is { } refusal)
+            throw new InvariantException(refusal);
+        ulong epoch = Map.Epoch;
+        NodeHost host = Machines.All[0].Host!;
+        var request = new ClusterRequest((long)epoch, new OperatorRequest.Change(change));
+        host.ControlTurn((control, outbox) => control.Ask(request, host.Now, outbox));
+        Check.That(RunUntil(() => Map.Epoch > epoch && !Map.IsChanging && IsWhole, ChangeMicrosMax));
     }
 
     public void Run(long micros) => Queue.RunUntil(Queue.NowMicros + micros);

@@ -11,7 +11,7 @@ namespace Torc.Commands.Cluster;
 internal static class ChangeArguments
 {
     public const string Syntax = "JOIN [address ...] | LEAVE node [node ...] | REMOVE node [node ...] | REPLACE node [address] | WEIGHT node weight | "
-        + "COPIES number-or-dc:number,... | KEYSPACE keyspace [READ level] [WRITE level]";
+        + "REBALANCE | COPIES number-or-dc:number,... | KEYSPACE keyspace [READ level] [WRITE level]";
 
     /// <summary>Reads from the word at <paramref name="at"/> to the end. Null with the error in <paramref name="problem"/>.</summary>
     public static ChangeRequest? Read(CommandBuffer arguments, int at, ClusterView view, out string problem)
@@ -32,6 +32,8 @@ internal static class ChangeArguments
             case "WEIGHT" when count == 2:
                 return Number(arguments, at + 1, ushort.MaxValue, out problem) is { } node && Number(arguments, at + 2, int.MaxValue, out problem) is { } weight
                     ? new ChangeRequest.Weight((ushort)node, (int)weight) : null;
+            case "REBALANCE" when count == 0:
+                return new ChangeRequest.Rebalance();
             case "COPIES" when count == 1:
                 return Copies(arguments[at + 1].Text(), out problem);
             case "KEYSPACE" when count is 3 or 5 or 7:

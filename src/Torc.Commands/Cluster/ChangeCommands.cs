@@ -1,3 +1,4 @@
+using System.Globalization;
 using Torc.Commands.ConflictPolicies;
 using Torc.Core.Changes;
 using Torc.Core.Maps;
@@ -28,6 +29,7 @@ internal static class ChangeCommands
         "REPLACE <node> [<peer address>]",
         "    Give all replicas of <node> to a node that is waiting to join, and remove <node>.",
         "WEIGHT <node> <weight>", "    Change a node's share of the data.",
+        "REBALANCE", "    Move replicas to neighbors in a ring, so that each node has few peers.",
         "COPIES <number> | <dc>:<number>[,<dc>:<number> ...]",
         "    Change the replication factor, for the cluster or for each data center.",
         "KEYSPACE <keyspace> [READ <level>] [WRITE <level>]", "    Change a database's default consistency levels.",
@@ -62,6 +64,8 @@ internal static class ChangeCommands
                     "Gives all replicas of a node to a new node that was started with --seeds, and removes the old "
                         + "node."),
                 Make("weight", 4, OnChange, "node weight", "Changes a node's share of the data."),
+                Make("rebalance", 2, OnChange, "",
+                    "Moves replicas to neighbors in a ring, as in a new cluster, so that each node has few peers."),
                 Make("copies", 3, OnChange, "number", "Changes the replication factor."),
                 Make("keyspace", -5, OnChange, "keyspace [READ level] [WRITE level] [PIPELINE-ORDER order]",
                     "Changes a database's default consistency levels and pipeline order."),
@@ -173,7 +177,7 @@ internal static class ChangeCommands
     {
         ByteWriter reply = context.Reply;
         ClusterMap map = context.View.Map!;
-        reply.MapHeader(7, context.Request.Protocol);
+        reply.MapHeader(plan.Peers is null ? 7 : 9, context.Request.Protocol);
         reply.Bulk("request"u8);
         reply.Integer(number);
         reply.Bulk("partitions"u8);
@@ -191,6 +195,12 @@ internal static class ChangeCommands
             reply.Bulk(warning);
         reply.Bulk("nodes"u8);
         WriteShares(reply, map, plan);
+        if (plan.Peers is not { } peers)
+            return;
+        reply.Bulk("peers-before"u8);
+        reply.Bulk(peers.Before.ToString("F1", CultureInfo.InvariantCulture));
+        reply.Bulk("peers-after"u8);
+        reply.Bulk(peers.After.ToString("F1", CultureInfo.InvariantCulture));
     }
 
     /// <summary>Per node: id, address, state in the plan's first map, replicas now, replicas afterwards, copies that it takes.</summary>

@@ -28,6 +28,8 @@ public static class ChangePlanner
             ChangeRequest.Rack rack => ChangeRack(draft, rack),
             ChangeRequest.ReplicationFactor factor => ChangeFactor(draft, factor.Copies),
             ChangeRequest.Keyspaces keyspaces => ChangeKeyspaces(draft, keyspaces.Settings),
+            ChangeRequest.Rebalance when draft.Level >= ClusterLevel.Rebalancing => null,
+            ChangeRequest.Rebalance => LevelRefusal(draft, ClusterLevel.Rebalancing, "Rebalancing"),
             _ => throw new InvariantException("Unknown kind of change request"),
         };
         if (refusal is null && draft.Nodes.All(node => node.IsGoing))
@@ -41,6 +43,7 @@ public static class ChangePlanner
         List<int>[] present = PresentSets(draft);
         return request switch
         {
+            ChangeRequest.Rebalance => PlanRebalance(map, draft, present),
             ChangeRequest.Keyspaces => Plan(map, draft, present, present),
             ChangeRequest.Replace replace => Plan(map, draft, present, Substituted(draft, present, replace.Old)),
             ChangeRequest.Join => Plan(map, draft, present, Balanced(draft, present, MoveScope.ToJoining)),
@@ -48,6 +51,10 @@ public static class ChangePlanner
             _ => Plan(map, draft, present, Balanced(draft, present, MoveScope.Any)),
         };
     }
+
+    private static string LevelRefusal(ClusterMapDraft draft, byte level, string feature) =>
+        $"{feature} requires cluster level {level}, but the cluster is at level {draft.Level}. "
+            + "Upgrade all nodes, or raise level-max.";
 
     private static string? Join(ClusterMap map, ClusterMapDraft draft, IReadOnlyList<NodeInfo> joining)
     {
@@ -113,8 +120,7 @@ public static class ChangePlanner
     private static string? ChangeFactor(ClusterMapDraft draft, ReplicationFactor copies)
     {
         if (copies.IsByDataCentre && draft.Level < ClusterLevel.CopiesByDataCentre)
-            return $"A replication factor per data center requires cluster level {ClusterLevel.CopiesByDataCentre}, "
-                + $"but the cluster is at level {draft.Level}. Upgrade all nodes, or raise level-max.";
+            return LevelRefusal(draft, ClusterLevel.CopiesByDataCentre, "A replication factor per data center");
         draft.Copies = copies;
         return copies.FindUnknown(draft.Nodes);
     }
@@ -127,8 +133,7 @@ public static class ChangePlanner
             if (index < 0)
                 return $"Database {keyspace.Id} does not exist.";
             if (keyspace.PipelineOrder != PipelineOrder.Bulk && draft.Level < ClusterLevel.PipelineOrders)
-                return $"A database's pipeline order requires cluster level {ClusterLevel.PipelineOrders}, "
-                    + $"but the cluster is at level {draft.Level}. Upgrade all nodes, or raise level-max.";
+                return LevelRefusal(draft, ClusterLevel.PipelineOrders, "A database's pipeline order");
             KeyspaceSettings present = draft.Keyspaces[index]; // the request may come from a node with an older map
             draft.Keyspaces[index] = keyspace with { Policy = present.Policy, FenceEpoch = present.FenceEpoch };
         }
@@ -142,7 +147,7 @@ public static class ChangePlanner
         {
             int[][] current = part.Within(present);
             IEnumerable<int>[]? balanced = RingJoin.TryPlan(part, current, draft.Level);
-            balanced ??= new Rebalance(part.Nodes, current, part.Copies).Run(scope);
+            balanced ??= new IncrementalPlacement(part.Nodes, current, part.Copies).Run(scope);
             for (int partition = 0; partition < sets.Length; partition++)
                 sets[partition].AddRange(balanced[partition].Select(index => part.Members[index]));
         }
@@ -183,14 +188,35 @@ public static class ChangePlanner
         return warnings;
     }
 
-    private static PlacementPlan Plan(ClusterMap map, ClusterMapDraft draft, List<int>[] present, List<int>[] sets)
+    private static PlacementPlan PlanRebalance(ClusterMap map, ClusterMapDraft draft, List<int>[] present)
+    {
+        int[][] current = Array.ConvertAll(present, set => set.ToArray());
+        int[][] sets = new RingRebalance(draft, current).Plan();
+        ushort[][] ordered = Array.ConvertAll(sets, set => Array.ConvertAll(set, node => draft.Nodes[node].Id));
+        List<string> warnings = Warnings(draft, present, Array.ConvertAll(sets, set => set.ToList()));
+        PlacementPlan plan = PlanMoves(map, draft, ordered, warnings);
+        if (plan.Refusal is not null)
+            return plan;
+        if (plan.PeakGrowth() is { Count: > 0 } growth)
+        {
+            (ushort fullest, double fraction) = growth.MaxBy(node => node.Value);
+            warnings.Add("Nodes keep their old replicas until the rebalance ends, so they need room for up to "
+                + $"{(int)Math.Ceiling(100 * fraction)} % more data (node {fullest}).");
+        }
+        return plan with { Warnings = warnings, Peers = new PeerCounts(PeerCounts.Of(current), PeerCounts.Of(sets)) };
+    }
+
+    private static PlacementPlan Plan(ClusterMap map, ClusterMapDraft draft, List<int>[] present, List<int>[] sets) =>
+        PlanMoves(map, draft, ChangeOrder.Arrange(draft, sets), Warnings(draft, present, sets));
+
+    private static PlacementPlan PlanMoves(
+        ClusterMap map, ClusterMapDraft draft, ushort[][] ordered, List<string> warnings)
     {
         var changes = new List<PartitionChange>();
-        ushort[][] ordered = ChangeOrder.Arrange(draft, sets);
         for (int partition = 0; partition < ordered.Length; partition++)
         {
             ushort[] now = draft.Replicas[partition], then = ordered[partition];
-            if (now.ToHashSet().SetEquals(then))
+            if (now.SequenceEqual(then))
                 continue;
             if (now.Union(then).Count() > Replication.ReplicaSet.ReplicasMax)
                 return PlacementPlan.Refused(
@@ -199,7 +225,6 @@ public static class ChangePlanner
             draft.Moves[partition] = new ReplicaMove(MoveStage.Planned, then);
             changes.Add(new PartitionChange(partition, [.. then.Except(now)], [.. now.Except(then)]));
         }
-        List<string> warnings = Warnings(draft, present, sets);
         // Voters that leave and are a majority must not decide their removal at once: they alone might know of it, and would tell nobody any more.
         bool leaversDecide = map.Voters.Count(voter => draft.Nodes.Any(node => node.Id == voter && node.IsGoing)) > map.Voters.Count / 2;
         ClusterMap first = changes.Count == 0 && !leaversDecide ? ChangeSteps.Finished(draft) : draft.ToMap();

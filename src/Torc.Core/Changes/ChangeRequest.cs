@@ -25,6 +25,9 @@ public abstract record ChangeRequest
     /// <summary>A member is in another rack of its data center.</summary>
     public sealed record Rack(ushort Node, string Name) : ChangeRequest;
 
+    /// <summary>Replicas move to neighbors in a ring, as in a new cluster of the same nodes.</summary>
+    public sealed record Rebalance : ChangeRequest;
+
     public sealed record ReplicationFactor(Maps.ReplicationFactor Copies) : ChangeRequest;
 
     public sealed record Keyspaces(IReadOnlyList<KeyspaceSettings> Settings) : ChangeRequest;

@@ -144,6 +144,9 @@ public static class ClusterLevel
     /// </summary>
     public const byte PagedRows = 9;
 
+    /// <summary>From this level on a cluster can be rebalanced, with moves that may only reorder replicas.</summary>
+    public const byte Rebalancing = 9;
+
     /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
     public const byte HoldsWithoutValues = 9;
 

@@ -23,5 +23,19 @@ public sealed record PlacementPlan(
     /// <summary>The part of all replicas that is copied.</summary>
     public double ShareMoved => ReplicasAfter == 0 ? 0 : (double)ReplicasMoved / ReplicasAfter;
 
+    /// <summary>Set only for a rebalance.</summary>
+    public PeerCounts? Peers { get; init; }
+
+    /// <summary>
+    /// The fraction by which the data of each receiving node grows during the change, because nodes drop replicas only
+    /// at its end. Nodes without any replicas are left out.
+    /// </summary>
+    internal Dictionary<ushort, double> PeakGrowth() => Moves
+        .SelectMany(move => move.Added)
+        .CountBy(node => node)
+        .Select(added => (Node: added.Key, Added: added.Value, Held: First!.CountReplicasOn(added.Key)))
+        .Where(counts => counts.Held > 0)
+        .ToDictionary(counts => counts.Node, counts => (double)counts.Added / counts.Held);
+
     internal static PlacementPlan Refused(string why) => new(why, null, [], 0, []);
 }

@@ -42,7 +42,7 @@ public static class Planner
     public const ulong FirstEpoch = 1;
 
     /// <summary>Per partition the indices of its nodes: what each part chooses, together.</summary>
-    private static int[][] Choose(
+    internal static int[][] Choose(
         List<PlacementPart> parts, int partitionCount, byte level, out IReadOnlyList<string> warnings)
     {
         List<int>[] chosen = [.. Enumerable.Range(0, partitionCount).Select(_ => new List<int>())];

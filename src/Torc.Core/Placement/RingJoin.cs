@@ -7,8 +7,8 @@ namespace Torc.Core.Placement;
 /// Any placement then copies data only to the new nodes, so a ring (<see cref="RingOrder"/>) costs no additional moves.
 /// </summary>
 /// <remarks>
-/// Other joins use <see cref="Rebalance"/> and do not keep the ring, because a new node that takes its share from every
-/// member must share partitions with most of them.
+/// Other joins use <see cref="IncrementalPlacement"/> and do not keep the ring, because a new node that takes its share
+/// from every member must share partitions with most of them. <see cref="RingRebalance"/> restores the ring.
 /// </remarks>
 internal static class RingJoin
 {

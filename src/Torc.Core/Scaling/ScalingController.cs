@@ -3,7 +3,7 @@
 //   None ──► Ordering ──► Awaiting ◄──► Joining ──► None
 //     │                      └── never came ──► Withdrawing ──► None
 //     ├────► Draining ──► GivingBack ──► None
-//     └────► Weighing ──► None
+//     └────► Weighing or Rebalancing ──► None
 //
 // Every member runs one, and the map says whose counts. Each step is a map that the voters decide, so two that both think that they count
 // cannot both take one, and the next one goes on where the last one died. What was begun is ended in every mode.
@@ -38,6 +38,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
 
     private readonly LoadHistory _history = new();
     private readonly Provisioning _provisioning = new(provisioner);
+    private readonly RebalanceRule _rebalance = new();
     private ScalingDecision? _decision;
     private ScalingPolicy? _decidedBy;
     private bool _mayMoveWeight = true;
@@ -68,7 +69,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     private void Watch(ClusterSnapshot sight, ScalingState state)
     {
         ClusterMap map = sight.Map;
-        if (map.IsChanging && state.Task is not (ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining))
+        if (map.IsChanging && !state.OwnsChange)
             _operatedMicros = sight.Now.MonotonicMicros;
         if (map.IsChanging || map.Nodes.Count != _members || state.Task != ScalingTask.None || state.Policy.Mode == ScalingMode.Off)
         {
@@ -106,8 +107,12 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         if (!_history.HasRecent)
             return (null, "Measuring the current load of the cluster.");
         ushort[] unwell = [.. sight.Members.Where(IsUnwell).Select(static member => member.Id)];
-        if (_decision is null || (unwell.Length > 0 && _decision is ScalingDecision.Drain or ScalingDecision.MoveWeight))
+        if (_decision is null || (unwell.Length > 0 && _decision is not (ScalingDecision.Add or ScalingDecision.Hold)))
+        {
             _decision = new ScalingRules(map, state, _history) { Unwell = unwell, MayMoveWeight = _mayMoveWeight, Provisioner = provisioner }.Decide();
+            if (_decision is ScalingDecision.Hold hold && unwell.Length == 0)
+                _decision = _rebalance.Decide(map, _history, hold);
+        }
         _decidedBy = state.Policy;
         ScalingDecision decision = _decision;
         if (decision is ScalingDecision.Hold)
@@ -120,6 +125,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         {
             ScalingDecision.Add add => (_provisioning.Order(sight, add.StrainedPercent == 0 ? state : state with { StrainedPercent = add.StrainedPercent, StrainedNodes = map.Nodes.Count }, add.Count), words),
             ScalingDecision.Drain drain => Drain(map, state, drain, words),
+            ScalingDecision.Rebalance => (Rebalance(map, state), words),
             _ => (MoveWeight(map, state, ((ScalingDecision.MoveWeight)decision).Request), words),
         };
     }
@@ -135,7 +141,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
             return ", but autoscaling only makes suggestions in a cluster with several data centers";
         if (sight.Now.MonotonicMicros - _operatedMicros < policy.CoolDownMicros)
             return ", but is cooling down after the operator's change";
-        if (decision is ScalingDecision.MoveWeight)
+        if (decision is ScalingDecision.MoveWeight or ScalingDecision.Rebalance)
             return null;
         if (provisioner is null)
             return ", but no node has a provisioner";
@@ -152,6 +158,9 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         _decision = new ScalingDecision.Hold($"{drain.Why} Cannot drain {Named(drain.Nodes)}: {plan.Refusal}");
         return (null, _decision.Why);
     }
+
+    private ClusterMap Rebalance(ClusterMap map, ScalingState state) =>
+        ScalingSteps.Into(_rebalance.PlanFor(map).First!, state with { Task = ScalingTask.Rebalancing });
 
     private ClusterMap? MoveWeight(ClusterMap map, ScalingState state, ChangeRequest.MoveWeight move)
     {

@@ -25,6 +25,11 @@ internal abstract record ScalingDecision(string Why)
         public override string Deed => $"drain {ScalingWords.Named(Nodes)}";
     }
 
+    public sealed record Rebalance(string Why) : ScalingDecision(Why)
+    {
+        public override string Deed => "rebalance the cluster";
+    }
+
     public sealed record MoveWeight(string Why, ChangeRequest.MoveWeight Request) : ScalingDecision(Why)
     {
         public override string Deed => $"move {Request.Amount} of weight from node {Request.From} to node {Request.To}";

@@ -27,6 +27,9 @@ public enum ScalingTask : byte
 
     /// <summary>The same for nodes that never joined. Only the provisioner has told their addresses, and a member may know itself by another.</summary>
     Withdrawing = 7,
+
+    /// <summary>Needs <see cref="ClusterLevel.Rebalancing"/>.</summary>
+    Rebalancing = 8,
 }
 
 /// <summary>Something that the controller or the operator did, in words.</summary>
@@ -85,6 +88,10 @@ public sealed record ScalingState
 
     /// <summary>Oldest first.</summary>
     public ImmutableArray<ScalingNote> Notes { get; init; } = [];
+
+    /// <summary>Whether the task is a topology change, so that a change in progress is not the operator's.</summary>
+    internal bool OwnsChange =>
+        Task is ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining or ScalingTask.Rebalancing;
 
     /// <summary>What cannot be read counts as never used.</summary>
     public static ScalingState Of(ClusterMap? map) => map is { Scaling.IsEmpty: false } ? ScalingStateCodec.Read(map.Scaling.Span) ?? Unused : Unused;

@@ -41,7 +41,7 @@ public static class ScalingSteps
     {
         ClusterMap next = ChangeSteps.Cancel(map);
         ScalingState state = ScalingState.Of(map);
-        if (state.Task is not (ScalingTask.Joining or ScalingTask.Weighing or ScalingTask.Draining))
+        if (!state.OwnsChange)
             return next;
         ScalingState stopped = state.Task == ScalingTask.Joining && !state.Addresses.IsEmpty ? state with { Task = ScalingTask.Withdrawing } : state.Idle();
         stopped = stopped.Noting(wallMs, "Paused because the operator canceled the change.");

@@ -16,6 +16,7 @@ public sealed class ChangeCommandTests
         using TorcCluster cluster = TorcCluster.Start(4, "--partitions=16");
         TorcNode leaver = cluster[3];
 
+        Torc(ExitCode.Done, "rebalance", At(leaver)).Output.ShouldContain("The cluster is already balanced");
         Torc(ExitCode.Done, "leave", "3", At(leaver)).Output.ShouldContain("Done: node 3 left.");
 
         foreach (string command in (string[])["progress", "cancel"])

@@ -188,6 +188,12 @@ internal sealed class ClusterChange(NodeConnection node, CancellationToken cance
             : $"Plan: {Screen.Count(copies)} of {Screen.Count(replicas)} replicas will be copied "
                 + $"({100.0 * copies / replicas:0.0} %), about {ByteSize.Format(plan["bytes"]!.Integer)}, in "
                 + $"{Screen.Count(plan["partitions"]!.Integer)} partitions.");
+        if (plan["peers-before"] is { } before)
+        {
+            Screen.Console.WriteLine(plan["partitions"]!.Integer == 0
+                ? $"The cluster is already balanced: a node has {before.Text} peers on average."
+                : $"A node has {before.Text} peers on average, and will have {plan["peers-after"]!.Text}.");
+        }
         Table table = Screen.Table("node", "peers", "state", "replicas now", "afterward", "to receive");
         foreach (RespValue node in plan["nodes"]!.Items)
         {

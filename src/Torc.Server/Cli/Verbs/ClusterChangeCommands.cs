@@ -6,8 +6,8 @@ using Torc.Server.Platform.Settings;
 namespace Torc.Server.Cli.Verbs;
 
 /// <summary>
-/// <c>torc join</c>, <c>leave</c>, <c>remove</c>, <c>replace</c>, <c>weight</c>, <c>copies</c>, <c>keyspace</c>, <c>cancel</c>, <c>progress</c> and <c>recover-voters</c>: the words of
-/// TORC.CLUSTER on the command line, with the plan before and a bar while the change runs.
+/// The subcommands of TORC.CLUSTER on the command line, such as <c>torc join</c>. A change prints its plan, and then
+/// shows a progress bar.
 /// </summary>
 internal static class ClusterChangeCommands
 {
@@ -25,6 +25,7 @@ internal static class ClusterChangeCommands
                 1, "node [address]")),
         Change("weight", "Change a node's share of the data.",
             Words("number", "ID of the node, then its new weight.", 2, "node weight")),
+        Change("rebalance", "Move replicas to neighbors in a ring, so that each node has few peers.", words: null),
         Change("copies", "Change the replication factor.",
             Words("number", "Replicas of each key, in total or per data center: dc1:3,dc2:2.", 1, "number")),
         Keyspace(),
@@ -42,22 +43,25 @@ internal static class ClusterChangeCommands
             Arity = new ArgumentArity(least, 1024),
         };
 
-    private static Command Change(string name, string description, Argument<string[]> words) =>
+    private static Command Change(string name, string description, Argument<string[]>? words) =>
         Change(name, description, words, static (change, _, asked, isPlan) => Apply(change, asked, isPlan));
 
     /// <param name="run">Receives the words that follow TORC.CLUSTER, and whether only the plan is wanted.</param>
     /// <param name="readWords">Null: the words are the command's arguments.</param>
     private static Command Change(
-        string name, string description, Argument<string[]> words,
+        string name, string description, Argument<string[]>? words,
         Func<ClusterChange, ParseResult, string[], bool, Task> run, Func<ParseResult, string[]>? readWords = null)
     {
         Option<string> at = AccessOptions.Node(ConnectionOptions.LocalRedisAddress);
         var planOnly = new Option<bool>("--plan") { Description = "Only show the plan and its warnings." };
-        var command = new Command(name, description) { words, planOnly, at };
+        var command = new Command(name, description) { planOnly, at };
+        if (words is not null)
+            command.Arguments.Add(words);
         var access = new AccessOptions(command);
         command.SetAction((parsed, _) => Complaining(async cancelled =>
         {
-            string[] asked = [name.ToUpperInvariant(), .. readWords?.Invoke(parsed) ?? parsed.GetValue(words)!];
+            string[] given = words is null ? [] : readWords?.Invoke(parsed) ?? parsed.GetValue(words)!;
+            string[] asked = [name.ToUpperInvariant(), .. given];
             using NodeConnection node = NodeConnection.Open(parsed.GetValue(at)!, access.Read(parsed));
             await run(new ClusterChange(node, cancelled), parsed, asked, parsed.GetValue(planOnly));
         }));

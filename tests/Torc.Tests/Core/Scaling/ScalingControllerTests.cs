@@ -292,7 +292,7 @@ public sealed class ScalingControllerTests
 
         Convert.ToHexString(map!.Scaling.Span).ShouldBe("020103000900140000003C00000046" + "0100060400000007000000020500080037000600" + "010003000000613A31" + "01000200" + "0100010064000000" + "010002010000000000000100000078");
         ScalingSteps.Set(map, ScalingState.Of(map)).Scaling.ToArray().ShouldBe(map.Scaling.ToArray());
-        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining", "6 GivingBack", "7 Withdrawing"]);
+        Enum.GetValues<ScalingTask>().Select(static task => $"{(int)task} {task}").ShouldBe(["0 None", "1 Ordering", "2 Awaiting", "3 Joining", "4 Weighing", "5 Draining", "6 GivingBack", "7 Withdrawing", "8 Rebalancing"]);
     }
 
     /// <summary>Three nodes that have just begun a task on their way to four, or back.</summary>

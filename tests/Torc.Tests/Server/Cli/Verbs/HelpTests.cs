@@ -29,6 +29,7 @@ public sealed class HelpTests
     [Theory]
     [InlineData("join", "torc join [address...] [options]")]
     [InlineData("leave", "torc leave node... [options]")]
+    [InlineData("rebalance", "torc rebalance [options]")]
     [InlineData("weight", "torc weight node weight [options]")]
     [InlineData("backup", "torc backup COMMAND [options]")]
     [InlineData("backup verify", "torc backup verify [id] [options]")]

@@ -24,7 +24,7 @@ internal enum MoveScope
 /// A fresh plan of <see cref="ReplicaPlacement"/> matched to the present one was not taken: two even plans of nearly the same nodes have
 /// little in common, and no matching makes up for that. Nodes are indices; every choice has a last tie-break by index, so all machines plan alike.
 /// </remarks>
-internal sealed class Rebalance
+internal sealed class IncrementalPlacement
 {
     /// <summary>The longest chain of moves that evens out one replica.</summary>
     private const int ChainMax = 4;
@@ -51,7 +51,7 @@ internal sealed class Rebalance
     /// <param name="nodes">The members (all, or those of a data centre that is planned by itself), with the states and weights that the change gives them.</param>
     /// <param name="replicas">Per partition the indices of those that hold it, in order of preference.</param>
     /// <param name="copies">Replicas wanted, at most as many as nodes that do not leave.</param>
-    public Rebalance(NodeInfo[] nodes, int[][] replicas, int copies)
+    public IncrementalPlacement(NodeInfo[] nodes, int[][] replicas, int copies)
     {
         _nodes = nodes;
         _eligible = [.. nodes.Select(node => !node.IsGoing)];

@@ -1,0 +1,55 @@
+using System.Globalization;
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Placement;
+
+namespace Torc.Core.Scaling;
+
+/// <summary>
+/// Decides whether the autoscaler rebalances a cluster that needs no other action. It waits until all nodes have been
+/// up for a cool-down without a change, so that a cluster that is still growing does not copy its data after each join.
+/// </summary>
+internal sealed class RebalanceRule
+{
+    /// <summary>Copying data is worthwhile when nodes have more than this many times the ring's peers.</summary>
+    private const double PeersFactor = 1.25;
+
+    /// <summary>Planning time grows with this product, and the control plane sends no heartbeats meanwhile.</summary>
+    private const int NodesTimesPartitionsMax = 500_000;
+
+    private (ulong Epoch, PlacementPlan Plan)? _cached;
+
+    /// <param name="map">A map without a change in progress.</param>
+    /// <param name="history">The load since the last change.</param>
+    /// <param name="hold">The decision of the other rules, which stands unless a rebalance is due.</param>
+    public ScalingDecision Decide(ClusterMap map, LoadHistory history, ScalingDecision.Hold hold)
+    {
+        if (!history.IsFull || !history.Slices.All(static slice => slice.WasWhole)
+            || map.Nodes.Count * map.PartitionCount > NodesTimesPartitionsMax)
+            return hold;
+        PlacementPlan plan = PlanFor(map);
+        if (plan.Peers is not { } peers || peers.Before <= peers.After * PeersFactor)
+            return hold;
+        string why = string.Create(CultureInfo.InvariantCulture,
+            $"{hold.Why} A node has {peers.Before:F1} peers on average, and would have {peers.After:F1} in a ring.");
+        Dictionary<ushort, double> growth = plan.PeakGrowth();
+        ushort[] full = [.. history.Slices[^1].Nodes
+            .Where(node => !HasRoom(node.Value, growth.GetValueOrDefault(node.Key)))
+            .Select(static node => node.Key)];
+        return full.Length == 0
+            ? new ScalingDecision.Rebalance(why)
+            : new ScalingDecision.Hold(
+                $"{why} A rebalance needs more free memory or disk space on {ScalingWords.Named(full)}.");
+    }
+
+    /// <summary>Plans once for each map, because planning is expensive in a large cluster.</summary>
+    public PlacementPlan PlanFor(ClusterMap map)
+    {
+        if (_cached is not { } cached || cached.Epoch != map.Epoch)
+            _cached = (map.Epoch, ChangePlanner.Plan(map, new ChangeRequest.Rebalance()));
+        return _cached.Value.Plan;
+    }
+
+    private static bool HasRoom(NodeLoad load, double growth) => Array.TrueForAll(
+        [Resource.Memory, Resource.Disk], resource => resource.ShareOf(load) * (1 + growth) <= resource.Limit);
+}

@@ -1,0 +1,82 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Core.Placement;
+using Torc.Core.Scaling;
+using static Torc.Tests.Core.Scaling.ModelCluster;
+
+namespace Torc.Tests.Core.Scaling;
+
+public sealed class RebalanceRuleTests
+{
+    [Fact]
+    public void A_scattered_cluster_is_rebalanced_once_after_a_cool_down()
+    {
+        ModelCluster cluster = Scattered();
+        cluster.Run(CoolDown - 2);
+        IsRing(cluster).ShouldBeFalse();
+        cluster.Run(4 * CoolDown);
+
+        IsRing(cluster).ShouldBeTrue();
+        cluster.State.Notes.Skip(1).ShouldHaveSingleItem().Text.ShouldEndWith("Decided to rebalance the cluster.");
+        cluster.State.Task.ShouldBe(ScalingTask.None);
+    }
+
+    [Fact]
+    public void It_is_only_suggested_in_that_mode()
+    {
+        ModelCluster cluster = Scattered();
+        cluster.Say(static policy => policy with { Mode = ScalingMode.Suggest });
+        cluster.Run(2 * CoolDown);
+
+        cluster.Reason.ShouldEndWith("in a ring. Would rebalance the cluster.");
+        IsRing(cluster).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void It_waits_for_room_for_the_old_and_the_new_replicas()
+    {
+        ModelCluster cluster = Scattered();
+        cluster.Shape = static (_, load) => load with { DiskFill = 0.75 };
+        cluster.Run(2 * CoolDown);
+
+        cluster.Reason.ShouldContain("A rebalance needs more free memory or disk space on node");
+        IsRing(cluster).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void It_waits_until_all_nodes_have_been_up_for_a_cool_down()
+    {
+        ModelCluster cluster = Scattered();
+        cluster.Down.Add(7);
+        cluster.Run(2 * CoolDown);
+        cluster.Down.Clear();
+        cluster.Run(CoolDown - 2);
+        IsRing(cluster).ShouldBeFalse();
+        cluster.Run(CoolDown);
+        IsRing(cluster).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void Canceling_it_pauses_the_autoscaler()
+    {
+        ModelCluster cluster = Scattered();
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.Rebalancing);
+        cluster.Map = ScalingSteps.Cancel(cluster.Map, wallMs: 0);
+        cluster.Run(3 * CoolDown);
+
+        cluster.Reason.ShouldEndWith("Would rebalance the cluster, but autoscaling is paused.");
+        IsRing(cluster).ShouldBeFalse();
+    }
+
+    /// <summary>Ten upgraded nodes, without a provisioner and with a load that needs all of them.</summary>
+    private static ModelCluster Scattered()
+    {
+        var cluster = new ModelCluster(10) { Demand = 6.2, HasProvisioner = static _ => false };
+        ClusterMap old = Planner.Create(cluster.Map.Nodes, 64, 3, [], out _, ClusterLevel.RingPlacement - 1);
+        cluster.Map = ScalingSteps.Set(ChangeSteps.RaiseLevel(old, ClusterLevel.Rebalancing), cluster.State);
+        return cluster;
+    }
+
+    private static bool IsRing(ModelCluster cluster) =>
+        ChangePlanner.Plan(cluster.Map, new ChangeRequest.Rebalance()).Moves.Count == 0;
+}
