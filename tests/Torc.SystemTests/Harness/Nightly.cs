@@ -25,6 +25,9 @@ internal static class Nightly
     /// <summary>Tests against a real Kubernetes API server and controller manager.</summary>
     internal const string Kubernetes = "kubernetes";
 
+    /// <summary>The test that grows a cluster to thirty processes.</summary>
+    internal const string Growth = "growth";
+
     /// <summary>The test that runs a cluster under load for an hour.</summary>
     internal const string Soak = "soak";
 

@@ -12,17 +12,20 @@ namespace Torc.SystemTests.Kills;
 /// </summary>
 internal sealed class ChangingCluster : IDisposable
 {
-    private const int Partitions = 64;
     private const int Copies = 3;
     private static readonly TimeSpan CandidatePatience = TimeSpan.FromSeconds(60);
     private readonly TemporaryDirectory _root = new();
     private readonly List<TorcNode> _all = [];
     private readonly Random _random;
+    private readonly int _partitions;
+    private readonly string[] _options;
     private TorcNode? _killed;
     private RespClient? _client;
 
-    internal ChangingCluster(int count, int seed)
+    internal ChangingCluster(int count, int seed, int partitions = 64, params string[] options)
     {
+        _partitions = partitions;
+        _options = options;
         _random = new Random(seed);
         int[] ports = [.. Enumerable.Range(0, count).Select(static _ => FreePorts.Take(TorcCluster.PortsPerNode)).Order()];
         string firstNodes = string.Join(',', ports.Select(static port => $"127.0.0.1:{port + 1}"));
@@ -48,6 +51,27 @@ internal sealed class ChangingCluster : IDisposable
 
     internal IEnumerable<TorcNode> Running => _all.Where(static node => node.IsRunning);
 
+    internal long PartitionsToRebalance => Client.Call("TORC.CLUSTER", "PLAN", "REBALANCE")["partitions"]!.Integer;
+
+    /// <summary>Starts new nodes and begins their join.</summary>
+    internal void Join(int count)
+    {
+        for (int started = 0; started < count; started++)
+            StartCandidate();
+        Ask("JOIN");
+    }
+
+    /// <summary>Kills a random member while partitions are moving. <see cref="IsSettled"/> restarts it.</summary>
+    internal void KillDuringChange()
+    {
+        TorcNode[] candidates = [.. Running.Except(Stayers)];
+        Wait.Until("a partition to move", () => Status("moves-begun").Integer > 0, CandidatePatience, Describe);
+        _killed = candidates[_random.Next(candidates.Length)];
+        KillUntilSeenDown(_killed);
+    }
+
+    internal void KillAndRemove(TorcNode node) => Ask("REMOVE", $"{KillUntilSeenDown(node)}");
+
     /// <summary>Asks for a random change, perhaps kills a member in the middle of it, and tells what it did.</summary>
     internal string ChangeSomething(int nodesLeast, int nodesMost)
     {
@@ -68,10 +92,7 @@ internal sealed class ChangingCluster : IDisposable
                 break;
             case 2 when members.Count > nodesLeast:
                 told = $"remove {id}, killed before";
-                node.Kill();
-                Kills++;
-                AwaitSeen(id, "down");
-                Ask("REMOVE", $"{id}");
+                KillAndRemove(node);
                 return told;
             case 3:
                 told = $"weight of {id}";
@@ -125,7 +146,7 @@ internal sealed class ChangingCluster : IDisposable
                     seen.Add(root.Items[1].Text);
                 }
             }
-            roots.Count.ShouldBe(Partitions);
+            roots.Count.ShouldBe(_partitions);
             roots.Where(static partition => partition.Value.Count != Copies || partition.Value.Distinct().Count() != 1)
                 .Select(static partition => $"partition {partition.Key}: {string.Join(' ', partition.Value)}").ShouldBeEmpty();
         },
@@ -154,6 +175,16 @@ internal sealed class ChangingCluster : IDisposable
         return $" and kill {id}";
     }
 
+    /// <summary>Returns the node's ID in the cluster.</summary>
+    private long KillUntilSeenDown(TorcNode node)
+    {
+        long id = Members().Single(member => member.Node == node).Id;
+        node.Kill();
+        Kills++;
+        AwaitSeen(id, "down");
+        return id;
+    }
+
     private TorcNode StartCandidate()
     {
         TorcNode node = Add(FreePorts.Take(TorcCluster.PortsPerNode), $"--seeds=127.0.0.1:{_all[0].PeerPort},127.0.0.1:{_all[1].PeerPort}");
@@ -166,10 +197,10 @@ internal sealed class ChangingCluster : IDisposable
     private TorcNode Add(int port, string how)
     {
         string directory = _root.Sub(string.Create(CultureInfo.InvariantCulture, $"node-{_all.Count}"));
-        string partitions = string.Create(CultureInfo.InvariantCulture, $"--partitions={Partitions}");
+        string partitions = string.Create(CultureInfo.InvariantCulture, $"--partitions={_partitions}");
         // The load checks that reads are fresh, which only strict quorums guarantee.
         var node = new TorcNode(
-            _all.Count, port, directory, [how, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions]);
+            _all.Count, port, directory, [how, "--segment-bytes=4mb", "--sloppy-quorum=off", partitions, .. _options]);
         _all.Add(node);
         return node;
     }
@@ -195,7 +226,7 @@ internal sealed class ChangingCluster : IDisposable
     private RespValue Status(string what) => Client.Call("TORC.CLUSTER", "STATUS")[what]!;
 
     /// <summary>Asks, and waits for the decision.</summary>
-    private void Ask(params string[] change)
+    internal void Ask(params string[] change)
     {
         RespValue plan = Client.Call(["TORC.CLUSTER", .. change]);
         RespClient.IsError(plan).ShouldBeFalse($"TORC.CLUSTER {string.Join(' ', change)}: {RespClient.TextOf(plan)}");

@@ -1,0 +1,87 @@
+using System.Globalization;
+using Torc.SystemTests.Harness;
+using Torc.SystemTests.Kills;
+using Torc.SystemTests.Pages;
+using Torc.SystemTests.Processes;
+
+namespace Torc.SystemTests.Scaling;
+
+/// <summary>
+/// Real processes grow from three nodes to thirty under light load, and a node is killed during each larger change.
+/// TORC_GROWTH_NODES sets another final size, from 6 up.
+/// </summary>
+[Trait(Nightly.Trait, Nightly.Growth)]
+public sealed class GrowthTests(ITestOutputHelper output)
+{
+    private const int NodesAtStart = 3;
+    private const int NodesInManual = 6;
+    private const int NodesPerJoin = 4;
+    private const int Partitions = 128;
+    private const int WritesBetweenChanges = 100;
+    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+
+    private static readonly int NodesAtEnd =
+        int.Parse(Environment.GetEnvironmentVariable("TORC_GROWTH_NODES") ?? "30", CultureInfo.InvariantCulture);
+
+    private readonly int _seed = Environment.TickCount;
+    private readonly LoadTotals _totals = new();
+
+    [SystemFact]
+    public void A_cluster_that_grows_and_is_rebalanced_under_kills_loses_no_acknowledged_write()
+    {
+        using var cluster = new ChangingCluster(NodesAtStart, _seed, Partitions, "--shards=1", "--event-loops=1");
+        LoadWorker[] workers =
+            [.. cluster.Stayers.Select(node => new LoadWorker(node.Id, node, _totals, _seed) { RestMs = 800 })];
+        Array.ForEach(workers, static worker => worker.Start());
+        try
+        {
+            Grow(cluster);
+            cluster.PartitionsToRebalance.ShouldBePositive();
+            cluster.Ask("REBALANCE");
+            cluster.KillDuringChange();
+            Settle(cluster, "the rebalance");
+            cluster.PartitionsToRebalance.ShouldBe(0);
+            cluster.Running.Count().ShouldBe(NodesAtEnd);
+            cluster.KillAndRemove(cluster.Running.Last());
+            Settle(cluster, "the removal");
+        }
+        finally
+        {
+            Array.ForEach(workers, static worker => worker.Stop());
+        }
+
+        _totals.Problem.ShouldBeNull($"seed {_seed}");
+        foreach (TorcNode node in new[] { cluster.Running.First(), cluster.Running.Last() })
+            ReadBack.Through(node, workers).Problems.ShouldBeEmpty($"seed {_seed}");
+        cluster.AssertReplicasAgree(Patience);
+        Figures.Report(output, $"growth to {NodesAtEnd} nodes with {cluster.Kills} kills, seed {_seed}: "
+            + $"{_totals.Acknowledged} writes acknowledged, {_totals.Refused} refused, {_totals.Unknown} unknown");
+    }
+
+    private void Grow(ChangingCluster cluster)
+    {
+        for (int nodes = NodesAtStart; nodes < NodesInManual; nodes++)
+        {
+            cluster.Join(1);
+            Settle(cluster, $"a join to {nodes} nodes");
+        }
+        using (var terminal = new PageTerminal(cluster.Running))
+            terminal.Take("changing.md", "torc rebalance");
+        for (int nodes = NodesInManual; nodes < NodesAtEnd; nodes += NodesPerJoin)
+        {
+            cluster.Join(Math.Min(NodesPerJoin, NodesAtEnd - nodes));
+            cluster.KillDuringChange();
+            Settle(cluster, $"a join to {nodes} nodes");
+        }
+    }
+
+    private void Settle(ChangingCluster cluster, string change)
+    {
+        Wait.Until($"the end of {change} (seed {_seed})", cluster.IsSettled, Patience, cluster.Describe);
+        foreach (TorcNode node in cluster.Running)
+            node.WaitUntilReady();
+        _totals.WaitForMore(WritesBetweenChanges, Patience);
+        _totals.Problem.ShouldBeNull($"{change} (seed {_seed})");
+        output.WriteLine($"finished {change}: {_totals.Acknowledged} writes acknowledged");
+    }
+}
