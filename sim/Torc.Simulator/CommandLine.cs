@@ -41,6 +41,7 @@ public sealed record CommandLine
           --grow-by N         with --capacity: start with three nodes, and add the others N at a time
           --node-down         with --capacity: measure while one node is down
           --any-node          with --capacity: send each request to a random node instead of the key's first replica
+          --recovery 6,12     instead: measure how long clusters of these sizes take to remove a dead node
           --shrink-seconds S  how long to make a failing run smaller (default 60, 0: not at all)
           --verbose           say what each run exercised
 
@@ -71,6 +72,9 @@ public sealed record CommandLine
     public IReadOnlyList<int> CapacitySizes { get; init; } = [];
 
     public CapacityPlan Capacity { get; init; } = new();
+
+    /// <summary>The cluster sizes to measure with <see cref="Recovery.RecoveryRun"/>.</summary>
+    public IReadOnlyList<int> RecoverySizes { get; init; } = [];
 
     /// <summary>Every run has an operator.</summary>
     public bool Changes { get; init; }
@@ -121,7 +125,7 @@ public sealed record CommandLine
         if (Ordered == OrderedCommands.All)
             settings = settings with { Sloppy = false }; // a SET that hints have acknowledged is not visible at once
         if (Rebalance)
-            settings = settings with { Changes = settings.Changes.WithRebalances() };
+            settings = settings with { Changes = settings.Changes.WithRebalances(), Partitions = 32 };
         if (OnlyUnits)
         {
             WorkloadOptions idle = settings.Workload with { Clients = 0 };
@@ -207,6 +211,8 @@ public sealed record CommandLine
                 this with { Capacity = Capacity with { NodesPerJoin = (int)seed } },
             "--keys" when isSeed && seed is > 0 and <= int.MaxValue =>
                 this with { Capacity = Capacity with { Keys = (int)seed } },
+            "--recovery" when ParseSizes(value) is { } sizes && sizes.Min() > CapacityPlan.NodesMin =>
+                this with { RecoverySizes = sizes },
             "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },
             "--level" when isSeed && seed is >= ClusterLevel.Oldest and <= ClusterLevel.Newest =>
                 this with { Level = (byte)seed, Capacity = Capacity with { Level = (byte)seed } },

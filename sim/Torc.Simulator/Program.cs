@@ -3,6 +3,7 @@ using Torc.Simulator;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
 using Torc.Simulator.Paging;
+using Torc.Simulator.Recovery;
 using Torc.Simulator.Runs;
 
 if (args.Contains("--help"))
@@ -44,6 +45,18 @@ if (line.CapacitySizes.Count > 0)
     {
         first = first?.Plan.Seed == result.Plan.Seed ? first : result;
         Console.Write(result.Report(first));
+        failures += result.WrongReads.Count;
+    }
+    return failures == 0 ? 0 : 1;
+}
+
+if (line.RecoverySizes.Count > 0)
+{
+    Console.WriteLine(RecoveryResult.Heading);
+    foreach (RecoveryResult result in
+        seeds.SelectMany(_ => line.RecoverySizes, static (seed, nodes) => RecoveryRun.Measure(nodes, seed)))
+    {
+        Console.Write(result.Report());
         failures += result.WrongReads.Count;
     }
     return failures == 0 ? 0 : 1;

@@ -64,6 +64,9 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
         DiskMicrosMean = 5,
     };
 
+    /// <summary>Receives the number of a machine, and an event of its node.</summary>
+    public event Action<int, NodeEvent>? NodeEventRaised;
+
     public EventQueue Queue { get; } = new();
 
     public SeededRandom Random { get; }
@@ -139,9 +142,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     void INodeObserver.OnDiskFailed(int node) => throw new InvariantException($"the disk of machine {node} failed");
 
-    void INodeObserver.OnNodeEvent(int node, in NodeEvent happened)
-    {
-    }
+    void INodeObserver.OnNodeEvent(int node, in NodeEvent happened) => NodeEventRaised?.Invoke(node, happened);
 
     void INodeObserver.OnNodeStarted(int node, TorcNode torc) => _prepare?.Invoke(Machines.All[node].Host!);
 

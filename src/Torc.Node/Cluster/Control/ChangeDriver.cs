@@ -82,6 +82,8 @@ public static class ChangeDriver
             return ChangeSteps.Complete(map, ready);
         if (stuck.Count > 0)
             return ChangeSteps.PutOff(map, stuck);
+        if (RecoverySources.AppliesTo(map))
+            planned = RecoverySources.Interleave(map, planned);
         List<int> next = StartableMoves(map, planned, reports, busy, copiesPerNodeMax);
         if (next.Count > 0)
             return ChangeSteps.Begin(map, next);
@@ -139,7 +141,7 @@ public static class ChangeDriver
     }
 
     /// <summary>
-    /// Planned moves whose nodes have room for one more copy, in order of partition. Requests have to meet the new set too from when a move begins: so one waits until
+    /// Planned moves whose nodes have room for one more copy, in the given order. Requests have to meet the new set too from when a move begins: so one waits until
     /// its newcomers answer, and a majority of the set lives.
     /// </summary>
     private static List<int> StartableMoves(ClusterMap map, List<int> planned, IReports reports, Dictionary<ushort, int> busy, int copiesPerNodeMax)

@@ -1,3 +1,4 @@
+using Torc.Core.Changes;
 using Torc.Core.Maps;
 using Torc.Core.Placement;
 using Torc.Node.Replication.Shards;
@@ -9,7 +10,7 @@ namespace Torc.Node.Replication.Repair;
 /// </summary>
 /// <remarks>
 /// First come the replicas that are not in sync, which count again once <see cref="Core.Repair.CompletionRule"/> is
-/// met, and in-sync replicas that remain in a shrinking set (<see cref="Core.Changes.StayerRule"/>). Next come in-sync
+/// met, and in-sync replicas that remain in a shrinking set (<see cref="StayerRule"/>). Next come in-sync
 /// replicas that may have missed writes while this node or a peer was unreachable. Those count all along, because a
 /// quorum has what they lack; the exchange restores the replication factor and corrects DBSIZE. All of them wait for
 /// the local Merkle trees, which take no messages to build, so that only the differences are transferred.
@@ -211,6 +212,11 @@ internal sealed class CatchUp(Shard shard)
         {
             if (node != shard.View.Self && Map.NodeOf(node)!.State != NodeState.Gone)
                 sources.Add(node);
+        }
+        if (RecoverySources.FirstSource(Map, partition, shard.View.Self) is { } first)
+        {
+            sources.Remove(first);
+            sources.Insert(0, first);
         }
         return [.. sources];
     }
