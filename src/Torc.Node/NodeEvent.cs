@@ -106,6 +106,9 @@ public enum NodeEventKind
 
     /// <summary>What the first map of a cluster cannot give of what was asked for, or why there is none, in Detail.</summary>
     PlacementWarning,
+
+    /// <summary>The hints of Partition stayed unreadable, and were discarded. Count: how many.</summary>
+    HintsDiscarded,
 }
 
 /// <summary>

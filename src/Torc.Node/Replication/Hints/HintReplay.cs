@@ -32,6 +32,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     private bool _isWalking;
     private bool _isCut;
     private bool _isParked;
+    private bool _foundReadable; // in the partition that is being scanned
 
     private ClusterMap Map => shard.View.Map!;
 
@@ -60,6 +61,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
+        _foundReadable = true;
         if (record.Hash < _from || _isCut || !HintStore.TryReadName(record.Key, out ushort target, out _, out _) || !IsDeliverable(target))
             return;
         if (!HasRoom)
@@ -96,7 +98,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
             if (shard.View.IsUp(target) || Map.Epoch != _walkedEpoch)
                 return true;
         }
-        return false;
+        return shard.Hints.HasUnreadable;
     }
 
     private void ScanNext()
@@ -114,6 +116,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
         }
         long bytesLeft = _bytesLeft;
         _isCut = false;
+        _foundReadable &= _from != 0;
         ScanOutcome outcome = shard.Store.Scan(
             KeyspaceSettings.HintsId, (ushort)_partition, _from, RowsPerScan, _finished, this, out ulong end, out ColdRead? cold);
         _finished = null;
@@ -127,7 +130,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
         }
         _from = _isCut ? _cutAt : end;
         if (!_isCut && end == 0)
-            _partition++;
+            EndPartition();
         _underWay += _found.Count;
         foreach (HintDelivery delivery in _found)
         {
@@ -135,6 +138,15 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
             delivery.Begin();
         }
         _found.Clear();
+    }
+
+    private void EndPartition()
+    {
+        if (_foundReadable)
+            shard.Hints.OnReadable((ushort)_partition);
+        else
+            shard.Hints.OnNoneReadable((ushort)_partition);
+        _partition++;
     }
 
     private bool IsDeliverable(ushort target)

@@ -11,6 +11,9 @@
 // For that reason an accepted hint is never discarded, except by HintDelivery after a durable acknowledgment. The
 // limits apply to accepting hints instead: a byte budget for each target, and a maximum outage, after which a repair
 // exchange is the cheaper way to catch up.
+//
+// The exception is a hint that stays unreadable. It can never be delivered, and would prevent the collection of its
+// partition's tombstones forever. Its target gets the write by repair from the replica that coordinated it.
 
 using System.Buffers.Binary;
 using Torc.Core.Cells;
@@ -42,15 +45,23 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// <summary>Peers dial a missing node at least once a second, and the handshake takes some more time.</summary>
     private const int ConnectingMsMax = 1_500;
 
-    private readonly SortedDictionary<ushort, long> _waitingBytes = [];
+    /// <summary>A read error may be temporary, so this many scans must fail before hints are discarded.</summary>
+    private const int FailedScansMax = 10;
+
+    private readonly HintCounts _counts = new();
+    private readonly Dictionary<ushort, int> _failedScans = []; // for each partition that has had unreadable hints
     private readonly Dictionary<ushort, long> _downSinceMicros = [];
     private readonly HashSet<ushort> _overBudget = [];
     private readonly ByteWriter _name = new();
     private HashSet<ushort>? _unreached; // the peers that have been down since the first view
     private long _connectingUntilMicros;
+    private ushort _loadingPartition;
 
     /// <summary>The stored bytes for each target that has hints.</summary>
-    public IReadOnlyDictionary<ushort, long> WaitingBytes => _waitingBytes;
+    public IReadOnlyDictionary<ushort, long> WaitingBytes => _counts.ByTarget;
+
+    /// <summary>Some hints could not be read, so <see cref="WaitingBytes"/> may lack their targets.</summary>
+    public bool HasUnreadable => _failedScans.Count > 0;
 
     /// <summary>When a hint was last delivered, in Unix milliseconds, or 0 if none has been since the start.</summary>
     public long LastDeliveredMs { get; private set; }
@@ -67,7 +78,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     {
         for (int partition = 0; partition < partitionCount; partition++)
         {
-            if (shard.Store.Counts(KeyspaceSettings.HintsId, (ushort)partition).Records > 0)
+            if (RecordsOf((ushort)partition) > 0)
                 Load(disk, (ushort)partition);
         }
     }
@@ -75,8 +86,10 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     public void Visit(in RecordView record)
     {
         if (TryReadName(record.Key, out ushort target, out _, out _))
-            Add(target, BytesOf(record.Key, record.Row));
+            _counts.Add(_loadingPartition, target, BytesOf(record.Key, record.Row));
     }
+
+    public void VisitUnreadable(long offset) => _failedScans[_loadingPartition] = 0;
 
     public void OnView(ClusterView view)
     {
@@ -128,7 +141,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         if (found == FindOutcome.Cold)
             return new HintResult(WriteStatus.Refused, Version.None, Waits: true, cold);
         long before = found == FindOutcome.Found ? BytesOf(key.Key, kept.Encoded) : 0;
-        long waiting = _waitingBytes.GetValueOrDefault(hint.Target);
+        long waiting = WaitingBytes.GetValueOrDefault(hint.Target);
         if (waiting - before + BytesOf(key.Key, hint.Delta.Encoded) > BytesMax)
             return RefuseOverBudget(hint.Target, partition, waiting);
         ApplyResult applied = shard.Rows.Apply(key, hint.Delta, kept, record.Place, shard.Outbox);
@@ -137,7 +150,8 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         if (applied.Outcome != ApplyOutcome.Applied)
             return Refuse(hint.Target, partition);
         if (shard.Store.Find(key, finished, out RecordView now, out _) == FindOutcome.Found)
-            Add(hint.Target, BytesOf(key.Key, now.Row) - before);
+            _counts.Add(partition, hint.Target, BytesOf(key.Key, now.Row) - before);
+        OnReadable(partition); // a scan in progress may have passed the new hint
         shard.Emit(new NodeEvent(NodeEventKind.HintStored, partition, Node: hint.Target));
         return new HintResult(applied.Reflected ? WriteStatus.Applied : WriteStatus.Superseded, applied.Winner);
     }
@@ -145,13 +159,34 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// <summary>Updates the counts after a hint has been delivered and deleted.</summary>
     public void OnDelivered(ushort target, ushort partition, ReadOnlySpan<byte> name, ReadOnlySpan<byte> row)
     {
-        Add(target, -BytesOf(name, row));
+        _counts.Add(partition, target, -BytesOf(name, row));
+        if (RecordsOf(partition) == 0)
+            OnEmptied(partition);
         LastDeliveredMs = Math.Max(LastDeliveredMs, shard.Now.WallMs);
         shard.Emit(new NodeEvent(NodeEventKind.HintDelivered, partition, Node: target));
-        if (_waitingBytes.ContainsKey(target))
+        if (WaitingBytes.ContainsKey(target))
             return;
         _overBudget.Remove(target);
         shard.Emit(new NodeEvent(NodeEventKind.HintsDelivered, Node: target));
+    }
+
+    /// <summary>A partition has a readable hint, so its hints must not be discarded.</summary>
+    public void OnReadable(ushort partition)
+    {
+        if (_failedScans.ContainsKey(partition))
+            _failedScans[partition] = 0;
+    }
+
+    /// <summary>A scan of a whole partition has found no readable hint.</summary>
+    public void OnNoneReadable(ushort partition)
+    {
+        int records = int.CreateSaturating(RecordsOf(partition));
+        int scans = _failedScans.GetValueOrDefault(partition) + 1;
+        _failedScans[partition] = scans;
+        if (scans < FailedScansMax || shard.Store.DropPartition(KeyspaceSettings.HintsId, partition) != PutOutcome.Done)
+            return;
+        OnEmptied(partition);
+        shard.Emit(new NodeEvent(NodeEventKind.HintsDiscarded, partition, Count: records));
     }
 
     public static bool TryReadName(ReadOnlySpan<byte> name, out ushort target, out byte keyspace, out ReadOnlySpan<byte> key)
@@ -165,6 +200,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
 
     private void Load(IDisk disk, ushort partition)
     {
+        _loadingPartition = partition;
         ulong from = 0;
         ColdRead? finished = null;
         do
@@ -187,13 +223,13 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         return new RecordKey(KeyspaceSettings.HintsId, partition, _name.Written);
     }
 
-    private void Add(ushort target, long bytes)
+    private long RecordsOf(ushort partition) => shard.Store.Counts(KeyspaceSettings.HintsId, partition).Records;
+
+    private void OnEmptied(ushort partition)
     {
-        long waiting = _waitingBytes.GetValueOrDefault(target) + bytes;
-        if (waiting > 0)
-            _waitingBytes[target] = waiting;
-        else
-            _waitingBytes.Remove(target);
+        _counts.Clear(partition);
+        _failedScans.Remove(partition);
+        _overBudget.IntersectWith(WaitingBytes.Keys);
     }
 
     private HintResult Refuse(ushort target, ushort partition)

@@ -71,6 +71,9 @@ internal sealed class EventSink(ILogger log)
             case NodeEventKind.HintsDelivered:
                 _log.HintsDelivered(happened.Node);
                 break;
+            case NodeEventKind.HintsDiscarded:
+                _log.HintsDiscarded(happened.Count, happened.Partition);
+                break;
             case NodeEventKind.HintBudgetSpent:
                 _log.HintBudgetSpent(happened.Node, happened.Detail ?? "");
                 break;

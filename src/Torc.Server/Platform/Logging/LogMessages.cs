@@ -153,6 +153,11 @@ internal static partial class LogMessages
         "no more hints are stored for node {Node}, which is down: hint-bytes-max is reached, {Waiting}")]
     internal static partial void HintBudgetSpent(this ILogger log, int node, string waiting);
 
+    [LoggerMessage(49, LogLevel.Warning,
+        "discarded {Count} unreadable hints of partition {Partition}; repair will copy their writes from the other "
+        + "replicas, but check this node's disk")]
+    internal static partial void HintsDiscarded(this ILogger log, int count, int partition);
+
     [LoggerMessage(70, LogLevel.Warning, "settings: {What}")]
     internal static partial void SettingWarning(this ILogger log, string what);
 
