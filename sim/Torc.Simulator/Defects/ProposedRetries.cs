@@ -1,3 +1,4 @@
+using Torc.Core.Cells;
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
@@ -13,6 +14,7 @@ internal sealed class ProposedRetries : FrameTampering
         if (message.Kind == PeerMessageKind.NamedForward && RetryOf(shard, message) is { } retry)
         {
             retry.OriginNode = from;
+            retry.RequestId = RequestId.None;
             shard.Pool.TakeOneRound().Begin(retry);
         }
         else

@@ -147,6 +147,12 @@ public static class ClusterLevel
     /// <summary>From this level on a cluster can be rebalanced, with moves that may only reorder replicas.</summary>
     public const byte Rebalancing = 9;
 
+    /// <summary>From this level on a node that is not a replica can ask a read's quorum itself.</summary>
+    public const byte DirectReads = 9;
+
+    /// <summary>From this level on a forwarded read-modify-write can commit in one round.</summary>
+    public const byte ForwardedProposals = 9;
+
     /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
     public const byte HoldsWithoutValues = 9;
 

@@ -49,6 +49,9 @@ public sealed class Request
     /// <summary>The dialect of a request that arrived in a <see cref="ForwardMessage"/>.</summary>
     internal bool IsForwardedAsValkey { get; set; }
 
+    /// <summary>For a <see cref="DirectRead"/>, the partition's epoch at the sender. Otherwise 0.</summary>
+    internal ulong DirectReadEpoch { get; set; }
+
     public ConsistencyLevel ReadLevel { get; set; } = ConsistencyLevel.Quorum;
 
     public ConsistencyLevel WriteLevel { get; set; } = ConsistencyLevel.Quorum;
@@ -297,6 +300,7 @@ public sealed class Request
         (ReplyListener, IsCoalesced, IsAhead, IsCrowded, SampleWeight) = (null, false, false, false, 0);
         IsDelayed = false;
         IsForwardedAsValkey = false;
+        DirectReadEpoch = 0;
         Policy = KeyspacePolicy.Lww;
         Ticket = 0;
         SeedMicros = null;

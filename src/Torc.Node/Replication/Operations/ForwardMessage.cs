@@ -17,25 +17,27 @@ namespace Torc.Node.Replication.Operations;
 /// argument count u32 | argument blobs
 /// </code>
 /// From <see cref="ClusterLevel.Dialects"/> on, the highest bit of the protocol selects <see cref="Dialect.Valkey"/>.
+/// From <see cref="ClusterLevel.DirectReads"/> on, the next bit marks a <see cref="DirectRead"/>.
 /// </remarks>
 public static class ForwardMessage
 {
     public const int ArgumentsMax = 1024 * 1024;
 
-    private const byte ValkeyFlag = 0x80;
+    private const byte ValkeyFlag = 0x80, DirectReadFlag = 0x40;
 
-    public static void Write(PeerBuffer to, ulong operation, Request request)
+    public static void Write(PeerBuffer to, ulong operation, Request request, bool isDirectRead = false)
     {
-        WriteBody(to.Begin(PeerMessageKind.Forward, request.Partition), operation, request);
+        WriteBody(to.Begin(PeerMessageKind.Forward, request.Partition), operation, request, isDirectRead);
         to.End();
     }
 
     /// <summary>The body alone, within another message.</summary>
-    public static void WriteBody(ByteWriter body, ulong operation, Request request)
+    public static void WriteBody(ByteWriter body, ulong operation, Request request, bool isDirectRead = false)
     {
         body.WriteUInt64(operation);
         body.WriteByte(request.Keyspace);
-        body.WriteByte((byte)((byte)request.Protocol | (SendsValkeyFlag(request) ? ValkeyFlag : 0)));
+        int flags = (SendsValkeyFlag(request) ? ValkeyFlag : 0) | (isDirectRead ? DirectReadFlag : 0);
+        body.WriteByte((byte)((byte)request.Protocol | flags));
         body.WriteByte((byte)request.Kind);
         body.WriteByte((byte)request.KeyIndex);
         body.WriteByte((byte)request.ReadLevel);
@@ -71,7 +73,8 @@ public static class ForwardMessage
         into.OriginOperation = reader.ReadUInt64();
         into.Keyspace = reader.ReadByte();
         byte protocol = reader.ReadByte();
-        into.Protocol = (RespProtocol)(protocol & ~ValkeyFlag);
+        into.Protocol = (RespProtocol)(protocol & ~(ValkeyFlag | DirectReadFlag));
+        into.DirectReadEpoch = (protocol & DirectReadFlag) != 0 ? message.Epoch : 0;
         into.IsForwardedAsValkey = (protocol & ValkeyFlag) != 0;
         into.Kind = (CommandKind)reader.ReadByte();
         int keyIndex = reader.ReadByte();
@@ -108,11 +111,12 @@ public static class ForwardMessage
 
 /// <summary>
 /// The coordinator's answer to a forwarded request: <c>operation u64 | refused u8 | reply blob</c>; refused is 2 for
-/// one that may have been made all the same.
+/// one that may have been made all the same. The value 3 is not a refusal: it marks the unconfirmed reply to a
+/// <see cref="DirectRead"/>, and <c>digest u64</c> follows the reply.
 /// </summary>
 public readonly ref struct ForwardReply
 {
-    private const byte MayBeAppliedCode = 2;
+    private const byte MayBeAppliedCode = 2, UnconfirmedCode = 3;
 
     public ulong Operation { get; private init; }
 
@@ -128,12 +132,20 @@ public readonly ref struct ForwardReply
     /// <summary>RESP bytes in the client's protocol version.</summary>
     public ReadOnlySpan<byte> Reply { get; internal init; }
 
-    public static void Write(PeerBuffer to, ushort partition, ulong operation, bool refused, ReadOnlySpan<byte> reply, bool mayBeMade = false)
+    /// <summary>If set, the reply is valid only if the rest of a quorum has a row with this digest.</summary>
+    public ulong? Digest { get; private init; }
+
+    public static void Write(
+        PeerBuffer to, ushort partition, ulong operation, bool refused, ReadOnlySpan<byte> reply,
+        bool mayBeMade = false, ulong? digest = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ForwardReply, partition);
         body.WriteUInt64(operation);
-        body.WriteByte(!refused ? (byte)0 : mayBeMade ? MayBeAppliedCode : (byte)1);
+        byte code = !refused ? (byte)0 : mayBeMade ? MayBeAppliedCode : (byte)1;
+        body.WriteByte(digest is null ? code : UnconfirmedCode);
         body.WriteBlob(reply);
+        if (digest is not null)
+            body.WriteUInt64(digest.Value);
         to.End();
     }
 
@@ -141,8 +153,15 @@ public readonly ref struct ForwardReply
     {
         var reader = new ByteReader(body);
         ulong operation = reader.ReadUInt64();
-        byte refused = reader.ReadByte();
-        message = new ForwardReply { Operation = operation, Refused = refused != 0, MayBeApplied = refused == MayBeAppliedCode, Reply = reader.ReadBlob() };
+        byte code = reader.ReadByte();
+        message = new ForwardReply
+        {
+            Operation = operation,
+            Refused = code is not (0 or UnconfirmedCode),
+            MayBeApplied = code == MayBeAppliedCode,
+            Reply = reader.ReadBlob(),
+            Digest = code == UnconfirmedCode ? reader.ReadUInt64() : null,
+        };
         return reader.Complete;
     }
 }

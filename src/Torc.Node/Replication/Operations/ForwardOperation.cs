@@ -39,6 +39,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     private ushort _node;
     private int _forwards;
     private byte[]? _refusal; // the last one
+    private DirectRead? _direct;
     private bool _hasRequestId;
     private bool _wasLate;
     private bool _isRerouted;
@@ -89,15 +90,19 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         Shard.RefusedForwards.CountRerouted(Line, isRerouted ? 1 : -1);
     }
 
-    public void Send(ushort node)
+    /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
+    public void Begin(ushort node) => Send(node, DirectRead.TryBegin(Shard, request, node, Id));
+
+    private void Send(ushort node, DirectRead? direct = null)
     {
+        _direct = direct;
         _node = node;
         _forwards++;
         Shard.LockLocations.OnRouted(request, node);
         PeerBuffer to = Shard.Outbox.Immediate(node);
         if (!_hasRequestId)
         {
-            ForwardMessage.Write(to, Id, request);
+            ForwardMessage.Write(to, Id, request, isDirectRead: direct is not null);
             return;
         }
         ulong first = Shard.InDoubt.FirstUnsettledToReport(request, out ReadOnlySpan<ulong> repeated);
@@ -108,6 +113,12 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     {
         if (from != _node || IsWaiting)
             return;
+        if (reply.Digest is { } digest)
+        {
+            _direct?.OnCoordinatorReply(reply.Reply, digest);
+            AdvanceDirectRead();
+            return;
+        }
         request.MayBeApplied |= reply.MayBeApplied;
         if (_isHedged)
             FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
@@ -115,6 +126,26 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
             RelayReply(reply);
         else if (!WasOfferedToAll)
             Shard.RefusedForwards.Resume(Line);
+    }
+
+    public override void OnReadReply(ushort from, in ReadReply reply)
+    {
+        _direct?.OnWitnessReply(from, reply);
+        AdvanceDirectRead();
+    }
+
+    private void AdvanceDirectRead()
+    {
+        if (_direct is { IsConfirmed: true })
+        {
+            OnForwardReply(_node, new ForwardReply { Reply = _direct.Reply });
+        }
+        else if (_direct is { HasFailed: true })
+        {
+            _forwards--; // the coordinator has not refused
+            Shard.RefusedForwards.Defer(this);
+            Shard.RefusedForwards.Resume(Line);
+        }
     }
 
     /// <summary>From then on it is offered again with each tick, not at once.</summary>
@@ -125,6 +156,8 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         if (!IsWaiting)
         {
             Shard.Stalls.Watch(_node);
+            _direct?.OnTick();
+            AdvanceDirectRead();
         }
         else if (_waitsForMove || TryWaitForMove())
         {
@@ -183,7 +216,11 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public override void OnPeerDown(ushort node)
     {
         if (node != _node || IsWaiting)
+        {
+            _direct?.OnPeerDown(node);
+            AdvanceDirectRead();
             return;
+        }
         Shard.LockLocations.OnAbandoned(request, _node);
         _excluded.Add(_node);
         if (_isHedged)
@@ -230,6 +267,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public void Wait(ReadOnlySpan<byte> refusal)
     {
         IsWaiting = true;
+        _direct = null;
         SetRerouted(true);
         Shard.Operations.Renew(this);
         if (refusal.IsEmpty)

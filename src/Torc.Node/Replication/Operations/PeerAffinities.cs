@@ -1,4 +1,5 @@
 using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
 
 namespace Torc.Node.Replication.Operations;
 
@@ -31,6 +32,10 @@ internal sealed class PeerAffinities
         }
         return map.PlaceOf(peer) is >= 0 and int place ? _grades[place] : 0;
     }
+
+    /// <summary>The lowest rank is asked first. The top byte is the affinity, and the rest breaks ties.</summary>
+    public ulong RankOf(ClusterView view, ushort peer, ulong turn) =>
+        ((ulong)(GradeMax - GradeOf(view.Map!, view.Self, peer)) << 56) | (StableHash.Combine(turn, peer) >> 8);
 
     private static int[] Grade(ClusterMap map, ushort self)
     {

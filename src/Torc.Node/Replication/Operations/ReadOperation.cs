@@ -145,7 +145,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
 
     public override void OnTimeout() => AnswerTimeout("read", _read.Answered, _read.Required);
 
-    public void OnRow(in RowView row)
+    public void OnRow(in RowView row) => Reply(row, isConfirmed: true);
+
+    private void Reply(in RowView row, bool isConfirmed)
     {
         if (_asksAllUntilMicros > 0)
             Shard.Registers.OnChosen(GateKey, row.MaxVersion);
@@ -168,7 +170,7 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
             PageFaults.WriteRetryError(reply);
         Count(Shard, Request, isLive);
-        Shard.Replies.End(Request);
+        Shard.Replies.End(Request, digest: isConfirmed ? null : row.Digest);
         while (NextFollower() is { } follower)
         {
             follower.OnRow(row);
@@ -311,6 +313,11 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
                 OnRow(row);
             return;
         }
+        if (Request.DirectReadEpoch != 0 && CanSenderConfirm(row))
+        {
+            Reply(row, isConfirmed: false);
+            return;
+        }
         if (Shard.ReadsThisTurn.TryGetValue(GateKey, out ReadOperation? first) && first.TryAdd(this))
             return;
         Shard.ReadsThisTurn[GateKey] = this;
@@ -318,6 +325,14 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
         _asksAllUntilMicros = waitMicros == 0 ? 0 : Shard.Now.MonotonicMicros + waitMicros;
         _read.Begin(row, waitMicros == 0 ? rule : RuleOf(ConsistencyLevel.All));
     }
+
+    /// <summary>
+    /// Whether this replica may leave the quorum to the sender of a <see cref="DirectRead"/>. A key-miss notification
+    /// could not be taken back if the row turned out to be stale.
+    /// </summary>
+    private bool CanSenderConfirm(in RowView row) =>
+        Request.DirectReadEpoch == Map.EpochOf(Request.Partition) && MayCoordinate && _followers.Count == 0
+        && !row.LacksValue && !Request.IsLinearizable && (Shard.WantedEvents & KeyEventKinds.Missed) == 0;
 
     /// <summary>The next sharing read that is still waiting. The caller ends it and returns it to the pool.</summary>
     private ReadOperation? NextFollower()

@@ -52,7 +52,7 @@ internal interface IReadPhaseOwner
 internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
 {
     /// <summary>A read that waits for a silent replica speculates this many times sooner.</summary>
-    private const int EarlySpeculationFactor = 10;
+    public const int EarlySpeculationFactor = 10;
 
     private readonly QuorumRead _quorum = new();
     private readonly ByteWriter _local = new();
@@ -391,7 +391,7 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
             ushort node = operation.Replicas[replica];
             int distance = Shard.View.PeerOf(node)!.Distance;
             bool isLate = operation.Request.Kind != CommandKind.Lock && Shard.Stalls.IsLate(node, Shard.Now);
-            ulong rank = isLate ? ulong.MaxValue : RankOf(node, turn);
+            ulong rank = isLate ? ulong.MaxValue : Shard.Affinities.RankOf(Shard.View, node, turn);
             if (best >= 0 && (distance > bestDistance || (distance == bestDistance && rank >= bestRank)))
                 continue;
             best = replica;
@@ -403,13 +403,6 @@ internal sealed class ReadPhase(KeyOperation operation, IReadPhaseOwner owner)
         _asked = _asked.With(best);
         Ask(operation.Replicas[best], wantsData: false);
         return true;
-    }
-
-    /// <summary>The lowest rank is asked first. The top byte is the affinity, and the rest breaks ties.</summary>
-    private ulong RankOf(ushort node, ulong turn)
-    {
-        int grade = Shard.Affinities.GradeOf(Shard.View.Map!, Shard.View.Self, node);
-        return ((ulong)(PeerAffinities.GradeMax - grade) << 56) | (StableHash.Combine(turn, node) >> 8);
     }
 
     private void Ask(ushort node, bool wantsData)

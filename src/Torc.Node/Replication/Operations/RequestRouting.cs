@@ -204,7 +204,7 @@ internal sealed class RequestRouting(Shard shard)
     }
 
     /// <summary>Replies to a forwarded request, and returns the request to its pool.</summary>
-    public void AnswerForwarded(Request request, bool refused, ReadOnlySpan<byte> reply)
+    public void AnswerForwarded(Request request, bool refused, ReadOnlySpan<byte> reply, bool isReady, ulong? digest)
     {
         Forwarded--;
         bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
@@ -212,8 +212,8 @@ internal sealed class RequestRouting(Shard shard)
             shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);
         else
             ForwardReply.Write(
-                shard.Outbox.Gated(request.OriginNode), request.Partition, request.OriginOperation, refused, reply,
-                mayBeApplied);
+                isReady ? shard.Outbox.Immediate(request.OriginNode) : shard.Outbox.Gated(request.OriginNode),
+                request.Partition, request.OriginOperation, refused, reply, mayBeApplied, digest);
         request.Reset();
         FreeList<Request>.Return(request);
     }
@@ -222,7 +222,7 @@ internal sealed class RequestRouting(Shard shard)
     {
         ForwardOperation operation = NewForward(request);
         operation.SetRerouted(isRerouted);
-        operation.Send(coordinator);
+        operation.Begin(coordinator);
     }
 
     private ForwardOperation NewForward(Request request)

@@ -10,7 +10,8 @@ using Torc.Storage;
 namespace Torc.Node.Replication.Operations.OneRound;
 
 /// <summary>
-/// Decides which requests of this node's clients run as a <see cref="OneRoundOperation"/>, before they are routed.
+/// Decides which requests run as a <see cref="OneRoundOperation"/>: those of this node's clients before they are
+/// routed, and those of nodes that are not replicas when they arrive.
 /// </summary>
 /// <remarks>
 /// A session lets its writes of a key overlap, because it expects all of them to go to the key's usual coordinator. To
@@ -24,6 +25,9 @@ internal sealed class OneRoundCommands(Shard shard)
 
     /// <summary>After a refusal, commands on the key go to its usual coordinator for this long.</summary>
     private const int ContendedMs = 1_000;
+
+    /// <summary>A forwarded command's ID must be this close to the local time, far within the allowed skew.</summary>
+    private const int ForwardedAgeMsMax = 200;
 
     private const int ContendedSlots = 256;
 
@@ -64,7 +68,23 @@ internal sealed class OneRoundCommands(Shard shard)
     }
 
     /// <summary>Starts a read-modify-write, if nothing else is running on its key and one round can commit it.</summary>
-    public bool TryStart(Request request)
+    /// <remarks>A request that has an ID may have been applied, and only a quorum can tell.</remarks>
+    public bool TryStart(Request request) => request.RequestId.IsNone && TryBegin(request);
+
+    /// <summary>
+    /// Starts the first attempt of a forwarded command. Its sender must have no earlier command on the key in flight,
+    /// whose reply this one could overtake. A replica forwards only the commands that do not suit one round.
+    /// </summary>
+    public bool TryStartForwarded(Request request) =>
+        shard.View.Map is { Level: >= ClusterLevel.ForwardedProposals } map
+        && request is { Owner: null, RequestId.HasTime: true, MayBeApplied: false }
+        && !request.Spec.Has(CommandFlags.Internal)
+        && !map.IsReplica(request.Partition, request.OriginNode)
+        && request.Attempt.FirstUnsettled >= request.RequestId.Number
+        && Math.Abs(shard.Now.WallMs - new Version(request.RequestId.Number, 0).WallMs) < ForwardedAgeMsMax
+        && TryBegin(request);
+
+    private bool TryBegin(Request request)
     {
         if (shard.Gate.HolderOf(request.GateKey) is not null || !IsEligible(request))
             return false;
@@ -126,12 +146,9 @@ internal sealed class OneRoundCommands(Shard shard)
         }
     }
 
-    /// <summary>
-    /// Only a first attempt qualifies. A request that has an ID may have been applied, and only a quorum can tell.
-    /// </summary>
     private bool IsEligible(Request request) =>
         shard.View.Map is { } map && AreEnabled(map)
-        && request is { RequestId.IsNone: true, WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
+        && request is { WriteLevel: not ConsistencyLevel.All, Policy: KeyspacePolicy.Lww }
         && request.Keyspace < KeyspaceSettings.UserKeyspacesMax
         && request.Arguments.ArgumentBytes <= RowBytesMax
         && CanCoordinate(map, request.Partition)

@@ -13,6 +13,9 @@
 // in doubt, keeps its request ID, and may end with TIMEOUT should a plain write erase the evidence. Three rules keep
 // mere contention from causing doubt: a refusal is not acted on before the other peer has answered, competing promise
 // requests wait, and a newer write that arrives here in the meantime counts as following the proposed row.
+//
+// A command that another node has forwarded arrives with its request ID, and always keeps it, because that node may
+// retry it elsewhere. Every attempt writes a version above the ID, so a base below the ID cannot include a retry.
 
 using Torc.Core.Cells;
 using Torc.Core.Replication;
@@ -50,6 +53,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private int _local; // this node's index among the replicas
     private int _reservedBytes;
     private WriteStatistics _statistics;
+    private bool _isForwarded;
     private bool _isInDoubt;
     private bool _wasOverwritten;
 
@@ -120,6 +124,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     {
         _outstanding = _accepted = _refused = ReplicaSet.Empty;
         _isInDoubt = _wasOverwritten = false;
+        _isForwarded = !Request.RequestId.IsNone;
     }
 
     protected override void OnStart()
@@ -156,6 +161,7 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         return found is FindOutcome.Found or FindOutcome.NotFound
             && (basis.IsAbsent || (basis.IsWhole && !basis.LacksValue && !basis.HasTotals))
             && IsSmall(basis)
+            && (!_isForwarded || basis.MaxVersion.Stamp < Request.RequestId.Number)
             && basis.MaxVersion < _version;
     }
 
@@ -181,7 +187,8 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         }
         if (!IsSmall(result.Delta) || result.Delta.BaseVersion != _version)
             return false;
-        Shard.InDoubt.AssignUnlistedId(Request);
+        if (!_isForwarded)
+            Shard.InDoubt.AssignUnlistedId(Request);
         AppliedRequests.Write(Shard, Request, basis, reply, Shard.OneRound.RequestIds);
         RowWriter.WithChanges(row, result.Delta, Shard.OneRound.RequestIds.Written);
         _result.Set(row.Written, reply.Written);
@@ -247,10 +254,14 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     void IReadPhaseOwner.OnRow(in RowView row)
     {
-        if (_read!.IsAgreed)
-            Reply(isReady: false);
-        else
+        if (!_read!.IsAgreed)
+        {
             FallBack();
+            return;
+        }
+        if (_isForwarded)
+            Shard.InDoubt.AnsweredWithoutWrite(Request, _result.Reply);
+        Reply(isReady: false);
     }
 
     void IReadPhaseOwner.OnReadFailed(int required) => FallBack();
@@ -405,6 +416,11 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
 
     private void FallBack()
     {
+        if (_isForwarded)
+        {
+            FallBackHere();
+            return;
+        }
         if (_isInDoubt || !_outstanding.IsEmpty)
         {
             Request.MayBeApplied = true;
@@ -418,6 +434,20 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
         }
         _phase = Phase.FallingBack;
         End();
+    }
+
+    /// <summary>Continues a forwarded command at this coordinator, ahead of the later commands of its sender.</summary>
+    private void FallBackHere()
+    {
+        Request request = Request;
+        request.MayBeApplied |= _isInDoubt || !_outstanding.IsEmpty || _wasOverwritten;
+        bool heldKey = HoldsKey;
+        _phase = Phase.Idle;
+        if (heldKey)
+            Shard.Pool.TakeReadModifyWrite().Begin(request, isNext: true);
+        End();
+        if (!heldKey)
+            Shard.RunReadModifyWrite(request);
     }
 
     /// <summary>Routes the writes that waited for this one to the usual coordinator, which can batch them.</summary>
