@@ -36,8 +36,9 @@ public sealed record CommandLine
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
           --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
-          --partitions N      with --capacity: the number of partitions (default 64)
-          --keys N            with --capacity: the number of keys (default 1000)
+          --partitions N      with --capacity: the number of partitions (default 256)
+          --keys N            with --capacity: the number of keys (default 10000 for each node)
+          --p99-ms M          with --capacity: the bound on the p99 latency (default 1)
           --grow-by N         with --capacity: start with three nodes, and add the others N at a time
           --node-down         with --capacity: measure while one node is down
           --any-node          with --capacity: send each request to a random node instead of the key's first replica
@@ -213,6 +214,8 @@ public sealed record CommandLine
                 this with { Capacity = Capacity with { Keys = (int)seed } },
             "--recovery" when ParseSizes(value) is { } sizes && sizes.Min() > CapacityPlan.NodesMin =>
                 this with { RecoverySizes = sizes },
+            "--p99-ms" when isNumber && number is >= 0.1 and <= 1_000 =>
+                this with { Capacity = Capacity with { P99Micros = (long)(number * 1_000) } },
             "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },
             "--level" when isSeed && seed is >= ClusterLevel.Oldest and <= ClusterLevel.Newest =>
                 this with { Level = (byte)seed, Capacity = Capacity with { Level = (byte)seed } },

@@ -1,12 +1,11 @@
 using Torc.Core.Maps;
-using Torc.Simulator.Days;
 using Torc.Simulator.Loads;
 
 namespace Torc.Simulator.Capacity;
 
 /// <summary>
-/// A cluster whose capacity is measured. The CPU costs, the request mix and the latency bound are those of
-/// <see cref="DayPlan.Whole"/>, and so are the defaults.
+/// A cluster whose capacity is measured. Its CPUs, timers and network all run at real speed, because slowing
+/// down only some of them would distort heartbeats and batching.
 /// </summary>
 public sealed record CapacityPlan
 {
@@ -19,9 +18,15 @@ public sealed record CapacityPlan
 
     public int Nodes { get; init; } = NodesMin;
 
-    public int Partitions { get; init; } = LoadedCluster.Calm.Partitions;
+    public int Partitions { get; init; } = 256;
 
-    public int Keys { get; init; } = DayPlan.Shape.Keys;
+    /// <summary>By default, the number of keys grows with the cluster.</summary>
+    public int? Keys { get; init; }
+
+    public ProcessorCosts Costs { get; init; } = new();
+
+    /// <summary>The bound on the p99 latency that clients see.</summary>
+    public long P99Micros { get; init; } = 1_000;
 
     public byte Level { get; init; } = ClusterLevel.Newest;
 
@@ -37,6 +42,6 @@ public sealed record CapacityPlan
     /// <summary>Clients send each request to the key's first replica, as cluster clients do.</summary>
     public bool GoesToOwner { get; init; } = true;
 
-    /// <summary>How many requests each rate is measured with.</summary>
+    /// <summary>Each rate is measured with at least this many requests.</summary>
     public int TrialRequests { get; init; } = 20_000;
 }

@@ -18,7 +18,7 @@ public sealed record CapacityResult(
     /// <param name="baseline">The result that the ratio refers to.</param>
     public string Report(CapacityResult baseline) => string.Create(
         CultureInfo.InvariantCulture,
-        $"{Plan.Seed,4}  {Plan.Nodes,5}  {PerSecond,10:F1}  {PerSecond / baseline.PerSecond,5:F2}  "
+        $"{Plan.Seed,4}  {Plan.Nodes,5}  {PerSecond,10:F0}  {PerSecond / baseline.PerSecond,5:F2}  "
             + $"{CpuShares.Average(),8:F2}  {CpuShares.Max(),7:F2}  {SocketCalls,12:F2}  {Messages,8:F2}\n")
         + string.Concat(WrongReads.Select(static read => $"FAILED: {read}\n"));
 }

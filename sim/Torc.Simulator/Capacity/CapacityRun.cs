@@ -11,49 +11,59 @@ namespace Torc.Simulator.Capacity;
 /// <summary>Measures the request rate that the cluster of a <see cref="CapacityPlan"/> handles.</summary>
 public static class CapacityRun
 {
-    /// <summary>The upper end of the search, about twice what a node handles.</summary>
-    private const double PerSecondPerNodeMax = 64;
+    private const int BisectionSteps = 7;
+    private const int KeysPerNode = 10_000;
+    private const int ReadsPerNode = 200;
 
-    private const int BisectionSteps = 8;
+    /// <summary>Long enough for the nodes to finish starting, and to notice a dead peer.</summary>
+    private const long SettlingMicros = 2_000_000;
+
     private const long JoinMicrosMax = 600_000_000;
 
     public static CapacityResult Measure(CapacityPlan plan)
     {
-        DayPlan day = DayPlan.Whole;
-        RunSettings settings = day.SettingsOf(plan.NodesPerJoin > 0 ? CapacityPlan.NodesMin : plan.Nodes) with
+        RunSettings settings = LoadedCluster.Calm with
         {
+            Nodes = plan.NodesPerJoin > 0 ? CapacityPlan.NodesMin : plan.Nodes,
             Partitions = plan.Partitions,
             LevelMax = plan.Level,
         };
-        using var cluster = new LoadedCluster(settings, day.Costs, plan.Seed);
+        using var cluster = new LoadedCluster(settings, plan.Costs, plan.Seed);
         while (cluster.Map.Nodes.Count < plan.Nodes)
             AddNodes(cluster, Math.Min(plan.NodesPerJoin, plan.Nodes - cluster.Map.Nodes.Count));
         if (plan.IsRebalanced)
             cluster.Change(new ChangeRequest.Rebalance());
 
-        LoadShape shape = DayPlan.Shape with { Keys = plan.Keys, GoesToOwner = plan.GoesToOwner };
-        double high = PerSecondPerNodeMax * plan.Nodes;
-        var trial = new CapacityTrial(cluster, shape, plan.TrialRequests, high);
+        LoadShape shape = DayPlan.Shape with
+        {
+            Keys = plan.Keys ?? (KeysPerNode * plan.Nodes),
+            GoesToOwner = plan.GoesToOwner,
+        };
+        var clients = new LoadClients(cluster, shape);
         SimulatedMachine? victim = plan.HasNodeDown ? cluster.Machines.All[^1] : null;
         victim?.Kill();
-        (double met, double missed) = trial.Bisect(0, high, BisectionSteps, day.GoalMs);
-        CapacityResult result = Profile(plan, cluster, trial, met > 0 ? met : missed) with { PerSecond = met };
+        cluster.Run(SettlingMicros);
+        clients.RefreshSlots();
+        // No node can do more than read from one other replica with all socket calls shared.
+        double high = plan.Nodes * 1e6 / (plan.Costs.CommandMicros + (2 * plan.Costs.MessageMicros));
+        CapacityResult result = Bisect(new CapacityTrial(plan, cluster, clients), high) ?? new(plan, 0, [0], 0, 0, []);
         victim?.Start();
-        return result with { WrongReads = trial.Clients.StopAndCheck() };
+        return result with { WrongReads = clients.StopAndCheck(readsAtOnce: ReadsPerNode * plan.Nodes) };
     }
 
-    /// <summary>Measures what the running nodes spend their time on at a rate.</summary>
-    private static CapacityResult Profile(CapacityPlan plan, LoadedCluster cluster, CapacityTrial trial, double rate)
+    /// <summary>The result of the highest rate that met the latency bound, if any did.</summary>
+    private static CapacityResult? Bisect(CapacityTrial trial, double high)
     {
-        long micros = trial.WarmUp(rate);
-        IReadOnlyList<SimulatedProcessor> processors = cluster.Processors;
-        long socketCalls = -processors.Sum(static processor => processor.SocketCalls);
-        long messages = -processors.Sum(static processor => processor.Messages);
-        double[] cpuShares = cluster.MeasureProcessors(micros);
-        socketCalls += processors.Sum(static processor => processor.SocketCalls);
-        messages += processors.Sum(static processor => processor.Messages);
-        double requests = trial.Clients.TakeTally().LatencyMicros.Count;
-        return new CapacityResult(plan, rate, cpuShares, socketCalls / requests, messages / requests, []);
+        CapacityResult? best = null;
+        double low = 0;
+        for (int step = 0; step < BisectionSteps; step++)
+        {
+            double rate = (low + high) / 2;
+            CapacityResult? met = trial.Run(rate);
+            (low, high) = met is null ? (low, rate) : (rate, high);
+            best = met ?? best;
+        }
+        return best;
     }
 
     private static void AddNodes(LoadedCluster cluster, int count)

@@ -3,49 +3,41 @@ using Torc.Simulator.Loads;
 
 namespace Torc.Simulator.Capacity;
 
-/// <summary>Offers one rate after another to a cluster, to find the rate at which it misses a p99 latency.</summary>
-internal sealed class CapacityTrial
+/// <summary>Offers a rate to an idle cluster, and measures what it completes and what that costs.</summary>
+internal sealed class CapacityTrial(CapacityPlan plan, LoadedCluster cluster, LoadClients clients)
 {
-    /// <summary>A rate is first offered for this fraction of a trial, so that the previous backlog is gone.</summary>
-    private const int WarmUpDivisor = 5;
+    /// <summary>A trial lasts this many times the latency bound, so that a small overload builds a backlog.</summary>
+    private const int BoundsPerTrialMin = 20;
 
-    private readonly LoadedCluster _cluster;
-    private readonly int _requests;
-    private double _perSecond;
+    /// <summary>A warm-up takes as long as one of the parts, and a clear miss ends the trial after any part.</summary>
+    private const int Parts = 5;
 
-    /// <param name="requests">How many requests each rate is measured with.</param>
-    /// <param name="perSecond">The rate until the first trial.</param>
-    public CapacityTrial(LoadedCluster cluster, LoadShape shape, int requests, double perSecond)
+    private const long DrainMicrosMax = 60_000_000;
+
+    /// <summary>Returns null if the cluster misses the latency bound.</summary>
+    public CapacityResult? Run(double perSecond)
     {
-        _cluster = cluster;
-        _requests = requests;
-        _perSecond = perSecond;
-        Clients = new LoadClients(cluster, shape);
-        Clients.Offer(_ => _perSecond);
-    }
-
-    public LoadClients Clients { get; }
-
-    /// <summary>Narrows a range of rates whose low end meets the latency and whose high end misses it.</summary>
-    public (double Low, double High) Bisect(double low, double high, int steps, int p99Ms)
-    {
-        for (int step = 0; step < steps; step++)
-        {
-            double rate = (low + high) / 2;
-            _cluster.Run(WarmUp(rate));
-            bool isMet = Clients.TakeTally().P99Micros <= p99Ms * Instant.MicrosPerMs;
-            (low, high) = isMet ? (rate, high) : (low, rate);
-        }
-        return (low, high);
-    }
-
-    /// <summary>Changes the rate and lets the cluster settle. Returns the microseconds to measure for.</summary>
-    public long WarmUp(double perSecond)
-    {
-        _perSecond = perSecond;
-        long micros = (long)(_requests / perSecond * 1e6);
-        _cluster.Run(micros / WarmUpDivisor);
-        Clients.TakeTally();
-        return micros;
+        long partMicros = Math.Max((long)(plan.TrialRequests / perSecond * 1e6), BoundsPerTrialMin * plan.P99Micros)
+            / Parts;
+        clients.OfferFor(perSecond, partMicros);
+        clients.TakeTally();
+        IReadOnlyList<SimulatedProcessor> processors = cluster.Processors;
+        long[] busyBefore = [.. processors.Select(static processor => processor.BusyMicros)];
+        long socketCalls = -processors.Sum(static processor => processor.SocketCalls);
+        long messages = -processors.Sum(static processor => processor.Messages);
+        int parts = 0;
+        // By Little's law, even the mean latency exceeds the bound if more requests than this are in flight.
+        for (; parts < Parts && clients.InFlight <= perSecond * plan.P99Micros / 1e6; parts++)
+            clients.OfferFor(perSecond, partMicros);
+        socketCalls += processors.Sum(static processor => processor.SocketCalls);
+        messages += processors.Sum(static processor => processor.Messages);
+        double micros = Parts * partMicros;
+        double[] cpuShares = [.. processors.Zip(busyBefore, (one, before) => (one.BusyMicros - before) / micros)];
+        LoadTally tally = clients.TakeTally();
+        Check.That(cluster.RunUntil(() => clients.InFlight == 0, DrainMicrosMax));
+        double requests = tally.LatencyMicros.Count;
+        return parts < Parts || tally.P99Micros > plan.P99Micros
+            ? null
+            : new(plan, requests / micros * 1e6, cpuShares, socketCalls / requests, messages / requests, []);
     }
 }

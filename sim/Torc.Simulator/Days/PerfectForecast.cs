@@ -1,5 +1,4 @@
 using Torc.Base;
-using Torc.Simulator.Capacity;
 using Torc.Simulator.Loads;
 using Torc.Simulator.Runs;
 
@@ -40,7 +39,7 @@ internal sealed class PerfectForecast
         RunSettings settings = _plan.SettingsOf(nodes);
         using var cluster = new LoadedCluster(settings with { Node = settings.Node with { PeerSilenceMs = NeverMs } }, _plan.Costs, _plan.Seed);
         double high = least == 0 ? _plan.PeakPerSecond : least * 1.5;
-        var trial = new CapacityTrial(cluster, DayPlan.Shape, _plan.TrialRequests, high);
+        var trial = new ForecastTrial(cluster, DayPlan.Shape, _plan.TrialRequests, high);
         return trial.Bisect(least, high, Halvings, _plan.GoalMs).High;
     }
 }

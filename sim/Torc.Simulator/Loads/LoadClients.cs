@@ -37,6 +37,7 @@ internal sealed class LoadClients
     private readonly WriteLedger _ledger = new();
     private readonly List<string> _wrongReads = [];
     private LoadTally _tally = new();
+    private ushort[] _deadNodes = [];
     private int _underWay;
     private bool _isStopped;
 
@@ -49,6 +50,25 @@ internal sealed class LoadClients
         _balancer = new LoadBalancer(cluster, shape.ConnectionsPerNode);
         _ranks = shape.Exponent > 0 ? new ZipfianRanks(shape.Keys, shape.Exponent) : null;
         Check.That(cluster.RunUntil(() => _balancer.IsConnected, PatienceMicros));
+    }
+
+    public int InFlight => _underWay;
+
+    /// <summary>Gives the slots of dead nodes to their next replicas, as a new CLUSTER SLOTS reply does.</summary>
+    public void RefreshSlots() => _deadNodes =
+        [.. _cluster.Map.Nodes.Where(node => _cluster.Machines.Of(node).Host is null).Select(static node => node.Id)];
+
+    /// <summary>Lets time pass, and sends requests at random moments; several may share a microsecond.</summary>
+    public void OfferFor(double perSecond, long micros)
+    {
+        long endMicros = NowMicros + micros;
+        double meanGap = 1e6 / perSecond;
+        for (double at = NowMicros + _random.Exponential(meanGap); at < endMicros; at += _random.Exponential(meanGap))
+        {
+            _cluster.Queue.RunUntil((long)at);
+            Send(static _ => { });
+        }
+        _cluster.Queue.RunUntil(endMicros);
     }
 
     /// <summary>Keeps so many requests under way.</summary>
@@ -80,11 +100,11 @@ internal sealed class LoadClients
     public void Stop() => _isStopped = true;
 
     /// <summary>Ends the load and reads every key that was written. Tells the first reads, then or before, that missed an acknowledged write.</summary>
-    public IReadOnlyList<string> StopAndCheck()
+    public IReadOnlyList<string> StopAndCheck(int readsAtOnce = 50)
     {
         Stop();
         Check.That(_cluster.RunUntil(() => _underWay == 0 && _cluster.IsWhole && _balancer.IsConnected, PatienceMicros));
-        foreach (string[] keys in _ledger.Keys.Chunk(50))
+        foreach (string[] keys in _ledger.Keys.Chunk(readsAtOnce))
         {
             foreach (string key in keys)
                 Read(key, isAnswered => Check.That(isAnswered));
@@ -173,7 +193,8 @@ internal sealed class LoadClients
     private int OwnerOf(string key)
     {
         ClusterMap map = _cluster.Map;
-        ushort first = map.ReplicasOf(map.PartitionOf(Slots.Of(Encoding.UTF8.GetBytes(key))))[0];
+        ReadOnlySpan<ushort> replicas = map.ReplicasOf(map.PartitionOf(Slots.Of(Encoding.UTF8.GetBytes(key))));
+        ushort first = replicas[Math.Max(replicas.IndexOfAnyExcept(_deadNodes), 0)];
         return _cluster.Machines.Of(map.NodeOf(first)!).Id;
     }
 }

@@ -1,12 +1,15 @@
 using Torc.Core.Maps;
 using Torc.Simulator;
 using Torc.Simulator.Capacity;
+using Torc.Simulator.Loads;
 
 namespace Torc.Tests.Simulator.Loads;
 
 public sealed class CapacityTests
 {
-    private static readonly CapacityPlan Brief = new() { TrialRequests = 500 };
+    /// <summary>A tight bound on slow CPUs, which few requests are enough to reach.</summary>
+    private static readonly CapacityPlan Brief =
+        new() { TrialRequests = 500, Partitions = 64, Costs = new ProcessorCosts().Times(10), P99Micros = 3_000 };
 
     [Fact]
     public void Ten_nodes_in_a_ring_need_fewer_socket_calls_and_handle_more_than_scattered_ones()
@@ -36,6 +39,7 @@ public sealed class CapacityTests
     [InlineData("--capacity 3,")]
     [InlineData("--capacity 3 --partitions 100")]
     [InlineData("--capacity 3 --keys 0")]
+    [InlineData("--capacity 3 --p99-ms 0")]
     [InlineData("--capacity 5 --grow-by 0")]
     public void A_cluster_that_cannot_be_simulated_is_refused(string arguments) =>
         CommandLine.TryParse(arguments.Split(' '), out _).ShouldBeNull();

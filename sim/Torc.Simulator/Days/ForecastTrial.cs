@@ -1,0 +1,51 @@
+using Torc.Base;
+using Torc.Simulator.Loads;
+
+namespace Torc.Simulator.Days;
+
+/// <summary>Offers one rate after another to a cluster, to find the rate at which it misses a p99 latency.</summary>
+internal sealed class ForecastTrial
+{
+    /// <summary>A rate is first offered for this fraction of a trial, so that the previous backlog is gone.</summary>
+    private const int WarmUpDivisor = 5;
+
+    private readonly LoadedCluster _cluster;
+    private readonly int _requests;
+    private double _perSecond;
+
+    /// <param name="requests">How many requests each rate is measured with.</param>
+    /// <param name="perSecond">The rate until the first trial.</param>
+    public ForecastTrial(LoadedCluster cluster, LoadShape shape, int requests, double perSecond)
+    {
+        _cluster = cluster;
+        _requests = requests;
+        _perSecond = perSecond;
+        Clients = new LoadClients(cluster, shape);
+        Clients.Offer(_ => _perSecond);
+    }
+
+    private LoadClients Clients { get; }
+
+    /// <summary>Narrows a range of rates whose low end meets the latency and whose high end misses it.</summary>
+    public (double Low, double High) Bisect(double low, double high, int steps, int p99Ms)
+    {
+        for (int step = 0; step < steps; step++)
+        {
+            double rate = (low + high) / 2;
+            _cluster.Run(WarmUp(rate));
+            bool isMet = Clients.TakeTally().P99Micros <= p99Ms * Instant.MicrosPerMs;
+            (low, high) = isMet ? (rate, high) : (low, rate);
+        }
+        return (low, high);
+    }
+
+    /// <summary>Changes the rate and lets the cluster settle. Returns the microseconds to measure for.</summary>
+    private long WarmUp(double perSecond)
+    {
+        _perSecond = perSecond;
+        long micros = (long)(_requests / perSecond * 1e6);
+        _cluster.Run(micros / WarmUpDivisor);
+        Clients.TakeTally();
+        return micros;
+    }
+}
