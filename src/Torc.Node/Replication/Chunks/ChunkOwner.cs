@@ -56,7 +56,7 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
     /// <summary>Until then no other node is asked for parts: none had what was asked for last.</summary>
     public long UnfetchedUntilMicros { get; set; }
 
-    /// <summary>A request that reaches its deadline before then may have waited for a load or a fetch.</summary>
+    /// <summary>A request whose deadline is before this time may have waited for the row's disk I/O.</summary>
     public long ExplainsDelaysUntilMicros { get; private set; }
 
     /// <summary>The row's parts cannot be read, here or elsewhere.</summary>
@@ -90,8 +90,8 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         return _tasks.Exists(static errand => errand is T);
     }
 
-    /// <summary>A load or a fetch has succeeded.</summary>
-    public void OnArrived() => ExplainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+    /// <summary>A load or a fetch has succeeded, or a write is waiting for a checkpoint.</summary>
+    public void OnDelayed() => ExplainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
 
     public void Start(PendingIo errand) => _tasks.Add(errand.Start());
 

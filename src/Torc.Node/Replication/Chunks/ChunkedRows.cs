@@ -108,9 +108,9 @@ internal sealed class ChunkedRows(Shard shard)
     /// <summary>Requests for the key wait for its parts.</summary>
     public bool IsComing(in RecordKey key) => Find(key) is { IsDamaged: false } owner && (owner.Runs<RowLoad>() || owner.Runs<ChunkFetch>());
 
-    /// <summary>The key's parts have arrived so recently that a request may have used up its time waiting.</summary>
-    public bool HasDelayedRequests(in RecordKey key) =>
-        shard.Now.MonotonicMicros < Find(key)?.ExplainsDelaysUntilMicros;
+    /// <summary>Whether a request with this deadline may have spent its time waiting for the key's chunks.</summary>
+    public bool HasDelayed(in RecordKey key, long deadlineMicros) =>
+        deadlineMicros <= Find(key)?.ExplainsDelaysUntilMicros;
 
     public bool IsFetching(in RecordKey key) => Find(key) is { } owner && owner.Runs<ChunkFetch>();
 
@@ -207,6 +207,7 @@ internal sealed class ChunkedRows(Shard shard)
     {
         if (!OwnerOf(key).Runs<JournalSeal>())
             Checkpoint(OwnerOf(key), row);
+        OwnerOf(key).OnDelayed();
         return Shortage ?? ApplyOutcome.Stalled;
     }
 

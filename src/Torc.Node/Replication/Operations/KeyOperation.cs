@@ -38,6 +38,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
 
     private LinkedListNode<KeyOperation>? _queueNode;
     private PageFaults _faults;
+    private long _pageDueMicros; // the time of the last page fault, plus the operation timeout
     private bool _hasReadAhead;
 
     public Request Request { get; protected set; } = null!;
@@ -160,6 +161,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         IsPooled = IsEnded = false;
         CompletedRead = null;
         _faults = default;
+        _pageDueMicros = 0;
         _hasReadAhead = false;
         Request = request;
         Map = Shard.View.Map!;
@@ -242,14 +244,15 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     protected virtual bool IsUnstarted => !Request.MayBeApplied;
 
     /// <summary>
-    /// Times out, unless the key's chunks are still loading or large rows have had to wait for memory. In that case a
+    /// Times out, unless the request has waited for the key's chunks or pages, or for memory. In that case a
     /// local client keeps waiting as if it had just asked, and a forwarded request is refused, because its sender would
     /// not wait that long.
     /// </summary>
     public override void OnDeadline()
     {
-        bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Chunks.HasDelayedRequests(RecordKey)
-            || Shard.Paging.Memory.HasDelayedRequests;
+        bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Chunks.HasDelayed(RecordKey, DeadlineMicros)
+            || Shard.Paging.Memory.HasDelayed(DeadlineMicros)
+            || DeadlineMicros <= Shard.Gate.HolderOf(GateKey)?._pageDueMicros;
         if (!IsUnstarted || (HoldsKey && !IsParked) || !isExcused)
         {
             OnTimeout();
@@ -307,6 +310,8 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     protected void WaitForPage(PageFaultException fault)
     {
         _faults.Add(fault, Shard.Now);
+        if (fault.Fault == PageFault.Cold)
+            _pageDueMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         Park(Shard.Paging.Load(RecordKey, fault));
         int count = 0;
         foreach (KeyOperation waiter in Shard.Gate.WaitersOf(GateKey))

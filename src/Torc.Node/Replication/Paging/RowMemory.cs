@@ -40,9 +40,6 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     /// <summary>Writes that add to large rows have to wait.</summary>
     public bool IsFull => paging.Cache.DefersChanges;
 
-    /// <summary>A request that reaches its deadline now may have spent its time waiting for memory.</summary>
-    public bool HasDelayedRequests => shard.Now.MonotonicMicros < _explainsDelaysUntilMicros;
-
     /// <summary>Rows are leaving memory, so none should be loaded in advance.</summary>
     public bool IsShort { get; private set; }
 
@@ -59,6 +56,9 @@ internal sealed class RowMemory(Shard shard, PagedRows paging)
     private long OrderingBytes => _releases.Sum(static release => release.Work is OrderCommand ? release.Bytes : 0);
 
     private long UsedBytes => Rows.Bytes + _reservedBytes;
+
+    /// <summary>Whether a request with this deadline may have spent its time waiting for memory.</summary>
+    public bool HasDelayed(long deadlineMicros) => deadlineMicros <= _explainsDelaysUntilMicros;
 
     /// <summary>Resumes the parked operations at the end of this turn, instead of at the next tick.</summary>
     public void WakeWaiters() => _wakesWaiters = true;
