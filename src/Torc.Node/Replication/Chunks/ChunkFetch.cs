@@ -65,7 +65,7 @@ internal sealed class ChunkFetch(ChunkOwner owner, ChunkId[] parts, TreeRoots? t
             owner.Trees.AddLease(trees, ChunkSweep.UnusedMs(Shard));
         Array.ForEach([.. parts.Where(owner.Chunks.ContainsKey)], owner.Retain);
         _hasAll = true;
-        owner.OnDelayed();
+        owner.OnArrived();
         yield return PendingIoWait.Later; // it ends when what waited for it goes on, so that no later message comes in between
     }
 }

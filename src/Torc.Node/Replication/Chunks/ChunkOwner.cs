@@ -90,8 +90,20 @@ internal sealed class ChunkOwner(Shard shard, byte keyspace, ushort partition, b
         return _tasks.Exists(static errand => errand is T);
     }
 
-    /// <summary>A load or a fetch has succeeded, or a write is waiting for a checkpoint.</summary>
-    public void OnDelayed() => ExplainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+    /// <summary>A load or a fetch has succeeded.</summary>
+    public void OnArrived() => ExplainsDelaysUntilMicros = shard.Deadline(shard.Options.OperationTimeoutMs);
+
+    /// <summary>
+    /// A page has been read, or a checkpoint has advanced. That is recorded only if a request has already waited for a
+    /// while, because this object then has to stay in memory.
+    /// </summary>
+    public void OnProgress()
+    {
+        long soonMicros = shard.Deadline(shard.Options.OperationTimeoutMs - shard.Options.TickIntervalMs);
+        if (shard.Gate.HolderOf(Promises.GateOf(Key)) is { IsParked: true } holder
+            && holder.DeadlineMicros < soonMicros)
+            OnArrived();
+    }
 
     public void Start(PendingIo errand) => _tasks.Add(errand.Start());
 

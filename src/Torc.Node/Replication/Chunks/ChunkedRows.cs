@@ -207,7 +207,6 @@ internal sealed class ChunkedRows(Shard shard)
     {
         if (!OwnerOf(key).Runs<JournalSeal>())
             Checkpoint(OwnerOf(key), row);
-        OwnerOf(key).OnDelayed();
         return Shortage ?? ApplyOutcome.Stalled;
     }
 

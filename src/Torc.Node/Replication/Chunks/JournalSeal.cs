@@ -43,6 +43,7 @@ internal sealed class JournalSeal(ChunkOwner owner, LargeRow row) : PendingIo(ow
             return false;
         parts.Seal(part);
         owner.Chunks[part] = ChunkOwner.InUse;
+        owner.OnProgress();
         return true;
     }
 }

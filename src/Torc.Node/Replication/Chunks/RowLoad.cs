@@ -36,7 +36,7 @@ internal sealed class RowLoad(ChunkOwner owner) : PendingIo(owner.Shard)
             yield break;
         }
         owner.ClearDamage();
-        owner.OnDelayed();
+        owner.OnArrived();
         owner.DueMicros = 0;
         owner.Recount();
         Shard.Chunks.Maintain(owner.Key, row);

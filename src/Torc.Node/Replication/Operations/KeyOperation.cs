@@ -38,7 +38,6 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
 
     private LinkedListNode<KeyOperation>? _queueNode;
     private PageFaults _faults;
-    private long _pageDueMicros; // the time of the last page fault, plus the operation timeout
     private bool _hasReadAhead;
 
     public Request Request { get; protected set; } = null!;
@@ -161,7 +160,6 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
         IsPooled = IsEnded = false;
         CompletedRead = null;
         _faults = default;
-        _pageDueMicros = 0;
         _hasReadAhead = false;
         Request = request;
         Map = Shard.View.Map!;
@@ -251,8 +249,7 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     public override void OnDeadline()
     {
         bool isExcused = Shard.Chunks.IsComing(RecordKey) || Shard.Chunks.HasDelayed(RecordKey, DeadlineMicros)
-            || Shard.Paging.Memory.HasDelayed(DeadlineMicros)
-            || DeadlineMicros <= Shard.Gate.HolderOf(GateKey)?._pageDueMicros;
+            || Shard.Paging.Memory.HasDelayed(DeadlineMicros);
         if (!IsUnstarted || (HoldsKey && !IsParked) || !isExcused)
         {
             OnTimeout();
@@ -310,8 +307,6 @@ internal abstract class KeyOperation(Shard shard) : Operation(shard), IResumable
     protected void WaitForPage(PageFaultException fault)
     {
         _faults.Add(fault, Shard.Now);
-        if (fault.Fault == PageFault.Cold)
-            _pageDueMicros = Shard.Deadline(Shard.Options.OperationTimeoutMs);
         Park(Shard.Paging.Load(RecordKey, fault));
         int count = 0;
         foreach (KeyOperation waiter in Shard.Gate.WaitersOf(GateKey))

@@ -16,6 +16,7 @@ internal sealed class NodeLoad(ChunkOwner owner, ChunkId node) : PendingIo(owner
         if (search.Found[0] is { } bytes)
         {
             Shard.Paging.Cache.Add(node, bytes);
+            owner.OnProgress();
         }
         else
         {

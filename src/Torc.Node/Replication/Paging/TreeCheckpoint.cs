@@ -98,6 +98,7 @@ internal sealed class TreeCheckpoint(ChunkOwner owner, LargeRow row) : PendingIo
                     yield break;
             }
             Shard.Paging.WrittenBytes += nodes.Id.Length;
+            owner.OnProgress();
         }
         while (!row.TryStoreIn(row.Journal!.With(header, nodes.Roots, journalBytes), owner.TryRewrite))
         {

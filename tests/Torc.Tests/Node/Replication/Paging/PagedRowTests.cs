@@ -86,7 +86,7 @@ public sealed class PagedRowTests
         cluster[0].Send(["HMGET", "h", .. fields]).ShouldBe("");
         cluster.Elapse(1_900);
 
-        cluster.ShardOf(0).Chunks.OwnerOf(new RecordKey(0, 0, "h"u8)).OnDelayed();
+        cluster.ShardOf(0).Chunks.OwnerOf(new RecordKey(0, 0, "h"u8)).OnArrived();
         cluster.Elapse(1_000);
         cluster[0].HeldReads = null;
         while (held.TryDequeue(out (int Shard, ColdRead Read) next))

@@ -41,11 +41,12 @@ public sealed class SlowPagingTests
     }
 
     [Fact]
-    public void A_command_times_out_if_its_page_never_arrives()
+    public void A_whole_pipeline_times_out_if_no_page_arrives()
     {
-        _cluster[0].SendTogether("HEXISTS h field1");
+        _cluster[0].SendTogether([.. Enumerable.Range(1, Commands).Select(static n => $"HEXISTS h field{n}")]);
         _cluster.Elapse(3 * _cluster.Options.OperationTimeoutMs);
 
+        _cluster[0].IsAtRest.ShouldBeTrue();
         _cluster[0].TakeOutput().ShouldStartWith("-TIMEOUT");
     }
 }
