@@ -107,7 +107,7 @@ public enum NodeEventKind
     /// <summary>What the first map of a cluster cannot give of what was asked for, or why there is none, in Detail.</summary>
     PlacementWarning,
 
-    /// <summary>The hints of Partition stayed unreadable, and were discarded. Count: how many.</summary>
+    /// <summary>The hints of Partition were corrupt, and were discarded. Count: how many.</summary>
     HintsDiscarded,
 }
 

@@ -84,6 +84,9 @@ public sealed class ColdRead
     /// <summary>Lets the store's owner count the read only once too.</summary>
     public bool IsNoted { get; set; }
 
+    /// <summary>The disk failed to read a record, whose bytes may therefore still be intact.</summary>
+    public bool HasIoError => _records.Values.Any(static record => record.HasIoError);
+
     /// <summary>Reads. Never throws for a record that cannot be read: the call it is passed back to says <see cref="FindOutcome.Damaged"/>.</summary>
     public void Run(IDisk disk)
     {
@@ -173,7 +176,7 @@ public sealed class ColdRead
         int room = segment.End - record.Offset;
         byte[] bytes = new byte[Math.Min(mayWait ? FirstReadBytes : FirstReadAtOnceBytes, room)];
         record.State = ColdState.Damaged;
-        if (!TryFill(bytes, segment.File!, record.Offset, mayWait))
+        if (!TryFill(bytes, record, mayWait))
             return;
         record.Bytes = bytes;
         record.IsPooled = false;
@@ -186,7 +189,7 @@ public sealed class ColdRead
                 return;
             bool isPooled = UsesPool && header.Size > FirstReadBytes;
             bytes = isPooled ? BytePool.Rent(header.Size) : GC.AllocateUninitializedArray<byte>(header.Size);
-            if (!TryFill(bytes.AsSpan(0, header.Size), segment.File!, record.Offset, mayWait))
+            if (!TryFill(bytes.AsSpan(0, header.Size), record, mayWait))
                 return;
             record.IsPooled = isPooled;
         }
@@ -195,8 +198,14 @@ public sealed class ColdRead
             record.State = ColdState.Intact;
     }
 
-    private static bool TryFill(Span<byte> bytes, IDiskFile file, long offset, bool mayWait) =>
-        mayWait ? file.Read(offset, bytes) == DiskOutcome.Done : file.TryReadAtOnce(offset, bytes);
+    private static bool TryFill(Span<byte> bytes, ColdRecord record, bool mayWait)
+    {
+        IDiskFile file = record.Segment.File!;
+        if (!mayWait)
+            return file.TryReadAtOnce(record.Offset, bytes);
+        record.HasIoError = file.Read(record.Offset, bytes) != DiskOutcome.Done;
+        return !record.HasIoError;
+    }
 }
 
 /// <summary>One record of a <see cref="ColdRead"/>.</summary>
@@ -211,6 +220,8 @@ internal sealed class ColdRecord(Segment segment, int offset)
     public byte[] Bytes { get; set; } = [];
 
     public bool IsPooled { get; set; }
+
+    public bool HasIoError { get; set; }
 
     public RecordHeader Header { get; set; }
 

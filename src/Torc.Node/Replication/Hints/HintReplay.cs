@@ -20,6 +20,9 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     private const int ScansPerTickMax = 16;
     private const int RowsPerScan = 32;
 
+    /// <summary>The pause between scans that only look for hints whose target is unknown.</summary>
+    private const int UnreadableRetryMs = 30_000;
+
     private readonly List<HintDelivery> _found = [];
     private ColdRead? _finished;
     private ulong _from;
@@ -32,7 +35,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
     private bool _isWalking;
     private bool _isCut;
     private bool _isParked;
-    private bool _foundReadable; // in the partition that is being scanned
+    private bool _mayHaveIntact; // in the partition that is being scanned
 
     private ClusterMap Map => shard.View.Map!;
 
@@ -61,7 +64,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
 
     public void Visit(in RecordView record)
     {
-        _foundReadable = true;
+        _mayHaveIntact = true;
         if (record.Hash < _from || _isCut || !HintStore.TryReadName(record.Key, out ushort target, out _, out _) || !IsDeliverable(target))
             return;
         if (!HasRoom)
@@ -98,7 +101,7 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
             if (shard.View.IsUp(target) || Map.Epoch != _walkedEpoch)
                 return true;
         }
-        return shard.Hints.HasUnreadable;
+        return shard.Hints.HasUnreadable && shard.Deadline(-UnreadableRetryMs) >= _nextWalkMicros;
     }
 
     private void ScanNext()
@@ -116,9 +119,10 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
         }
         long bytesLeft = _bytesLeft;
         _isCut = false;
-        _foundReadable &= _from != 0;
+        _mayHaveIntact &= _from != 0;
         ScanOutcome outcome = shard.Store.Scan(
             KeyspaceSettings.HintsId, (ushort)_partition, _from, RowsPerScan, _finished, this, out ulong end, out ColdRead? cold);
+        _mayHaveIntact |= outcome == ScanOutcome.Damaged && _finished is { HasIoError: true };
         _finished = null;
         if (outcome == ScanOutcome.Cold)
         {
@@ -142,10 +146,10 @@ internal sealed class HintReplay(Shard shard) : IScanVisitor, IResumable
 
     private void EndPartition()
     {
-        if (_foundReadable)
-            shard.Hints.OnReadable((ushort)_partition);
+        if (_mayHaveIntact)
+            shard.Hints.Keep((ushort)_partition);
         else
-            shard.Hints.OnNoneReadable((ushort)_partition);
+            shard.Hints.OnAllCorrupt((ushort)_partition);
         _partition++;
     }
 

@@ -12,7 +12,7 @@
 // limits apply to accepting hints instead: a byte budget for each target, and a maximum outage, after which a repair
 // exchange is the cheaper way to catch up.
 //
-// The exception is a hint that stays unreadable. It can never be delivered, and would prevent the collection of its
+// The exception is a corrupt hint. It can never be delivered, and would prevent the collection of its
 // partition's tombstones forever. Its target gets the write by repair from the replica that coordinated it.
 
 using System.Buffers.Binary;
@@ -45,7 +45,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
     /// <summary>Peers dial a missing node at least once a second, and the handshake takes some more time.</summary>
     private const int ConnectingMsMax = 1_500;
 
-    /// <summary>A read error may be temporary, so this many scans must fail before hints are discarded.</summary>
+    /// <summary>Wrong bytes may be temporary, so this many scans must fail before hints are discarded.</summary>
     private const int FailedScansMax = 10;
 
     private readonly HintCounts _counts = new();
@@ -151,7 +151,7 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
             return Refuse(hint.Target, partition);
         if (shard.Store.Find(key, finished, out RecordView now, out _) == FindOutcome.Found)
             _counts.Add(partition, hint.Target, BytesOf(key.Key, now.Row) - before);
-        OnReadable(partition); // a scan in progress may have passed the new hint
+        Keep(partition); // a scan in progress may have passed the new hint
         shard.Emit(new NodeEvent(NodeEventKind.HintStored, partition, Node: hint.Target));
         return new HintResult(applied.Reflected ? WriteStatus.Applied : WriteStatus.Superseded, applied.Winner);
     }
@@ -170,15 +170,15 @@ internal sealed class HintStore(Shard shard) : IScanVisitor
         shard.Emit(new NodeEvent(NodeEventKind.HintsDelivered, Node: target));
     }
 
-    /// <summary>A partition has a readable hint, so its hints must not be discarded.</summary>
-    public void OnReadable(ushort partition)
+    /// <summary>A partition may have an intact hint, so its hints must not be discarded.</summary>
+    public void Keep(ushort partition)
     {
         if (_failedScans.ContainsKey(partition))
             _failedScans[partition] = 0;
     }
 
-    /// <summary>A scan of a whole partition has found no readable hint.</summary>
-    public void OnNoneReadable(ushort partition)
+    /// <summary>A scan of a whole partition has found only hints with a wrong checksum.</summary>
+    public void OnAllCorrupt(ushort partition)
     {
         int records = int.CreateSaturating(RecordsOf(partition));
         int scans = _failedScans.GetValueOrDefault(partition) + 1;

@@ -154,7 +154,7 @@ internal static partial class LogMessages
     internal static partial void HintBudgetSpent(this ILogger log, int node, string waiting);
 
     [LoggerMessage(49, LogLevel.Warning,
-        "discarded {Count} unreadable hints of partition {Partition}; repair will copy their writes from the other "
+        "discarded {Count} corrupt hints of partition {Partition}; repair will copy their writes from the other "
         + "replicas, but check this node's disk")]
     internal static partial void HintsDiscarded(this ILogger log, int count, int partition);
 

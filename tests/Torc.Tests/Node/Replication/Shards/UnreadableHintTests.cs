@@ -62,9 +62,14 @@ public sealed class UnreadableHintTests
     }
 
     [Fact]
-    public void Hints_that_are_unreadable_for_a_few_scans_are_delivered()
+    public void Hints_are_delivered_after_a_minute_of_read_errors()
     {
-        Disk.FailNextReads(3 * Keys * ColdRead.AttemptsMax);
+        Disk.FailNextReads(int.MaxValue);
+        _cluster.RestartLinks(_target);
+        _cluster.Elapse(60_000);
+        Count(NodeEventKind.HintDelivered).ShouldBeLessThan(Keys);
+        _cluster.Kill(_target);
+        Disk.FailNextReads(1);
 
         ReturnTarget();
 
