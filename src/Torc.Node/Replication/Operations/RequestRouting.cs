@@ -48,6 +48,7 @@ internal sealed class RequestRouting(Shard shard)
 
     private readonly TaskDispatcher _tasks = new(shard);
     private long _freshFromMicros;
+    private long _gatesRepliesUntilMicros;
 
     /// <summary>The number of requests from other nodes that have not been answered yet.</summary>
     public int Forwarded { get; private set; }
@@ -207,6 +208,10 @@ internal sealed class RequestRouting(Shard shard)
     public void AnswerForwarded(Request request, bool refused, ReadOnlySpan<byte> reply, bool isReady, ulong? digest)
     {
         Forwarded--;
+        // A reply must not overtake a refusal that waits for the log, or the sender would retry out of order.
+        if (refused)
+            _gatesRepliesUntilMicros = shard.Deadline(shard.Options.ForwardTimeoutMs);
+        isReady &= shard.Now.MonotonicMicros >= _gatesRepliesUntilMicros;
         bool mayBeApplied = request.MayBeApplied && !request.IsUnwrittenHedge;
         if (request.OriginNode == shard.View.Self)
             shard.StalledForwards.OnLocalReply(request.OriginOperation, refused, mayBeApplied, reply);

@@ -83,6 +83,13 @@ internal sealed class ReplacedRequests(long lifeMicros, long clientsLifeMicros)
         return true;
     }
 
+    /// <summary>Forgets a first attempt that no replica has stored. A retry's reply differs by its tag.</summary>
+    public void Withdraw(ulong gate, RequestId id, ReadOnlySpan<byte> reply)
+    {
+        if (_answers.TryGetValue((gate, id), out Record known) && reply.SequenceEqual(known.Answer))
+            _answers.Remove((gate, id));
+    }
+
     public void OnTick(Instant now)
     {
         (_nowMicros, _wallMs) = (now.MonotonicMicros, now.WallMs);

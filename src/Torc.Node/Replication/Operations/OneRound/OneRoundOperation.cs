@@ -440,7 +440,10 @@ internal sealed class OneRoundOperation(Shard shard) : KeyOperation(shard), IRea
     private void FallBackHere()
     {
         Request request = Request;
-        request.MayBeApplied |= _isInDoubt || !_outstanding.IsEmpty || _wasOverwritten;
+        request.MayBeApplied |= _isInDoubt || !_outstanding.IsEmpty;
+        if (_wasOverwritten && !request.MayBeApplied
+            && RowChanges.TryFind(ProposedRow().Changes, request.RequestId, out ReadOnlySpan<byte> recorded))
+            Shard.ReplacedRequests.Withdraw(GateKey, request.RequestId, recorded);
         bool heldKey = HoldsKey;
         _phase = Phase.Idle;
         if (heldKey)

@@ -77,6 +77,23 @@ public sealed class NonReplicaTests
         cluster.Run(cluster.Outsider, "GET {q}").ShouldBe("$4 2abc");
     }
 
+    [Fact]
+    public void A_proposal_that_loses_to_a_plain_write_runs_again_on_that_write()
+    {
+        var cluster = new HomeCluster();
+        cluster.Outsider.SendTogether("SETNX {q} mine");
+        cluster.Loop.Hop();
+        cluster.Loop.WallMs++;
+        cluster.Replica.SendTogether("SET {q} theirs");
+        cluster.Loop.Carry(cluster.Replica.Index, cluster.LastReplica.Index);
+        cluster.Loop.Carry(cluster.Replica.Index, cluster.Home.Index);
+
+        cluster.AwaitReplies(cluster.Outsider);
+
+        cluster.Count(PeerMessageKind.ProposalRefusal).ShouldBe(2);
+        cluster.Outsider.TakeOutput().ShouldBe(":0");
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

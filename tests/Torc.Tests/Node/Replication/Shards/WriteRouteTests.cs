@@ -32,7 +32,7 @@ public sealed class WriteRouteTests
         var cluster = new LoopCluster(5, order: PipelineOrder.Key);
         cluster.NodeOf(isReplica: false).SendAll("INCR k", "INCR k", "INCR k");
         cluster.Run();
-        RoutesOf(cluster, 5).ShouldBe("two_rounds=1 batched=2 forwarded=3");
+        RoutesOf(cluster, 5).ShouldBe("one_round=1 last_writer=1 batched=1 forwarded=3");
     }
 
     [Fact]
