@@ -11,6 +11,7 @@
     paged        every type with more data than memory, against Kvrocks
     bulk         loads gigabytes of incompressible data
     imports      torc import against redis-cli --pipe
+    overload     more load than three nodes can serve, and rate limits
     startups     new nodes: the time to their first reply, and their speed before they are warm
     sizes        memory for each key, and the time to come back with millions of keys
     processes    a started process: its end, its processor time, its memory

@@ -11,7 +11,7 @@ from typing import Any
 
 from comparison import (
     backups, builds, caches, colds, contenders, contests, elements, giants, imports, joins, larges, loops, machine,
-    nodes, report, scenarios, searches, sizes, startups, statements, strings)
+    nodes, overload, report, scenarios, searches, sizes, startups, statements, strings)
 from comparison.applications import scenario as applications
 from comparison.deployed import scenario as deployed
 from comparison.paged import catalog as paged_catalog, scenario as paged
@@ -49,6 +49,7 @@ scenarios:
   elements    memory, log and restart of collections of a million elements
   giants      a hash of ten million fields and a string of 512 MB: their times, and the latency of other keys meanwhile
   join        latencies of a paced load before, while and after a fourth node joins three
+  overload    three nodes at three times their peak load, and a user within its rate limit while another floods
   backup      the rate of a full load while a backup is taken, and while the logs are archived, beside the rate without
   cold        latencies of reads in memory beside reads from disk, with a data set of four times the resident budget
   paged       random reads and writes of every type, with 1 GB of data in 400 MB of memory, against Kvrocks 2.14
@@ -183,6 +184,8 @@ def run(options):
             hold_figures(name, lambda: startups.measure(settings), startups.print_figures, facts, quiet)
         elif name == scenarios.NODES:
             hold_figures(name, lambda: nodes.measure(settings), nodes.print_figures, facts, quiet)
+        elif name == scenarios.OVERLOAD:
+            hold_figures(name, lambda: overload.measure(settings), overload.print_figures, facts, quiet)
         elif name == scenarios.IMPORT:
             hold_figures(name, lambda: imports.measure(settings, options.keys), imports.print_figures, facts, quiet)
         elif name == scenarios.ELEMENTS:

@@ -178,7 +178,7 @@ SCENARIOS = {
 }
 PROGRAMS = {"search": ["postgres", "initdb", "psql"], "sql": ["postgres", "initdb", "psql"], "taming": ["redis-benchmark"],
             "registers": ["etcd", "redis-benchmark"], "applications": [], "strings": [], "startup": [], "nodes": [],
-            "loops": [], "deployed": [], "paged": [],
+            "loops": [], "deployed": [], "paged": [], "overload": [],
             "floor": ["redis-benchmark"], "cold": [], "join": [], "backup": [], "giants": [], "cache": ["redis-server"], "size": ["redis-server"], "elements": ["redis-server"], "etcd": ["etcd"], "memcached": ["memcached"]}
 LARGE = "large"
 SIZE = "size"
@@ -198,8 +198,9 @@ STARTUP = "startup"
 NODES = "nodes"
 IMPORT = "import"
 PAGED = "paged"
+OVERLOAD = "overload"
 NAMES = (DEPLOYED, *SCENARIOS, APPLICATIONS, STRINGS, LOOPS, STARTUP, NODES, SIZE, ELEMENTS, GIANTS, JOIN, BACKUP, COLD,
-         CACHE, SEARCH, SQL, IMPORT, PAGED)
+         CACHE, SEARCH, SQL, IMPORT, PAGED, OVERLOAD)
 
 
 def programs(name):

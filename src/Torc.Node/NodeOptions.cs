@@ -53,6 +53,9 @@ public sealed record NodeOptions
     /// <summary>Operations in progress in one shard, not counting holds. Further requests get BUSY.</summary>
     public int OperationsMax { get; init; } = 65_536;
 
+    /// <summary>The most commands in flight that all pipelining connections share; 0 means no limit.</summary>
+    public int PipelinedCommandsMax { get; init; } = 8_192;
+
     /// <summary>Requests waiting behind one key in one shard; beyond it requests are refused with BUSY.</summary>
     public int WaitersPerKeyMax { get; init; } = 16_384;
 

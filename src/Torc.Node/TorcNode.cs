@@ -101,6 +101,8 @@ public sealed class TorcNode
 
     public TransactionMemory TransactionMemory { get; } = new();
 
+    public PipelineBudget Pipelines { get; } = new();
+
     /// <summary>
     /// Takes the bytes that a shard has just allocated, and returns whether the process is above its memory limit. The
     /// host sets it, and must make it return false again soon. Any thread may call it.

@@ -14,6 +14,7 @@ public static class SqlState
     public const string DiskFull = "53100", OutOfMemory = "53200", TooManyConnections = "53300", LimitExceeded = "54000", TooComplex = "54001";
     public const string Cancelled = "57014", Unavailable = "57P03", StoreFailed = "58000", Internal = "XX000";
     public const string IndeterminateType = "42P18";
+    public const string Throttled = "53400";
     public const string DuplicatePortal = "42P03", WrongState = "55000", Terminated = "57P01";
 
     /// <summary>Null unless the error begins with a word of the store by which clients decide what to do.</summary>
@@ -22,6 +23,8 @@ public static class SqlState
         "NOPERM" or "NOAUTH" => NoPrivilege,
         "UNAVAILABLE" or "LOADING" or "BUSY" or "CLUSTERDOWN" => Unavailable,
         "TIMEOUT" or "UNBLOCKED" => Cancelled,
+        "THROTTLED" => Throttled,
+        "EXECABORT" when error.Contains(": THROTTLED ", StringComparison.Ordinal) => Throttled,
         "OOM" => OutOfMemory,
         "DISKFULL" => DiskFull,
         _ => null,

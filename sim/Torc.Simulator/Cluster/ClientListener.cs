@@ -42,11 +42,13 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
     private readonly ReceiveBuffer _received = new();
     private readonly List<Request> _requests = [];
     private bool _closed;
+    private bool _isPaused;
 
     public void Received(ConnectionEnd source, ReadOnlySpan<byte> bytes)
     {
         _received.Append(bytes);
-        host.WhenRead(end, Advance);
+        if (!_isPaused)
+            host.WhenRead(end, Advance);
     }
 
     public void Closed(ConnectionEnd source) => host.WhenAwake(Close);
@@ -80,12 +82,27 @@ internal sealed class ClientConnection(NodeHost host, ClientListener door, Conne
 
     private void ReceiveFromBuffer()
     {
-        if (_received.Length == 0)
+        if (_received.Length == 0 || PauseIfThrottled())
             return;
         var input = new ReadOnlySequence<byte>(_received.Rest);
         long before = input.Length;
         session.Receive(ref input, host.Now);
         _received.Skip((int)(before - input.Length));
+        PauseIfThrottled();
+    }
+
+    private bool PauseIfThrottled()
+    {
+        if (!_isPaused && session.UpdateThrottlePause(host.Now) is > 0 and long micros)
+        {
+            _isPaused = true;
+            host.After(micros, () =>
+            {
+                _isPaused = false;
+                host.WhenRead(end, Advance);
+            });
+        }
+        return _isPaused;
     }
 
     /// <summary>Runs what the session has for shards. Replies of a turn come back through <see cref="Deliver"/>, possibly during it.</summary>

@@ -4,7 +4,7 @@ using Torc.Core.Maps;
 namespace Torc.Simulator.Loads;
 
 /// <summary>Connections to all members. They follow the map: a new member gets some, and those of one that left are closed once they are idle.</summary>
-internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode)
+internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode, IReadOnlyList<string[]> setup)
 {
     private readonly SeededRandom _random = cluster.Random.Fork("balancer");
     private readonly SortedDictionary<int, LoadConnection[]> _connections = [];
@@ -35,7 +35,8 @@ internal sealed class LoadBalancer(LoadedCluster cluster, int connectionsPerNode
             _followed = cluster.Map;
             _members = [.. cluster.Machines.Members.Select(static machine => machine.Id)];
             foreach (int machine in _members.Where(machine => !_connections.ContainsKey(machine)))
-                _connections[machine] = [.. Enumerable.Range(0, connectionsPerNode).Select(_ => new LoadConnection(cluster.Callers, machine))];
+                _connections[machine] = [.. Enumerable.Range(0, connectionsPerNode)
+                    .Select(_ => new LoadConnection(cluster.Callers, machine, setup))];
         }
         if (_connections.Count > _members.Length)
             CloseFormer();

@@ -47,7 +47,7 @@ internal sealed class LoadClients
         _cluster = cluster;
         _shape = shape;
         _random = cluster.Random.Fork("load");
-        _balancer = new LoadBalancer(cluster, shape.ConnectionsPerNode);
+        _balancer = new LoadBalancer(cluster, shape.ConnectionsPerNode, shape.Setup);
         _ranks = shape.Exponent > 0 ? new ZipfianRanks(shape.Keys, shape.Exponent) : null;
         Check.That(cluster.RunUntil(() => _balancer.IsConnected, PatienceMicros));
     }

@@ -13,12 +13,15 @@ internal sealed class LoadConnection
     private readonly ClientConnector _connector;
     private readonly Queue<Action<RespValue?>> _awaited = new();
     private readonly int _machine;
+    private readonly string[][] _setup;
     private bool _isClosed;
 
-    public LoadConnection(CallerContext context, int machine)
+    public LoadConnection(CallerContext context, int machine, IReadOnlyList<string[]>? setup = null)
     {
         _context = context;
         _machine = machine;
+        // The requests stand for independent clients, so they must not wait for each other.
+        _setup = [.. setup ?? [], ["TORC.CONSISTENCY", "PIPELINE-ORDER", "key"]];
         _connector = new ClientConnector(context.Network, ClientContext.AddressOf(machine)) { OnReply = reply => _awaited.Dequeue()(reply), OnLost = OnLost };
         Connect();
     }
@@ -50,9 +53,8 @@ internal sealed class LoadConnection
             return;
         _connector.Connect(ClusterContext.ClientAddress(_machine), connected =>
         {
-            // The requests stand for independent clients, so they must not wait for each other.
             if (connected)
-                Send(["TORC.CONSISTENCY", "PIPELINE-ORDER", "key"], static _ => { });
+                Array.ForEach(_setup, command => Send(command, static _ => { }));
             else
                 OnLost();
         });

@@ -20,6 +20,9 @@ public sealed record LoadShape
     /// <summary>A request goes to its key's first replica, as that of a cluster client does; otherwise to any member.</summary>
     public bool GoesToOwner { get; init; }
 
+    /// <summary>The commands that each connection sends first, such as AUTH.</summary>
+    public IReadOnlyList<string[]> Setup { get; init; } = [];
+
     /// <summary>Requests on a connection are pipelined.</summary>
     public int ConnectionsPerNode { get; init; } = 4;
 }

@@ -82,6 +82,19 @@ internal static class InfoCounts
             InfoSections.Line(text, "errorstat_" + word, string.Create(CultureInfo.InvariantCulture, $"count={count}"));
     }
 
+    public static void Limits(Session session, StringBuilder text)
+    {
+        InfoSections.Line(text, "torc_pipelining_clients", session.Node.Pipelines.Connections);
+        InfoSections.Line(text, "torc_pipeline_waits", session.Node.Pipelines.Waits);
+        foreach ((string name, RateLimits limits, UserUsage usage) in session.Node.Access.Limited.All)
+        {
+            InfoSections.Line(text, "torc_user_" + name, string.Create(CultureInfo.InvariantCulture,
+                $"commands_limit={limits.Commands},bytes_limit={limits.Bytes},"
+                + $"commands={usage.Commands},bytes={usage.Bytes},"
+                + $"throttled_by_commands={usage.ThrottledByCommands},throttled_by_bytes={usage.ThrottledByBytes}"));
+        }
+    }
+
     public static void Latencies(Session session, StringBuilder text)
     {
         foreach (CommandCounter command in session.Node.Metrics.Commands)

@@ -38,13 +38,14 @@ internal static class InfoSections
         new("errorstats", "Errorstats", InfoCounts.Errors),
         new("latencystats", "Latencystats", InfoCounts.Latencies),
         new("writestats", "Writestats", Writes),
+        new("limits", "Limits", InfoCounts.Limits),
         new("cluster", "Cluster", Cluster),
         new("keyspace", "Keyspace", static (_, _) => { }),
         new(KeySizesName, "Keysizes", static (_, _) => { }),
     ];
 
     public static bool IsDefault(string section) =>
-        section is not ("tls" or "commandstats" or "latencystats" or "writestats" or KeySizesName);
+        section is not ("tls" or "commandstats" or "latencystats" or "writestats" or "limits" or KeySizesName);
 
     private static void Server(Session session, StringBuilder text)
     {

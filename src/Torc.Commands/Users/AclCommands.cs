@@ -154,7 +154,7 @@ internal static class AclCommands
             reply.Null(protocol);
             return;
         }
-        reply.MapHeader(6, protocol);
+        reply.MapHeader(6 + user.Limits.Named.Count(), protocol);
         reply.Bulk("flags"u8);
         string[] flags = [.. user.Flags];
         reply.SetHeader(flags.Length, protocol);
@@ -168,6 +168,11 @@ internal static class AclCommands
         {
             reply.MapHeader(3, protocol);
             Write(reply, selector);
+        }
+        foreach ((string name, long value) in user.Limits.Named)
+        {
+            reply.Bulk(name);
+            reply.Integer(value);
         }
     }
 

@@ -68,6 +68,12 @@ internal abstract class UserChange() : MapPlan("the users")
         EffectiveUsers before = Access.By(map);
         UserTable? after = Apply(before, map.Epoch + 1, out string? error);
         _disablesCaller = before.ByRules.Find(_caller) is { IsOn: true } && after?.Find(_caller) is { IsOn: false };
+        // An older node would drop a user whose rules it cannot read.
+        if (map.Level < ClusterLevel.RateLimits && after?.All.Any(static user => !user.Limits.IsNone) == true)
+        {
+            error = $"rate limits require cluster level {ClusterLevel.RateLimits}, but the cluster is at level "
+                + $"{map.Level}; upgrade all nodes or raise level-max";
+        }
         byte[]? users = after?.Encode();
         _error = users is { Length: > ClusterMap.UsersBytesMax }
             ? $"the rules of all users are limited to {ClusterMap.UsersBytesMax} bytes in total. "

@@ -69,6 +69,7 @@ internal static class NodeConfiguration
         },
         MapReduceTimeoutMs = settings.Get(MapReduceSettings.TimeoutMs),
         MapReduceMemoryBytesMax = settings.Get(MapReduceSettings.MemoryMax),
+        PipelinedCommandsMax = settings.Get(SettingTable.PipelinedCommandsMax),
         TrackedKeysMax = settings.Get(SettingTable.TrackedKeysMax),
         ClockSkewMsMax = settings.Get(SettingTable.ClockSkewMaxMs),
         DebugAccess = settings.Get(SettingTable.EnableDebugCommand),

@@ -391,6 +391,7 @@ internal sealed class LoopNode
 
     private void Dispatch()
     {
+        _session.UpdateThrottlePause(Now);
         _session.Receive(ref _input, Now);
         Dispatch(_session);
         _others.ForEach(Dispatch);

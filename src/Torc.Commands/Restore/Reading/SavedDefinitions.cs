@@ -33,8 +33,13 @@ public sealed class SavedDefinitions(SavedCluster cluster)
 
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
 
-    private static Definition OfUser(User user) =>
-        new(Encoding.UTF8.GetString(Names.Bytes(user.Name)), [[.. Words($"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors"), .. Words(user.Line)[2..]]]);
+    private Definition OfUser(User user)
+    {
+        string reset = $"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors";
+        if (cluster.Map.Level >= ClusterLevel.RateLimits)
+            reset += " " + RateLimits.ResetRules;
+        return new(Encoding.UTF8.GetString(Names.Bytes(user.Name)), [[.. Words(reset), .. Words(user.Line)[2..]]]);
+    }
 
     private Definition[] ReadIndexes()
     {

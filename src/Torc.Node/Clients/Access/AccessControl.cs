@@ -53,6 +53,8 @@ public sealed class AccessControl(TorcNode node)
 
     public DenialLog Denials { get; } = new();
 
+    public LimitedUsers Limited { get; } = new(node);
+
     /// <summary>The cluster has users, and they are not those of this node's file.</summary>
     public bool IsFileOverridden => File is not null && !_isRescued && !RuleText.Write(Users.ByRules).AsSpan().SequenceEqual(RuleText.Write(_fileUsers));
 

@@ -47,6 +47,9 @@ public sealed class Login
     /// <summary>It is in and may do all, and nobody keeps an audit: there is nothing to judge.</summary>
     internal bool IsUnrestricted { get; private set; }
 
+    /// <summary>Null unless the connection is logged in as a user with rate limits.</summary>
+    internal Throttle? Throttle { get; private set; }
+
     /// <summary>It waits for the answer to a change of users, which it gets even if its own user goes. Any thread may look.</summary>
     internal bool IsChangingUsers { get; set; }
 
@@ -216,6 +219,10 @@ public sealed class Login
         HasDisabledItself &= !user.IsOn;
         IsAuthenticated = isIn || users.Table.IsOpen;
         IsUnrestricted = IsAuthenticated && user.IsUnrestricted && _access.Audit is null;
+        if (!IsAuthenticated || user.Limits.IsNone)
+            Throttle = null;
+        else if (Throttle?.IsFor(user) != true)
+            Throttle = new Throttle(user, _access.Limited.UsageOf(user));
     }
 
     internal AuditRecord Record(Request request, CommandOrigin origin, string outcome) =>

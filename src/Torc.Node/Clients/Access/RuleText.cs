@@ -43,7 +43,9 @@ internal static class RuleText
 
     /// <summary>Whether a rule may stand in a log. A word that is no rule may be a password that lacks its sign.</summary>
     public static bool IsSafeToLog(string rule) =>
-        rule.Split(' ').All(static word => word.Trim('(', ')').ToLowerInvariant() is var bare && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Words.Contains(bare)));
+        rule.Split(' ').All(static word => word.Trim('(', ')').ToLowerInvariant() is var bare
+            && (bare is "" or ['+' or '-' or '~' or '%' or '&', ..] || Words.Contains(bare)
+                || RateLimits.IsRule(bare)));
 
     public static byte[] Write(UserTable users) => Names.Bytes(string.Concat(users.All.Select(static user => user.Line + "\n")));
 

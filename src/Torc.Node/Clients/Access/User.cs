@@ -31,6 +31,7 @@ internal sealed class User
     private User(User other)
     {
         (Name, Birth, _table, IsOn, NeedsNoPassword, _payloadFlag) = (other.Name, other.Birth, other._table, other.IsOn, other.NeedsNoPassword, other._payloadFlag);
+        Limits = other.Limits;
         _hashes = [.. other._hashes];
         _selectors = [new Selector(other._selectors[0]), .. other._selectors.Skip(1)]; // only the first is ever changed
     }
@@ -44,6 +45,8 @@ internal sealed class User
     public bool IsOn { get; private set; }
 
     public bool NeedsNoPassword { get; private set; }
+
+    public RateLimits Limits { get; private set; }
 
     public IReadOnlyList<string> Hashes => _hashes;
 
@@ -64,7 +67,8 @@ internal sealed class User
     /// <summary>As the cluster's map has it. Unlike in a line, no pattern can be taken for the end of its selector.</summary>
     public IEnumerable<string> StoredRules => OwnRules.Concat(_selectors.Skip(1).SelectMany(static selector => selector.Rules.Prepend(NextSelector)));
 
-    private IEnumerable<string> OwnRules => [.. Flags, .. _hashes.Select(static hash => "#" + hash), .. _selectors[0].Rules];
+    private IEnumerable<string> OwnRules =>
+        [.. Flags, .. _hashes.Select(static hash => "#" + hash), .. _selectors[0].Rules, .. Limits.Rules];
 
     /// <summary>What <c>default</c> is until somebody says otherwise.</summary>
     public static User Default(CommandTable table) => new User(DefaultName, 0, table, hasAllChannels: true).With(["on", "nopass", "~*", "+@all"], newHasAllChannels: true, out _)!;
@@ -170,6 +174,7 @@ internal sealed class User
             case "reset":
                 (IsOn, NeedsNoPassword, _payloadFlag) = (false, false, "sanitize-payload");
                 _hashes.Clear();
+                Limits = default;
                 _selectors.Clear();
                 _selectors.Add(new Selector(_table, newHasAllChannels));
                 return null;
@@ -197,6 +202,9 @@ internal sealed class User
                 return true;
             case ['>' or '<' or '#' or '!', ..]:
                 problem = ChangePassword(rule[0] is '>' or '<' ? HashOf(Names.Bytes(rule[1..])) : rule[1..], adds: rule[0] is '>' or '#');
+                return true;
+            case var _ when RateLimits.IsRule(word):
+                Limits = Limits.With(word, out problem);
                 return true;
             default:
                 return false;

@@ -45,6 +45,7 @@ public sealed class Session
     private readonly CommandMeter _meter;
     private Request? _next;
     private ReadWindow _window = new();
+    private PipelineWindow _pipeline;
     private readonly CommandScheduler _scheduler;
     private long _tickets;
     private int _readsInFlight; // too high after a read was refused late, until the session is idle
@@ -60,6 +61,7 @@ public sealed class Session
         LocalAddress = localAddress;
         IsClusterClient = isOfCluster;
         _dispatched = new ShardQueues(node.Shards.Count);
+        _pipeline = new PipelineWindow(this);
         Login = new Login(this);
         _meter = new CommandMeter(this);
         _scheduler = new CommandScheduler(this, _queue);
@@ -204,12 +206,14 @@ public sealed class Session
     /// Whether <see cref="Receive"/> would accept a command. When this becomes true again, the host offers the
     /// remaining input.
     /// </summary>
-    public bool TakesCommands => !CloseAfterOutput && _queue.Count < CommandsOutstandingMax
+    public bool TakesCommands => HasRoom && Login.Throttle is not { IsPaused: true };
+
+    private bool HasRoom => !CloseAfterOutput && _queue.Count < _pipeline.Commands
         && !_scheduler.IsStalled && ReadsInWindow < _window.Reads
         && Output.Length < OutputBatchBytes && BufferedReplyBytes < ReadWindow.RepliesBytesMax;
 
     /// <summary>Whether there is room for many commands, which a host that has stopped reading can wait for.</summary>
-    public bool TakesManyCommands => TakesCommands && _queue.Count <= CommandsOutstandingMax / 2
+    public bool TakesManyCommands => HasRoom && _queue.Count <= _pipeline.Commands / 2
         && ReadsInWindow <= _window.Reads / 2;
 
     /// <summary>Whether an oversized command is arriving. It is rejected when its end has been read.</summary>
@@ -237,6 +241,12 @@ public sealed class Session
     public void ReadCautiously() => _window.BeCautious();
 
     /// <summary>
+    /// Returns the microseconds for which the connection takes no input because its user is far over a rate limit, and
+    /// ends a pause that is over. Call it before offering input, and set a timer, because no reply ends such a pause.
+    /// </summary>
+    public long UpdateThrottlePause(Instant now) => Login.Throttle?.UpdatePause(now) ?? 0;
+
+    /// <summary>
     /// Consumes commands from the front of <paramref name="input"/> until it is empty or <see cref="TakesCommands"/> is
     /// false. The host then collects the requests for shards with <see cref="TakeDispatched"/>.
     /// </summary>
@@ -258,6 +268,7 @@ public sealed class Session
         }
         input = input.Slice(taken);
         _scheduler.Unknown.UnparsedBytes = input.Length;
+        _pipeline.OnReceived(_queue.Count, hasInputLeft: !input.IsEmpty);
         FlushReady();
     }
 
@@ -314,9 +325,15 @@ public sealed class Session
     {
         _scratch.Clear();
         if (!CommandGate.TryAdmit(this, request, _scratch) || IsRefusedAsBusy(request))
+        {
+            Login.Throttle?.TryCharge(request, MultiQueue, _now);
             Refuse(request);
-        else if (_scheduler.TryHoldAdmitted(request))
+            return true;
+        }
+        if (_scheduler.TryHoldAdmitted(request))
             return false;
+        if (Login.Throttle?.TryAdmit(request, MultiQueue, _now, _scratch) == false)
+            Refuse(request);
         else if (!_node.Pause.MayDelay || !_scheduler.TryPause(request))
             Proceed(request);
         return true;
@@ -499,6 +516,7 @@ public sealed class Session
     {
         foreach (Request request in _queue)
             request.DropReply();
+        _pipeline.Leave();
         _queue.Clear();
         EndTransaction();
         Broker.Leave();
@@ -566,6 +584,7 @@ public sealed class Session
         request.Ticket = ++_tickets;
         _queue.Enqueue(request);
         _scheduler.OnAccepted();
+        _pipeline.OnAccepted(request.Arguments.ArgumentBytes, _queue.Count);
     }
 
     /// <summary>Queues a command between MULTI and EXEC.</summary>
@@ -679,11 +698,16 @@ public sealed class Session
         if (_scheduler.IsWaiting)
             _scheduler.StartIfFirst();
         Broker.OnRepliesWritten();
+        if (_pipeline.HasJoined && (_queue.Count == 0 || IsWaiting))
+            _pipeline.Leave();
         if (_queue.Count > 0)
             return;
         _meter.Flush();
         _readsInFlight = 0;
         _window.OnIdle();
+        if (_pipeline.IsReduced && _scheduler.Unknown.UnparsedBytes > 0)
+            return; // the window has interrupted a pipeline, which may be a bulk load
+        _pipeline.Reset();
         _scheduler.OnIdle();
     }
 
@@ -708,6 +732,7 @@ public sealed class Session
             _window.OnReadReply(reply.Length);
         }
         _window.OnReply(reply.Length);
+        Login.Throttle?.ChargeBytes(reply.Length, _now);
         _meter.Answered(request, reply, _now);
         if (reply is [(byte)'-', ..] && reply.StartsWith("-TIMEOUT"u8))
             _scheduler.Unknown.OnTimeout(request, _tickets);

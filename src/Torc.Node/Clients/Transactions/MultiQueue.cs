@@ -13,6 +13,8 @@ internal sealed class MultiQueue(Session session)
 
     public IReadOnlyList<Request> Commands => _commands;
 
+    public long ArgumentBytes { get; private set; }
+
     /// <summary>A command was refused: EXEC will run none.</summary>
     public bool IsFailed { get; private set; }
 
@@ -73,6 +75,7 @@ internal sealed class MultiQueue(Session session)
         copy.ReadLevel = request.ReadLevel;
         copy.WriteLevel = request.WriteLevel;
         _commands.Add(copy);
+        ArgumentBytes += copy.Arguments.ArgumentBytes;
         reply.SimpleString("QUEUED"u8);
     }
 

@@ -20,7 +20,7 @@ internal static class TransactionCommands
         new()
         {
             Name = "multi", Arity = 1, Kind = CommandKind.Session, Flags = Quick, Categories = Fast, Group = "transactions", Since = "1.2.0",
-            Traits = CommandTraits.NotQueued | CommandTraits.KeepsCachingChoice,
+            Traits = CommandTraits.NotQueued | CommandTraits.KeepsCachingChoice | CommandTraits.OpensTransaction,
             OnSession = OnMulti,
             Summary = "Opens a transaction: the commands that follow are queued until EXEC or DISCARD.",
         },

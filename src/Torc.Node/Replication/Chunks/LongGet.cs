@@ -136,6 +136,7 @@ internal sealed class LongGet : CommandPlan
         int slice = Math.Min(SliceBytes, _text.Length - _sent);
         _text.CopyTo(_sent, output.GetSpan(slice)[..slice]);
         output.Advance(slice);
+        context.Session.Login.Throttle?.ChargeBytes(slice, context.Session.Now);
         _sent += slice;
         _nextSliceMicros += slice / BytesPerMicroMax;
         context.Session.Broker.AfterReply = _sent < _text.Length ? context.Reply : null;

@@ -68,4 +68,7 @@ internal enum CommandTraits
 
     /// <summary>Only checks, deletes or replaces its keys, so a transaction need not fetch their values.</summary>
     IgnoresValues = 1 << 19,
+
+    /// <summary>Makes the connection queue the commands that follow: MULTI.</summary>
+    OpensTransaction = 1 << 20,
 }

@@ -45,8 +45,10 @@ internal sealed class WriteRunner(
         return Math.Max(count, 1);
     }
 
-    /// <summary>Copying the key cannot help if the cluster is full or the user lacks a permission.</summary>
-    private static bool IsFatal(string error) => error.Split(' ')[0] is "OOM" or "DISKFULL" or "DAMAGED" or "NOPERM";
+    /// <summary>Copying the key cannot help if the cluster is full or the user is denied or throttled.</summary>
+    private static bool IsFatal(string error) =>
+        error.Split(' ')[0] is "OOM" or "DISKFULL" or "DAMAGED" or "NOPERM" or "THROTTLED"
+        || error.Contains(": THROTTLED ", StringComparison.Ordinal);
 
     /// <summary>Each primary of a cluster replicates the same functions and indexes as the first one.</summary>
     private bool IsDuplicate(PreparedWrite write) => share.First != 0 && write.Spec.Keys.IsNone

@@ -17,7 +17,8 @@ internal sealed class RestoreTarget : IDisposable
 
     private const int AttemptsMax = 30, PauseMs = 1_000;
 
-    private static readonly string[] Passing = ["TIMEOUT", "UNAVAILABLE", "LOADING", "TRYAGAIN", "BUSY", "CLUSTERDOWN"];
+    private static readonly string[] Passing =
+        ["TIMEOUT", "UNAVAILABLE", "LOADING", "TRYAGAIN", "BUSY", "CLUSTERDOWN", "THROTTLED"];
 
     private readonly RespValue _facts;
     private readonly long _askedMicros;

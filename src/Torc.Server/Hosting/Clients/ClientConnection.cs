@@ -42,6 +42,9 @@ internal sealed class ClientConnection : IRequestSource
     /// <summary>Messages that are copied to the sender in one piece.</summary>
     private const int SentTogetherBytes = 32 * 1024;
 
+    /// <summary>Shorter pauses of a throttled connection would cost more in wake-ups than they save.</summary>
+    private const long ThrottlePauseMsMin = 10;
+
     private const string SubscriberIsSlow = "the subscriber reads too slowly and exceeded client-output-buffer-limit";
 
     private const long MicrosPerSecond = 1_000 * Instant.MicrosPerMs;
@@ -68,7 +71,7 @@ internal sealed class ClientConnection : IRequestSource
     private readonly CancellationTokenSource _ending = new();
     private volatile bool _closed;
     private volatile bool _isFinishing;
-    private volatile bool _waitsForMemory;
+    private volatile bool _waitsForAdmission;
     private string _endReason = "";
 
     internal ClientConnection(
@@ -155,7 +158,7 @@ internal sealed class ClientConnection : IRequestSource
 
     /// <summary>When the client last sent something, or 0 while it waits for replies or messages: then it is not idle.</summary>
     internal long IdleSinceMicros =>
-        _session.Outstanding > 0 || IsSubscriber || _waitsForMemory ? 0 : Interlocked.Read(ref _activeMicros);
+        _session.Outstanding > 0 || IsSubscriber || _waitsForAdmission ? 0 : Interlocked.Read(ref _activeMicros);
 
     /// <summary>Reads and runs commands until the client leaves, asked to, or broke the protocol or a limit.</summary>
     internal async Task Run()
@@ -411,7 +414,7 @@ internal sealed class ClientConnection : IRequestSource
     private bool TakesCommands => _memcached?.TakesCommands ?? _session.TakesCommands;
 
     /// <summary>
-    /// Returns null, or takes nothing and returns a task that completes when there is memory for input.
+    /// Returns null, or takes nothing and returns a task that completes when the connection may take input.
     /// </summary>
     private Task? Take(ref ReadOnlySequence<byte> bytes, out bool full, out bool close)
     {
@@ -423,6 +426,8 @@ internal sealed class ClientConnection : IRequestSource
         {
             Instant now = EventLoop.RoundNow;
             Interlocked.Exchange(ref _activeMicros, now.MonotonicMicros);
+            if (length > 0 && _session.UpdateThrottlePause(now) is > 0 and long pauseMicros)
+                return WhenPauseIsOver(pauseMicros);
             if (length > 0 && !_sender.IsBehind && !_account.TryAdmit())
                 return WhenAdmitted();
             // Again when it stopped for its output alone. Of a client that does not read its replies nothing more is taken.
@@ -461,17 +466,32 @@ internal sealed class ClientConnection : IRequestSource
     private Task WhenAdmitted()
     {
         var admitted = new TaskCompletionSource();
-        _waitsForMemory = true;
-        _account.Wait(() =>
-        {
-            Interlocked.Exchange(ref _activeMicros, HostClock.MonotonicMicros);
-            _waitsForMemory = false;
-            if (Loop is { } loop)
-                loop.Post(admitted.SetResult);
-            else
-                ThreadPool.UnsafeQueueUserWorkItem(static waiting => waiting.SetResult(), admitted, preferLocal: false);
-        });
+        _waitsForAdmission = true;
+        _account.Wait(() => Admit(admitted));
         return admitted.Task.WaitAsync(_ending.Token);
+    }
+
+    /// <summary>Drops the input of a client that has left, because it would otherwise trickle in for minutes.</summary>
+    private async Task WhenPauseIsOver(long micros)
+    {
+        if (_sender.HasEnded)
+            End("it disconnected while it was throttled, so its waiting commands were dropped");
+        var admitted = new TaskCompletionSource();
+        _waitsForAdmission = true;
+        long pauseMs = Math.Max(1 + (micros / Instant.MicrosPerMs), ThrottlePauseMsMin);
+        using var timer = new Timer(_ => Admit(admitted), null, pauseMs, Timeout.Infinite);
+        await admitted.Task.WaitAsync(_ending.Token);
+    }
+
+    /// <summary>Resumes the reader on its event loop.</summary>
+    private void Admit(TaskCompletionSource admitted)
+    {
+        Interlocked.Exchange(ref _activeMicros, HostClock.MonotonicMicros);
+        _waitsForAdmission = false;
+        if (Loop is { } loop)
+            loop.Post(admitted.SetResult);
+        else
+            ThreadPool.UnsafeQueueUserWorkItem(static waiting => waiting.SetResult(), admitted, preferLocal: false);
     }
 
     /// <summary>For the timer thread, which must not wait for a busy connection.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Torc.Base;
 
 namespace Torc.Server.Platform.Settings;
 
@@ -28,14 +29,15 @@ public sealed record OutputLimits
     {
         limits = null;
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        if (words.Length == 1 && SettingTypes.TryParseSize(text, out long all) && all is >= LeastReplyBytes and <= MostReplyBytes)
+        if (words.Length == 1 && SizeParser.TryParse(text, out long all)
+            && all is >= LeastReplyBytes and <= MostReplyBytes)
             limits = new OutputLimits { ReplyBytes = all };
         if (words.Length == 0 || words.Length % WordsOfClass != 0)
             return limits is not null;
         var read = new OutputLimits();
         foreach (string[] limit in words.Chunk(WordsOfClass))
         {
-            if (!SettingTypes.TryParseSize(limit[1], out long hard) || !SettingTypes.TryParseSize(limit[2], out long soft)
+            if (!SizeParser.TryParse(limit[1], out long hard) || !SizeParser.TryParse(limit[2], out long soft)
                 || !int.TryParse(limit[3], NumberStyles.None, CultureInfo.InvariantCulture, out int seconds))
                 return false;
             switch (limit[0].ToLowerInvariant())

@@ -265,6 +265,12 @@ public static class SettingTable
         86_400, " seconds", "Time after which a client that reads none of its pending replies is disconnected.")
         with
     { IsLive = true };
+    public static readonly Setting<int> PipelinedCommandsMax = Number(ClientsGroup, "pipelined-commands-max", 8_192, 0,
+        int.MaxValue, "; 0: no limit",
+        "Maximum number of commands in progress that the node's pipelining connections share. The node lowers it to "
+        + "as little as an eighth while commands are slow. Further commands wait in their sockets.")
+        with
+    { IsLive = true };
     public static readonly Setting<int> TrackedKeysMax = Number(ClientsGroup, "tracking-table-max-keys", 1_000_000, 0,
         int.MaxValue, "; 0: no limit",
         "Maximum number of keys that the node tracks for CLIENT TRACKING. Beyond it, the node invalidates some keys "
@@ -359,6 +365,7 @@ public static class SettingTable
         CacheSettings.MaxMemory, CacheSettings.Scope, CacheSettings.Policy,
         .. SearchSettings.All,
         RequirePass, PreviousRequirePass, MaxClients, Timeout, OutputBufferLimit, OutputStallSeconds, TrackedKeysMax, QueryBufferLimit, BulkLengthMax,
+        PipelinedCommandsMax,
         .. UserSettings.All,
         .. ValkeySettings.All,
         HotKeySettings.Taming,

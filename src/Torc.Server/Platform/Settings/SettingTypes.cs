@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using Torc.Base;
 using Torc.Core.Maps;
 using Torc.Node.Replication.Notifications;
 
@@ -9,13 +10,6 @@ namespace Torc.Server.Platform.Settings;
 internal static class SettingTypes
 {
     internal const int AutoPort = -1;
-
-    private static readonly (string Suffix, long Factor)[] SizeSuffixes =
-    [
-        ("kib", 1L << 10), ("mib", 1L << 20), ("gib", 1L << 30), ("tib", 1L << 40),
-        ("kb", 1L << 10), ("mb", 1L << 20), ("gb", 1L << 30), ("tb", 1L << 40),
-        ("k", 1_000), ("m", 1_000_000), ("g", 1_000_000_000), ("b", 1),
-    ];
 
     internal static Setting<int> Number(string group, string name, int standard, int least, int most, string unit, string meaning) =>
         new(name, Text(standard), meaning, $"{least} to {most}{unit}", group,
@@ -40,20 +34,22 @@ internal static class SettingTypes
     /// <summary>Bytes, written as a number or with kb, mb, gb (powers of 1,024, as in redis.conf) or KiB, MiB, GiB.</summary>
     internal static Setting<long> Size(string group, string name, string standard, string least, string most, string meaning)
     {
-        bool sound = TryParseSize(least, out long leastBytes) & TryParseSize(most, out long mostBytes);
+        bool sound = SizeParser.TryParse(least, out long leastBytes) & SizeParser.TryParse(most, out long mostBytes);
         Torc.Base.Check.That(sound);
         return new Setting<long>(name, standard, meaning, $"{least} to {most}", group,
-            (string text, out long value) => TryParseSize(text, out value) && value >= leastBytes && value <= mostBytes,
+            (string text, out long value) => SizeParser.TryParse(text, out value)
+                && value >= leastBytes && value <= mostBytes,
             static value => Text(value));
     }
 
     /// <summary>0 stands for none given.</summary>
     internal static Setting<long> SizeOrNone(string group, string name, string least, string most, string meaning)
     {
-        bool sound = TryParseSize(least, out long leastBytes) & TryParseSize(most, out long mostBytes);
+        bool sound = SizeParser.TryParse(least, out long leastBytes) & SizeParser.TryParse(most, out long mostBytes);
         Torc.Base.Check.That(sound);
         return new Setting<long>(name, "0", meaning, $"0, or {least} to {most}", group,
-            (string text, out long value) => TryParseSize(text, out value) && (value == 0 || (value >= leastBytes && value <= mostBytes)),
+            (string text, out long value) => SizeParser.TryParse(text, out value)
+                && (value == 0 || (value >= leastBytes && value <= mostBytes)),
             static value => Text(value));
     }
 
@@ -94,23 +90,6 @@ internal static class SettingTypes
 
     internal static Setting<OutputLimits> Limits(string group, string name, string standard, string meaning) =>
         new(name, standard, meaning, OutputLimits.Range, group, OutputLimits.TryParse, static value => value.ToString());
-
-    internal static bool TryParseSize(string text, out long bytes)
-    {
-        string lower = text.Trim().ToLowerInvariant();
-        long factor = 1;
-        foreach ((string suffix, long suffixFactor) in SizeSuffixes)
-        {
-            if (!lower.EndsWith(suffix, StringComparison.Ordinal))
-                continue;
-            lower = lower[..^suffix.Length].TrimEnd();
-            factor = suffixFactor;
-            break;
-        }
-        bool sound = long.TryParse(lower, NumberStyles.None, CultureInfo.InvariantCulture, out bytes) && bytes <= long.MaxValue / factor;
-        bytes = sound ? bytes * factor : 0;
-        return sound;
-    }
 
     private static string Text(long value) => value.ToString(CultureInfo.InvariantCulture);
 }

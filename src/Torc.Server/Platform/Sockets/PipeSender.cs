@@ -59,6 +59,9 @@ internal sealed class PipeSender(PipeWriter pipe, long waitingBytesMax, Action<s
     /// <summary>More than <see cref="BehindBytes"/> waits for the other side to read it: who can makes no more until half of that has left.</summary>
     internal bool IsBehind => _isBehind;
 
+    /// <summary>Nothing more can be sent, for example because the other side has disconnected.</summary>
+    internal bool HasEnded => Volatile.Read(ref _ended);
+
     internal long BehindBytes
     {
         get => Interlocked.Read(ref _behindBytes);

@@ -26,6 +26,7 @@ internal sealed class WatchEndpoint(NodeHost host, int listenersMax)
     private static int CodeOf(RespValue error) => error.Text.Split(' ')[0] switch
     {
         "NOPERM" => StatusCodes.Status403Forbidden,
+        "THROTTLED" => StatusCodes.Status429TooManyRequests,
         "ERR" => StatusCodes.Status400BadRequest,
         _ => StatusCodes.Status503ServiceUnavailable,
     };

@@ -18,7 +18,11 @@ internal sealed class NodeTracer(ActivitySource source, double sampledShare) : I
     private static readonly SearchValues<byte> Capitals = SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZ"u8);
 
     /// <summary>A script chooses its error, first word and all. So only these are told by name.</summary>
-    private static readonly HashSet<string> ErrorWords = [.. LoadCounts.Faults, "BUSY", "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "LOADING", "MOVED", "NOPERM", "NOSCRIPT", "WRONGPASS", "WRONGTYPE"];
+    private static readonly HashSet<string> ErrorWords =
+    [
+        .. LoadCounts.Faults, "BUSY", "CLUSTERDOWN", "CROSSSLOT", "EXECABORT", "LOADING", "MOVED", "NOPERM", "NOSCRIPT",
+        "THROTTLED", "WRONGPASS", "WRONGTYPE",
+    ];
 
     private Allowance _slow, _sampled;
 

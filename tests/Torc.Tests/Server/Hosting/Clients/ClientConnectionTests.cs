@@ -2,9 +2,11 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Text;
 using Microsoft.AspNetCore.Connections;
+using Torc.Node.Clients.Access;
 using Torc.Server.Hosting.Clients;
 using Torc.Server.Platform.Runtime;
 using Torc.Storage.Disk;
+using Torc.Tests.Node.Clients.Access;
 
 namespace Torc.Tests.Server.Hosting.Clients;
 
@@ -39,6 +41,24 @@ public sealed class ClientConnectionTests : IDisposable
         Task sending = client.Output.WriteAsync(Encoding.ASCII.GetBytes(commands.ToString())).AsTask();
         (await ReadText(client, replies.Length)).ShouldBe(replies.ToString());
         await sending;
+    }
+
+    [Fact]
+    public async Task A_throttled_connection_resumes_by_itself_and_ends_when_its_client_has_left()
+    {
+        const int count = Throttle.ExcessPerSecond + 200;
+        (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect();
+        connection.Session.Node.Access.UseFile(new MemoryUserFile("user default on nopass +@all commands-per-second=1"))
+            .ShouldBeNull();
+        string replies = string.Concat(Enumerable.Repeat("+PONG\r\n", count));
+
+        await client.Output.WriteAsync(Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("PING\r\n", count))));
+
+        (await ReadText(client, replies.Length)).ShouldBe(replies);
+        await client.Input.CompleteAsync();
+        await client.Output.WriteAsync(Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("PING\r\n", 3_000))));
+        await served.WaitAsync(Patience);
+        connection.EndReason.ShouldContain("throttled");
     }
 
     /// <summary>As a client that came while the node read its data, at the moment when it is ready.</summary>

@@ -1,3 +1,4 @@
+using Torc.Base;
 using Torc.Server.Platform.Settings;
 
 namespace Torc.Tests.Server.Platform.Settings;
@@ -185,7 +186,7 @@ public sealed class SettingSourcesTests
     [InlineData("3gb", 3L << 30)]
     public void Sizes_are_read_as_redis_reads_them(string text, long bytes)
     {
-        SettingTypes.TryParseSize(text, out long read).ShouldBeTrue();
+        SizeParser.TryParse(text, out long read).ShouldBeTrue();
         read.ShouldBe(bytes);
     }
 
@@ -195,5 +196,5 @@ public sealed class SettingSourcesTests
     [InlineData("1.5gb")]
     [InlineData("99999999999999999999")]
     [InlineData("9999999999tb")]
-    public void Other_sizes_are_refused(string text) => SettingTypes.TryParseSize(text, out _).ShouldBeFalse();
+    public void Other_sizes_are_refused(string text) => SizeParser.TryParse(text, out _).ShouldBeFalse();
 }

@@ -1,0 +1,101 @@
+// Enforces a user's RateLimits on one connection. Connections of users without limits have no Throttle.
+//
+// - A transaction is judged once, at EXEC, and charged as a whole. If its commands were judged as they are queued, a
+//   transaction with more commands than the limit could never run.
+// - Commands such as SELECT and AUTH are never refused, because they decide what the commands after them mean. Neither
+//   are administrative commands, so an administrator can always undo a limit.
+// - Refusing a command costs almost as much as running it. So commands over the limit have a rate of their own, beyond
+//   which the connection pauses and its input waits in the socket.
+
+using System.Globalization;
+using Torc.Node.Clients.Transactions;
+using Torc.Node.Replication.Contracts;
+using Torc.Protocols.Resp;
+
+namespace Torc.Node.Clients.Access;
+
+internal sealed class Throttle
+{
+    /// <summary>The commands over its limits that a user may send to a node before its connections pause.</summary>
+    public const int ExcessPerSecond = 1_000;
+
+    /// <summary>A command over the limit counts once more for each multiple of this size.</summary>
+    private const int BytesPerExcessCommand = 16 << 10;
+
+    private readonly User _user;
+    private readonly UserUsage _usage;
+    private long _pausedUntilMicros;
+
+    public Throttle(User user, UserUsage usage)
+    {
+        _user = user;
+        _usage = usage;
+        usage.Follow(user.Limits);
+    }
+
+    /// <summary>Remains true until a call of <see cref="UpdatePause"/> finds that the pause is over.</summary>
+    public bool IsPaused => _pausedUntilMicros != 0;
+
+    public bool IsFor(User user) => ReferenceEquals(user, _user);
+
+    /// <summary>Returns the microseconds that the pause still lasts.</summary>
+    public long UpdatePause(Instant now)
+    {
+        if (_pausedUntilMicros <= now.MonotonicMicros)
+            _pausedUntilMicros = 0;
+        return IsPaused ? _pausedUntilMicros - now.MonotonicMicros : 0;
+    }
+
+    /// <summary>Charges a valid command, or writes the error and returns false.</summary>
+    public bool TryAdmit(Request request, MultiQueue? transaction, Instant now, ByteWriter reply)
+    {
+        bool isChargedLater = transaction is null
+            ? request.Spec.Has(CommandTraits.OpensTransaction)
+            : !transaction.IsFailed && !MultiQueue.RunsAtOnce(request.Spec);
+        if (isChargedLater || TryCharge(request, transaction, now) || !MayRefuse(request))
+            return true;
+        long commandsWait = _usage.CommandTokens.WaitMicros(now);
+        long bytesWait = _usage.ByteTokens.WaitMicros(now);
+        bool byCommands = _user.Limits.Commands > 0 && commandsWait >= bytesWait;
+        _usage.CountThrottled(byCommands);
+        (long limit, string unit) = byCommands ? (_user.Limits.Commands, "commands") : (_user.Limits.Bytes, "bytes");
+        long waitMs = 1 + (Math.Max(commandsWait, bytesWait) / Instant.MicrosPerMs);
+        reply.Error(string.Create(CultureInfo.InvariantCulture,
+            $"THROTTLED user '{Login.Truncate(Names.Bytes(_user.Name))}' has exceeded its limit of {limit} {unit} "
+            + $"per second on this node; try again in {waitMs} ms"));
+        return false;
+    }
+
+    /// <summary>Charges a command if the user is within its limits, and otherwise counts it toward a pause.</summary>
+    public bool TryCharge(Request request, MultiQueue? transaction, Instant now)
+    {
+        long commands = 1;
+        long bytes = request.Arguments.ArgumentBytes;
+        if (transaction is not null && request.Spec is { } spec && MultiQueue.RunsAtOnce(spec))
+        {
+            commands += 1 + transaction.Commands.Count;
+            bytes += transaction.ArgumentBytes;
+        }
+        if (_usage.CommandTokens.WaitMicros(now) == 0 && _usage.ByteTokens.WaitMicros(now) == 0)
+        {
+            _usage.ChargeCommands(commands, _user.Limits, now);
+            ChargeBytes(bytes, now);
+            return true;
+        }
+        _usage.ExcessTokens.Take(commands + (bytes / BytesPerExcessCommand), ExcessPerSecond, now);
+        if (_usage.ExcessTokens.WaitMicros(now) is > 0 and long micros)
+            _pausedUntilMicros = now.MonotonicMicros + micros;
+        return false;
+    }
+
+    public void ChargeBytes(long bytes, Instant now) => _usage.ChargeBytes(bytes, _user.Limits, now);
+
+    /// <summary>The commands that a loading node accepts, such as INFO, are what clients send to connect.</summary>
+    private static bool MayRefuse(Request request) => request.Kind switch
+    {
+        CommandKind.Session => false,
+        CommandKind.Broker => request.Spec.IsForReplicas,
+        _ => !request.Spec.Keys.IsNone || request.Spec.Has(CommandTraits.RunsTransaction)
+            || !(request.Spec.Has(CommandFlags.Admin) || request.Spec.Has(CommandFlags.Loading)),
+    };
+}

@@ -1,0 +1,99 @@
+namespace Torc.Node.Clients.Sessions;
+
+/// <summary>Limits a session's commands in flight to its share of the <see cref="PipelineBudget"/>.</summary>
+internal struct PipelineWindow(Session session)
+{
+    /// <summary>
+    /// A connection with fewer commands in flight does not touch the budget. This many also identify a bulk load.
+    /// </summary>
+    private const int JoiningCommands = 8;
+
+    private const int CommandsMin = 4;
+
+    /// <summary>A command counts once more for each multiple of this size.</summary>
+    private const int BytesPerUnit = 2 << 10;
+
+    /// <summary>Keeps one huge command from dominating the average.</summary>
+    private const int UnitsPerCommandMax = 512;
+
+    private long _recentUnits;
+    private int _recentCommands;
+    private long _reportedCommands;
+    private long _resizedMicros;
+
+    public int Commands { get; private set; } = Session.CommandsOutstandingMax;
+
+    public bool HasJoined { get; private set; }
+
+    public readonly bool IsReduced => Commands < Session.CommandsOutstandingMax;
+
+    private readonly PipelineBudget Budget => session.Node.Pipelines;
+
+    private readonly long CommandsAnswered => session.CommandsAccepted - session.Outstanding;
+
+    /// <param name="bytes">The size of the command.</param>
+    /// <param name="outstanding">The commands in flight, including this one.</param>
+    public void OnAccepted(int bytes, int outstanding)
+    {
+        if (outstanding < Math.Min(JoiningCommands, Commands))
+            return;
+        _recentUnits += Math.Min(1 + (bytes / BytesPerUnit), UnitsPerCommandMax);
+        _recentCommands++;
+        if (!HasJoined || _resizedMicros != session.Now.MonotonicMicros)
+            Resize();
+    }
+
+    /// <summary>The session has consumed all the input that it can.</summary>
+    public readonly void OnReceived(int outstanding, bool hasInputLeft)
+    {
+        if (hasInputLeft && IsReduced && outstanding >= Commands)
+            Budget.CountWait();
+    }
+
+    /// <summary>Returns the share, because the connection is idle, blocked or closed.</summary>
+    public void Leave()
+    {
+        if (!HasJoined)
+            return;
+        ReportProgress();
+        Budget.Leave();
+        HasJoined = false;
+    }
+
+    /// <summary>The pipeline has ended.</summary>
+    public void Reset()
+    {
+        Commands = Session.CommandsOutstandingMax;
+        _recentUnits = 0;
+        _recentCommands = 0;
+    }
+
+    /// <summary>Returns the node's budget.</summary>
+    private long ReportProgress()
+    {
+        long units = (CommandsAnswered - _reportedCommands) * _recentUnits / _recentCommands;
+        _reportedCommands = CommandsAnswered;
+        return Budget.Update(units, session.Now, session.Node.Options);
+    }
+
+    private void Resize()
+    {
+        if (!HasJoined)
+        {
+            Budget.Join();
+            _reportedCommands = CommandsAnswered;
+        }
+        HasJoined = true;
+        _resizedMicros = session.Now.MonotonicMicros;
+        int connections = Budget.Connections;
+        long budget = ReportProgress();
+        long share = session.Node.Options.PipelinedCommandsMax == 0 || connections == 1
+            ? Session.CommandsOutstandingMax
+            : budget * _recentCommands / (_recentUnits * connections);
+        Commands = (int)Math.Clamp(share, CommandsMin, Session.CommandsOutstandingMax);
+        if (_recentCommands < Session.CommandsOutstandingMax)
+            return;
+        _recentUnits /= 2;
+        _recentCommands /= 2;
+    }
+}

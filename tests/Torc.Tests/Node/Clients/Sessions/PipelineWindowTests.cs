@@ -1,0 +1,82 @@
+using System.Buffers;
+using System.Text;
+using Torc.Node;
+using Torc.Node.Clients.Sessions;
+
+namespace Torc.Tests.Node.Clients.Sessions;
+
+public sealed class PipelineWindowTests
+{
+    private const int Budget = 120;
+    private readonly LoopCluster _cluster = new(3, options: new NodeOptions { PipelinedCommandsMax = 8 * Budget });
+
+    private PipelineBudget Pipelines => _cluster[0].Node.Pipelines;
+
+    [Fact]
+    public void Pipelines_share_the_budget_until_they_close()
+    {
+        Session[] sessions = [Stuck(500), Stuck(7), Stuck(500), Stuck(500)];
+
+        sessions.Select(static session => session.Outstanding).ShouldBe([500, 7, Budget / 2, Budget / 3]);
+        Pipelines.Waits.ShouldBe(2);
+        Array.ForEach(sessions, static session => session.Dispose());
+        Pipelines.Connections.ShouldBe(0);
+    }
+
+    [Theory]
+    [InlineData(400, 0, 200)]
+    [InlineData(1_000, 0, 8 * Budget / 2)]
+    [InlineData(400, 1_000, Budget / 2)]
+    public void The_budget_is_the_recently_completed_work(int completed, int elapsedMs, int share)
+    {
+        _cluster[0].CallTogether([.. Enumerable.Range(0, completed).Select(static key => $"SET {key} v")]);
+        _cluster.Elapse(elapsedMs);
+        Stuck(8);
+
+        Stuck(1_000).Outstanding.ShouldBe(share);
+    }
+
+    [Fact]
+    public void Large_commands_count_several_times()
+    {
+        Stuck(8);
+
+        Stuck(100, valueBytes: 5_000).Outstanding.ShouldBe(Budget / 2 / 3);
+    }
+
+    [Fact]
+    public void Blocked_pipelines_take_no_share()
+    {
+        _cluster[0].CallTogether([.. Enumerable.Repeat("BLPOP list 0", 20)]).ShouldBeEmpty();
+
+        _cluster[0].Session.Outstanding.ShouldBe(20);
+        Pipelines.Connections.ShouldBe(0);
+    }
+
+    [Fact]
+    public void The_smallest_window_completes_bulk_loads_and_ordered_pipelines()
+    {
+        for (int other = 0; other < Budget; other++)
+            Stuck(8);
+        int[] numbers = [.. Enumerable.Range(100, 50)];
+
+        _cluster[0].CallTogether([.. numbers.Select(static n => $"SET k{n} {n}")])
+            .ShouldBe(string.Join(' ', numbers.Select(static _ => "+OK")));
+        _cluster[0].Call("INFO", "writestats").ShouldMatch("plain[=:]50");
+        _cluster[0].CallTogether([.. numbers.SelectMany(static n => new[] { $"GET k{n}", $"INCR k{n}" })])
+            .ShouldBe(string.Join(' ', numbers.Select(static n => $"$3 {n} :{n + 1}")));
+
+        Pipelines.Waits.ShouldBeGreaterThan(0);
+        Pipelines.Connections.ShouldBe(Budget);
+    }
+
+    /// <summary>Opens a connection whose commands never reach a shard.</summary>
+    private Session Stuck(int commands, int valueBytes = 1)
+    {
+        Session session = _cluster[0].Node.OpenSession(99, "", "");
+        var input = new ReadOnlySequence<byte>(Encoding.ASCII.GetBytes(string.Concat(
+            Enumerable.Range(0, commands).Select(key => $"SET {key} {new string('v', valueBytes)}\r\n"))));
+        session.Receive(ref input, _cluster.Now);
+        return session;
+    }
+}
