@@ -27,6 +27,7 @@ public sealed record CommandLine
           --healthy           no faults: transactions compete while nodes join and leave, and none may fail or stall
           --nodes N           start with N nodes in one data center, with up to three replicas and no rolling upgrade
           --shards N          give each node N shards
+          --reshard           give a node a random number of shards at each restart
           --level N           keep the cluster at level N
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query and watch them while they change their documents
@@ -111,6 +112,8 @@ public sealed record CommandLine
 
     public int? Shards { get; init; }
 
+    public bool Reshards { get; init; }
+
     public byte? Level { get; init; }
 
     /// <summary>The run that these options make of a seed.</summary>
@@ -120,7 +123,7 @@ public sealed record CommandLine
         RunSettings drawn = Healthy
             ? HealthyRuns.Draw(seed)
             : RunPlan.Draw(seed, micros, Provoked, Changes, Ordered, Units, Cache, Indexes, Policies, Paging).Settings;
-        RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax };
+        RunSettings settings = drawn with { LevelMax = Level ?? drawn.LevelMax, Reshards = Reshards };
         if (Shards is { } shards)
             settings = settings with { Shards = shards, HasMixedShards = false };
         if (Ordered == OrderedCommands.All)
@@ -186,6 +189,7 @@ public sealed record CommandLine
         "--paging" => this with { Paging = true },
         "--no-paging" => this with { Paging = false },
         "--policies" => this with { Policies = true },
+        "--reshard" => this with { Reshards = true },
         "--healthy" => this with { Healthy = true },
         "--units" => this with { Units = true },
         "--only-units" => this with { Units = true, OnlyUnits = true },

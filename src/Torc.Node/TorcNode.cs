@@ -50,7 +50,7 @@ namespace Torc.Node;
 /// <param name="Self">The node's entry for the cluster map. Its ID is its index among the first nodes.</param>
 /// <param name="Incarnation">48 bits that are new at every start, so no two runs share an actor.</param>
 /// <param name="Map">The cluster map that an earlier run saved, or null.</param>
-/// <param name="ShardCount">The number of shards, which the data directory fixes.</param>
+/// <param name="ShardCount">The number of shards in the data directory.</param>
 /// <param name="Vote">The last vote on the map that an earlier run made durable, or null.</param>
 public sealed record NodeIdentity(NodeInfo Self, ulong Incarnation, ClusterMap? Map, int ShardCount, AcceptorState? Vote = null)
 {
@@ -63,8 +63,8 @@ public sealed record NodeIdentity(NodeInfo Self, ulong Incarnation, ClusterMap? 
 
 public sealed class TorcNode
 {
-    private readonly Shard?[] _shards;
     private readonly object[] _familyStates;
+    private Shard?[] _shards;
     private KeyCounts _keysAtReset = KeyCounts.None;
 
     public TorcNode(
@@ -198,6 +198,14 @@ public sealed class TorcNode
                 return found;
         }
         throw new InvariantException($"no command family has a {typeof(T).Name}");
+    }
+
+    /// <summary>Adopts the count that the data directory has after a change. No shard may be open yet.</summary>
+    public void SetShardCount(int count)
+    {
+        Check.That(Array.TrueForAll(_shards, static shard => shard is null));
+        Identity = Identity with { ShardCount = count };
+        _shards = new Shard?[count];
     }
 
     /// <summary>

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Torc.Base;
+using Torc.Storage.Copying;
 using Torc.Storage.Directory;
 using Torc.Storage.Disk;
 using Torc.Storage.Edits;
@@ -444,6 +445,8 @@ public sealed unsafe class ShardStore : IDisposable
             LastDamage = finished?.FirstDamage() ?? LastDamage;
         return outcome;
     }
+
+    public LiveRecords GetLiveRecords() => new(_segments, _partitions, _edited.Large, _log.LogId);
 
     public LogExtent[] ListSegments() => [.. _segments.Ordered.Select(static segment => new LogExtent(segment.Sequence, segment.End, segment.IsReplaced))];
 

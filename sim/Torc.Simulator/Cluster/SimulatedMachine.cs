@@ -4,11 +4,13 @@ using Torc.Base;
 using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Node;
+using Torc.Node.Replication.Resharding;
 using Torc.Simulator.Disks;
 using Torc.Simulator.Network;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Runs;
 using Torc.Simulator.Time;
+using Torc.Storage.Copying;
 
 namespace Torc.Simulator.Cluster;
 
@@ -230,6 +232,8 @@ internal sealed class SimulatedMachine
     private void Boot()
     {
         _starts++;
+        if (_context.Settings.Reshards && PersistedMap is { } map)
+            Reshard(map.PartitionCount);
         ulong incarnation = ((ulong)_birth << 16) | (_context.Defect is Defect.ActorReused or Defect.StampUsedAgain ? (ushort)1 : _starts);
         NodeInfo self = Describe(Id, _context.Settings.DataCentres, _birth) with { Id = FindNodeId(), Weight = _context.Settings.Weight };
         var identity = new NodeIdentity(self, incarnation, PersistedMap, Disks.Count, _context.Defect == Defect.VoteForgotten ? null : SavedVote);
@@ -241,6 +245,21 @@ internal sealed class SimulatedMachine
         _context.Observer.OnNodeStarted(Id, host.Node);
         _context.OnOpened?.Invoke(this);
         host.Serve();
+    }
+
+    private void Reshard(int partitions)
+    {
+        int count = 1 + Random.Below(RunSettings.MixedShardsMax);
+        CrashableDisk[] targets = [.. Enumerable.Range(0, count).Select(static _ => new CrashableDisk())];
+        try
+        {
+            new Resharder(_context.Settings.Storage, partitions, Clock.Now).Run(Disks, targets);
+            Disks = targets;
+        }
+        catch (CopyRefusedException refusal)
+        {
+            Check.That(refusal.IsDamage); // the node keeps its shards, as a real one does
+        }
     }
 
     /// <summary>As Server finds it: by birth in the map of an earlier run, else the place among the first nodes, else none.</summary>

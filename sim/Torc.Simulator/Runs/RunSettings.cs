@@ -48,6 +48,9 @@ public sealed record RunSettings
     /// <summary>Only the first machine has <see cref="Shards"/> shards, and the next ones have other numbers.</summary>
     public bool HasMixedShards { get; init; }
 
+    /// <summary>A node gets a random number of shards at each restart.</summary>
+    public bool Reshards { get; init; }
+
     internal const int MixedShardsMax = 4;
 
     public int ShardsOf(int machine) => HasMixedShards ? 1 + ((Shards - 1 + machine) % MixedShardsMax) : Shards;

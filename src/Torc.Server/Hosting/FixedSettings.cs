@@ -45,7 +45,7 @@ internal static class FixedSettings
         foreach ((Setting setting, object counts) in counting.OrderBy(static pair => pair.Key.Name, StringComparer.Ordinal))
         {
             object given = settings.Written(setting).Value;
-            bool isChosen = !settings.IsDefault(setting) && given is not 0; // 0 shards: as many as fit
+            bool isChosen = !settings.IsDefault(setting) && setting != SettingTable.Shards; // see ShardCountChange
             bool moves = setting == SettingTable.Rack
                 && settings.Get(HealingSettings.MoveOnRackChange) == SwitchChoice.On;
             if ((isChosen || moves) && !setting.IsSame(given, counts))

@@ -150,7 +150,14 @@ internal sealed class NodeHost : IDisposable
     /// <summary>Opens the logs, as many at once as memory allows. What that appends is durable on return.</summary>
     internal void Recover()
     {
+        if (_home.Directory is { } directory)
+        {
+            long bytes = MemoryLimits.Recovery(shards: 1, _home.Identity.SegmentBytes).BytesEach;
+            StorageOptions options = StorageOptions(0) with { RecoveryBytesMax = bytes };
+            ShardCountChange.Run(directory, _settings, options, _parts.Node.PartitionCount, _log);
+        }
         int count = _home.Identity.ShardCount;
+        _parts.Node.SetShardCount(count);
         var disks = new IDisk[count];
         for (int shard = 0; shard < count; shard++)
             disks[shard] = _home.ShardDisk(shard);

@@ -12,6 +12,8 @@ public static class LogFiles
     /// <summary>Keys or rows are in it, or were: segments, hints and spares.</summary>
     public static bool HoldsRecords(string name) => FileNames.Parse(name, out _) is FileRole.Segment or FileRole.Hint or FileRole.Spare;
 
+    public static bool IsPartOfLog(string name) => FileNames.Parse(name, out _) != FileRole.Unknown;
+
     public static bool IsSpare(string name) => FileNames.Parse(name, out _) == FileRole.Spare;
 
     /// <summary>0 for a file that is no segment.</summary>

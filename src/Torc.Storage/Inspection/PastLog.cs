@@ -39,7 +39,7 @@ public sealed class PastLog : IDisk
 
     public IReadOnlyList<DiskFileInfo> List() => [.. _lengths.Select(static file => new DiskFileInfo(file.Key, file.Value))];
 
-    public IDiskFile Open(string name) => name == ReachedFile.FileName ? new Reached(_reached) : new Beginning(_files.Open(name), _lengths[name]);
+    public IDiskFile Open(string name) => name == ReachedFile.FileName ? new Reached(_reached) : new FilePrefix(_files.Open(name), _lengths[name]);
 
     public DiskOutcome Create(string name, long length, out IDiskFile? file)
     {
@@ -91,12 +91,5 @@ public sealed class PastLog : IDisk
             bytes.AsSpan((int)offset, into.Length).CopyTo(into);
             return DiskOutcome.Done;
         }
-    }
-
-    private sealed class Beginning(IDiskFile file, long length) : ReadOnlyFile(length)
-    {
-        protected override DiskOutcome ReadWithin(long offset, Span<byte> into) => file.Read(offset, into);
-
-        protected override void Close() => file.Dispose();
     }
 }

@@ -39,12 +39,6 @@ internal sealed class HintTask(ulong logId, Segment segment) : MaintenanceTask
         return step == WalkStep.End;
     }
 
-    private bool TryWalkFile(RecordVisitor visit)
-    {
-        using var walker = new FileWalker(segment.File!, segment.End, logId, segment.Sequence);
-        WalkStep step = walker.Next();
-        for (; step == WalkStep.Record; step = walker.Next())
-            visit(walker.Offset, walker.Record, walker.Header);
-        return step == WalkStep.End;
-    }
+    private bool TryWalkFile(RecordVisitor visit) =>
+        FileWalker.TryVisitAll(segment.File!, segment.End, logId, segment.Sequence, visit);
 }

@@ -33,6 +33,16 @@ internal sealed class FileWalker(
     /// <summary>Valid from a step that found a record until the next step.</summary>
     public ReadOnlySpan<byte> Record => _window.Span[(Offset - _windowStart)..(End - _windowStart)];
 
+    /// <summary>Visits the records in order. Stops at the first damage, and then returns false.</summary>
+    public static bool TryVisitAll(IDiskFile file, int length, ulong logId, long sequence, RecordVisitor visit)
+    {
+        using var walker = new FileWalker(file, length, logId, sequence);
+        WalkStep step = walker.Next();
+        for (; step == WalkStep.Record; step = walker.Next())
+            visit(walker.Offset, walker.Record, walker.Header);
+        return step == WalkStep.End;
+    }
+
     public WalkStep Next()
     {
         Offset = End;

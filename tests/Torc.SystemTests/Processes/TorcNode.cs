@@ -103,6 +103,10 @@ internal sealed class TorcNode : IDisposable
         Restart();
     }
 
+    /// <summary>Adds or replaces an option for the next start.</summary>
+    internal void SetOption(string name, object value) =>
+        _arguments = [.. _arguments.Where(argument => argument.Split('=')[0] != $"--{name}"), $"--{name}={value}"];
+
     internal void Kill() => Process.Kill();
 
     internal void StopCleanly() => Process.Stop().ShouldBe(0, $"node {Id} did not stop cleanly:{Environment.NewLine}{Process.Errors}");

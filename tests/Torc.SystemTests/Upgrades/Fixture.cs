@@ -27,13 +27,14 @@ internal sealed class Fixture : IDisposable
     internal string Sub(string path) => _root.Sub(path);
 
     /// <summary>Starts the current build on the directories <c>node-0</c> to <c>node-2</c> of a folder.</summary>
-    internal TorcCluster StartCluster(string folder)
+    internal TorcCluster StartCluster(string folder, int shards = 0)
     {
         string[] flags = [.. Expected.GetProperty("flags").EnumerateArray().Select(static flag => flag.GetString()!)];
         string nameFile = Sub($"{folder}/cluster-name");
         string[] options =
         [
             $"--segment-bytes={flags[Array.IndexOf(flags, "--segment-bytes") + 1]}",
+            $"--shards={shards}",
             .. File.Exists(nameFile) ? [$"--cluster-name={File.ReadAllText(nameFile).Trim()}"] : (string[])[],
         ];
         TorcCluster cluster = TorcCluster.Prepare(3, static id => [$"--rack=rack{id + 1}"], options);

@@ -22,7 +22,28 @@ public sealed class FixtureTests
     {
         using var fixture = new Fixture(Strings);
         using TorcCluster cluster = fixture.StartCluster(folder);
-        JsonElement expected = fixture.Expected.GetProperty(folder);
+        CheckStrings(cluster, fixture.Expected.GetProperty(folder));
+    }
+
+    [SystemTheory]
+    [Trait(Nightly.Trait, Nightly.Upgrades)]
+    [InlineData(Strings, "killed")]
+    [InlineData(Second, "killed")]
+    [InlineData(Third, "clean")]
+    [InlineData(Third, "killed")]
+    public void The_number_of_shards_can_change_during_the_upgrade(string name, string folder)
+    {
+        using var fixture = new Fixture(name);
+        using TorcCluster cluster = fixture.StartCluster(folder, shards: 5);
+        Array.ForEach(cluster.Nodes, static node => node.Process.Errors.ShouldContain("to 5: done"));
+        if (name == Strings)
+            CheckStrings(cluster, fixture.Expected.GetProperty(folder));
+        else
+            RecordedReplies.Check(cluster[0], fixture.Expected.GetProperty(folder).EnumerateArray());
+    }
+
+    private static void CheckStrings(TorcCluster cluster, JsonElement expected)
+    {
         foreach (TorcNode node in cluster.Nodes)
         {
             using RespClient client = node.Connect();
@@ -53,15 +74,19 @@ public sealed class FixtureTests
     }
 
     [SystemTheory]
-    [InlineData(Second)]
-    [InlineData(Third)]
-    public void An_encrypted_directory_opens_with_its_key(string name)
+    [InlineData(Second, 0)]
+    [InlineData(Third, 0)]
+    [InlineData(Third, 5)]
+    public void An_encrypted_directory_opens_with_its_key(string name, int shards)
     {
         using var fixture = new Fixture(name);
-        string[] options = [$"--encryption-key-file={fixture.Sub("key.txt")}"];
+        string[] options = [$"--encryption-key-file={fixture.Sub("key.txt")}", $"--shards={shards}"];
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), fixture.Sub("encrypted"), options);
         node.Restart();
         RecordedReplies.Check(node, fixture.Expected.GetProperty("encrypted").EnumerateArray());
+        node.Process.Errors.ShouldNotContain("the number of shards stays");
+        using RespClient client = node.Connect();
+        client.Text("INFO", "everything")!.ShouldContain("torc_encryption_clear_bytes:0\r");
     }
 
     /// <summary>The backup was taken of the cluster in the folder <c>clean</c>.</summary>

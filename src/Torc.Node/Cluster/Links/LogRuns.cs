@@ -81,6 +81,9 @@ public sealed class LogRuns : IEquatable<LogRuns>
         return new LogRuns([.. runs]);
     }
 
+    /// <summary>The same runs, for a log that adds nothing to their <see cref="Sum"/>.</summary>
+    public LogRuns WithoutOffsets() => new([.. _runs.Select(static run => run with { Found = 0 })]);
+
     public bool Equals(LogRuns? other) => other is not null && _runs.AsSpan().SequenceEqual(other._runs);
 
     public override bool Equals(object? obj) => Equals(obj as LogRuns);

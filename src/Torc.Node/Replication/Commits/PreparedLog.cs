@@ -3,6 +3,7 @@ using Torc.Core.Maps;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
+using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Commits;
@@ -37,6 +38,20 @@ internal sealed class PreparedLog(Shard shard)
             parts.Add((slot, isReadable ? PrepareMessage.Read(record.Row[1..]) : null));
         }
         return parts;
+    }
+
+    public static void Write(LogBuilder log, PrepareMessage[] parts)
+    {
+        if (parts.Length > SlotsMax)
+            throw new CopyRefusedException($"one shard would have {parts.Length} prepared transactions");
+        Span<byte> name = stackalloc byte[NameBytes];
+        for (int slot = 0; slot < parts.Length; slot++)
+        {
+            using var record = new ByteWriter();
+            record.WriteByte(FormatVersion);
+            parts[slot].Write(record);
+            log.AddOwn(KeyOf(slot, name), record.Written);
+        }
     }
 
     /// <summary>Marks a slot from <see cref="Read"/> as used. Call it in ascending order.</summary>

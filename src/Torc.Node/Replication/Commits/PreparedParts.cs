@@ -21,6 +21,7 @@ internal sealed class PreparedParts(Shard shard)
     private readonly Dictionary<(BatchId Batch, ushort Part), PreparedPart> _parts = [];
     private readonly List<ResolveMessage> _confirmations = [];
     private readonly Queue<PreparedPart> _committed = new();
+    private readonly List<(BatchId Batch, ushort Part)> _restored = []; // constant once the shard is open
     private long _unconfirmedSinceMicros;
     private bool _isResumingAfterLocks;
 
@@ -39,6 +40,7 @@ internal sealed class PreparedParts(Shard shard)
             Log.Occupy(slot);
             var part = new PreparedPart(shard, message);
             _parts[(message.Batch, message.Part)] = part;
+            _restored.Add((message.Batch, message.Part));
             part.Restore(slot);
         }
         return logged.TrueForAll(static one => one.Part is not null);
@@ -157,8 +159,15 @@ internal sealed class PreparedParts(Shard shard)
         return ageMicros > (patienceMs * Instant.MicrosPerMs) + (RoundsAllowed * roundMicros);
     }
 
+    private HashSet<(BatchId Batch, ushort Part)> RestoredByOtherShards => field ??=
+        [.. shard.Node.Shards.Where(other => other != shard).SelectMany(static other => other.Commits.Parts._restored)];
+
     private void Confirm(ResolveMessage message)
     {
+        // A change of the shard count has moved keys of this part to another shard. That shard needs the commit record,
+        // which the coordinator may reuse after a confirmation.
+        if (RestoredByOtherShards.Contains((message.Batch, message.Part)))
+            return;
         if (_confirmations.Count == 0)
             _unconfirmedSinceMicros = shard.Now.MonotonicMicros;
         _confirmations.Add(message);

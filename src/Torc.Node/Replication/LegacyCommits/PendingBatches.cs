@@ -6,7 +6,7 @@
 //   - Shard.Batches and the checks that use it, and PeerMessageKind.ChangeSet in ReplicaRequests and PeerInputs
 //   - WaitReason.LegacyBatch
 //   - the tests for CommitKeyCommand and CommitBatchCommand in routing and dispatch, and their two command specs
-//   - SavedLog.SetsOf and SavedPartition.Finish
+//   - SavedLog.SetsOf, SavedPartition.Finish and the legacy batches in LocalState
 //
 // The write batches that this replica has stored and does not know to be finished. A batch has three states:
 //
@@ -31,6 +31,7 @@ using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Node.Replication.Transactions;
 using Torc.Storage;
+using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.LegacyCommits;
@@ -76,6 +77,18 @@ internal sealed class PendingBatches(Shard shard)
             found.Add(new PendingBatch(set, slot));
         }
         return found;
+    }
+
+    public static void Write(LogBuilder log, List<WriteBatch> batches)
+    {
+        if (batches.Count > SlotsMax)
+            throw new CopyRefusedException($"one shard would have {batches.Count} unfinished transactions");
+        using var record = new ByteWriter();
+        for (int slot = 0; slot < batches.Count; slot++)
+        {
+            Encode(batches[slot], record);
+            log.AddOwn(KeyOf(slot), record.Written);
+        }
     }
 
     /// <summary>Whether what this copy has of a key is not to be told to somebody who asks for a promise.</summary>
@@ -257,10 +270,7 @@ internal sealed class PendingBatches(Shard shard)
         int slot = kept?.Slot ?? _free.Peek();
         if (shard.IsPersistent)
         {
-            _record.Clear();
-            _record.WriteByte(FormatVersion);
-            _record.WriteUInt16(set.Partition);
-            set.Write(_record);
+            Encode(set, _record);
             // The store wants a key found before it is put.
             if (shard.Store.Find(KeyOf(slot), finished, out _, out ColdRead? cold) == FindOutcome.Cold)
                 return new ApplyResult(ApplyOutcome.Cold, false, Version.None, false, cold);
@@ -349,6 +359,14 @@ internal sealed class PendingBatches(Shard shard)
     private static ApplyResult ResultOf(ApplyOutcome outcome) => new(outcome, false, Version.None, false, null);
 
     private static ApplyResult Waits(ColdRead? cold) => new(cold is null ? ApplyOutcome.Stalled : ApplyOutcome.Cold, false, Version.None, false, cold);
+
+    private static void Encode(WriteBatch batch, ByteWriter record)
+    {
+        record.Clear();
+        record.WriteByte(FormatVersion);
+        record.WriteUInt16(batch.Partition);
+        batch.Write(record);
+    }
 
     private static RecordKey KeyOf(int slot)
     {

@@ -19,6 +19,7 @@ using Torc.Core.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
+using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Repair;
@@ -70,11 +71,18 @@ internal sealed class GcWatermarks
         return floors;
     }
 
+    /// <summary>The number of records that <see cref="Open"/> has read.</summary>
+    public int LoadedRecords { get; private set; }
+
+    public static void Write(LogBuilder log, int partition, ReplicaWatermark watermark) => log.AddOwn(
+        KeyOf(partition, stackalloc byte[NamePrefix.Length + 2]), Encode(watermark, stackalloc byte[RecordBytes]));
+
     private void Load(IDisk disk, HybridClock clock, SyncState completeness)
     {
         for (int partition = 0; partition < _watermarks.Length; partition++)
         {
             FindOutcome outcome = Find(disk, partition, out ReplicaWatermark floor);
+            LoadedRecords += outcome == FindOutcome.Found ? 1 : 0;
             if (outcome == FindOutcome.Damaged)
                 completeness.Set(partition, false);
             Set(partition, floor);
@@ -109,12 +117,7 @@ internal sealed class GcWatermarks
             shard.Park(new Waiting(this, partition), cold);
             return false;
         }
-        Span<byte> row = stackalloc byte[RecordBytes];
-        row[0] = FormatVersion;
-        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], floor.Floor);
-        BinaryPrimitives.WriteUInt64LittleEndian(row[9..], floor.Held);
-        BinaryPrimitives.WriteUInt64LittleEndian(row[17..], floor.Closed);
-        if (_store.PutOwn(key, row) != PutOutcome.Done)
+        if (_store.PutOwn(key, Encode(floor, stackalloc byte[RecordBytes])) != PutOutcome.Done)
             return false;
         EndOffset = _store.AppendedOffset;
         shard.Outbox.Observe(EndOffset);
@@ -174,6 +177,15 @@ internal sealed class GcWatermarks
         floor = new ReplicaWatermark(
             BinaryPrimitives.ReadUInt64LittleEndian(row[1..]), BinaryPrimitives.ReadUInt64LittleEndian(row[9..]), BinaryPrimitives.ReadUInt64LittleEndian(row[17..]));
         return outcome;
+    }
+
+    private static Span<byte> Encode(ReplicaWatermark floor, Span<byte> row)
+    {
+        row[0] = FormatVersion;
+        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], floor.Floor);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[9..], floor.Held);
+        BinaryPrimitives.WriteUInt64LittleEndian(row[17..], floor.Closed);
+        return row;
     }
 
     private static RecordKey KeyOf(int partition, Span<byte> name)

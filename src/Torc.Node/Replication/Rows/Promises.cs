@@ -22,6 +22,7 @@ using Torc.Node.Replication.Commits;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
+using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Rows;
@@ -70,11 +71,18 @@ internal sealed class Promises : IResumable
         _locks = locks;
         _lifeMicros = (2L * options.OperationTimeoutMs + options.ForwardTimeoutMs + options.PeerSilenceMs) * Instant.MicrosPerMs;
         _restartBoundUntilMicros = long.MaxValue;
-        if (ShardRecovery.Find(store, disk, Key, out RecordView record, out _) != FindOutcome.Found)
-            return;
-        if (record.Row.Length == RecordBytes && record.Row[0] == FormatVersion)
-            _restartBound = _expired.OfEarlierRuns = new Version(BinaryPrimitives.ReadUInt64LittleEndian(record.Row[1..]), 0);
+        _restartBound = _expired.OfEarlierRuns = ReadBound(store, disk);
     }
+
+    /// <summary>Reads a log's upper bound on all promises, synchronously.</summary>
+    public static Version ReadBound(ShardStore store, IDisk disk) =>
+        ShardRecovery.Find(store, disk, Key, out RecordView record, out _) == FindOutcome.Found
+        && record.Row is [FormatVersion, ..] and { Length: RecordBytes }
+            ? new Version(BinaryPrimitives.ReadUInt64LittleEndian(record.Row[1..]), 0)
+            : Version.None;
+
+    public static void WriteBound(LogBuilder log, ulong stamp) =>
+        log.AddOwn(Key, Encode(stamp, stackalloc byte[RecordBytes]));
 
     /// <summary>
     /// The log offset after the reservation record. A message that reveals a promise must wait for it.
@@ -263,17 +271,21 @@ internal sealed class Promises : IResumable
         if (_store.Find(Key, finished, out _, out cold) == FindOutcome.Cold)
             return false;
         ulong reserved = Math.Max(stamp, _expired.OfEarlierRuns.Stamp) + (AheadMs << Version.CounterBits);
-        Span<byte> row = stackalloc byte[RecordBytes];
-        row[0] = FormatVersion;
-        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], reserved);
-        if (_store.PutOwn(Key, row) != PutOutcome.Done)
+        if (_store.PutOwn(Key, Encode(reserved, stackalloc byte[RecordBytes])) != PutOutcome.Done)
             return false;
         _reserved = reserved;
         EndOffset = _store.AppendedOffset;
         return true;
     }
 
-    private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
+    private static Span<byte> Encode(ulong stamp, Span<byte> row)
+    {
+        row[0] = FormatVersion;
+        BinaryPrimitives.WriteUInt64LittleEndian(row[1..], stamp);
+        return row;
+    }
+
+    public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
     internal static ulong GateOf(in RecordKey key) => Request.GateKeyOf(key.Keyspace, key.Hash);
 

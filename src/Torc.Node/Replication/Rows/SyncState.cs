@@ -12,6 +12,7 @@ using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
+using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Rows;
@@ -81,6 +82,17 @@ internal sealed class SyncState : IResumable
         return completeness;
     }
 
+    /// <summary>
+    /// Writes the record of a copied log. If the originals were not proved complete, it names a durability that proves
+    /// nothing, so the next start treats the copy as it would have treated them.
+    /// </summary>
+    public static void Write(LogBuilder log, bool[] flags, bool isProved, LogRuns runs)
+    {
+        using var row = new ByteWriter();
+        Encode(row, isProved ? Durability.Always : Durability.OperatingSystem, flags, runs, isAdvertised: false);
+        log.AddOwn(Key, row.Written);
+    }
+
     /// <summary>The log proved that it is whole, and copies that counted at its end do.</summary>
     public bool IsProved { get; private set; }
 
@@ -127,14 +139,14 @@ internal sealed class SyncState : IResumable
             return;
         }
         using var row = new ByteWriter();
-        Encode(row);
+        Encode(row, _durability, Flags, Runs, _isAdvertised);
         _unsaved = _store.PutOwn(Key, row.Written) != PutOutcome.Done;
         shard.Outbox.Observe(_store.AppendedOffset);
         if (!_unsaved && _isAdvertised && _runsEndOffset == long.MaxValue)
             Volatile.Write(ref _runsEndOffset, _store.AppendedOffset);
     }
 
-    private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
+    public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, RecordName);
 
     private bool TryLoad(IDisk disk, out Durability durability, [NotNullWhen(true)] out bool[]? complete)
     {
@@ -163,21 +175,21 @@ internal sealed class SyncState : IResumable
         return true;
     }
 
-    private void Encode(ByteWriter row)
+    private static void Encode(ByteWriter row, Durability durability, bool[] flags, LogRuns runs, bool isAdvertised)
     {
         row.WriteByte(FormatVersion);
-        row.WriteByte((byte)_durability);
-        for (int first = 0; first < Flags.Length; first += 8)
+        row.WriteByte((byte)durability);
+        for (int first = 0; first < flags.Length; first += 8)
         {
             int bits = 0;
-            for (int i = first; i < Math.Min(first + 8, Flags.Length); i++)
-                bits |= Flags[i] ? 1 << i % 8 : 0;
+            for (int i = first; i < Math.Min(first + 8, flags.Length); i++)
+                bits |= flags[i] ? 1 << i % 8 : 0;
             row.WriteByte((byte)bits);
         }
-        row.WriteByte((byte)(Runs.Earlier.Length + 1));
-        foreach (LogRun run in Runs.Earlier)
+        row.WriteByte((byte)(runs.Earlier.Length + 1));
+        foreach (LogRun run in runs.Earlier)
             run.Encode(row);
-        Runs.Newest.Encode(row);
-        row.WriteByte(_isAdvertised ? (byte)1 : (byte)0);
+        runs.Newest.Encode(row);
+        row.WriteByte(isAdvertised ? (byte)1 : (byte)0);
     }
 }

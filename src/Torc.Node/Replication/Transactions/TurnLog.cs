@@ -15,6 +15,7 @@ using Torc.Node.Replication.Repair;
 using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 using Torc.Storage;
+using Torc.Storage.Copying;
 using Torc.Storage.Disk;
 
 namespace Torc.Node.Replication.Transactions;
@@ -29,7 +30,7 @@ internal sealed class TurnLog(Shard shard) : IResumable
     private ColdRead? _read; // brought the record from disk
     private PreparedPart? _unfinished; // needs the record until its rows are written
 
-    private static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
+    public static RecordKey Key => new(KeyspaceSettings.LocalId, 0, "turn"u8);
 
     /// <summary>False: the log takes nothing now, and nothing was changed.</summary>
     public bool TryWrite(IReadOnlyList<ITurnRow> rows)
@@ -77,6 +78,22 @@ internal sealed class TurnLog(Shard shard) : IResumable
     /// <summary>The writes of a log's last transaction that are missing. Reads the disk synchronously.</summary>
     public static List<BatchKey> ReadUnwritten(ShardStore store, IDisk disk, GcWatermarks watermarks) =>
         Unwritten(ReadKeys(store, disk), store, disk, watermarks);
+
+    /// <summary>Writes the record of a copied log, so that the next start completes these writes.</summary>
+    public static void Write(LogBuilder log, List<BatchKey> unwritten)
+    {
+        using var record = new ByteWriter();
+        record.WriteByte(FormatVersion);
+        record.WriteUInt32((uint)unwritten.Count);
+        foreach (BatchKey key in unwritten)
+        {
+            BatchEntry entry = key.Entry;
+            record.WriteUInt16(key.Partition);
+            EntryList.WriteHead(record, new RequestId(entry.Stamp.Actor.NodeId, entry.Stamp.Stamp), entries: 1);
+            EntryList.WriteEntry(record, entry.Keyspace, entry.Stamp, entry.Key, entry.Row, entry.Base);
+        }
+        log.AddOwn(Key, record.Written);
+    }
 
     private static List<BatchKey> ReadKeys(ShardStore store, IDisk disk)
     {

@@ -102,7 +102,7 @@ internal static class DevPlanner
     {
         const string segmentBytes = "16mb";
         SettingValues settings = wish.Settings;
-        // A new data directory gets one shard for each event loop, and an existing one keeps its shards.
+        // A data directory gets at least one shard for each event loop.
         int loops = Math.Min(ThreadCounts.EventLoops(0, wish.Cpus / nodes), SettingTable.EventLoopsMax);
         if (settings.IsDefault(SettingTable.EventLoops))
             options[SettingTable.EventLoops.Name] = Text($"{loops}");

@@ -148,12 +148,13 @@ internal static class ServerProcess
         {
             await Task.Run(host.Recover);
         }
-        catch (AggregateException error) when (error.InnerExceptions[0] is DataDirectoryException or DiskFailedException)
+        catch (Exception error) when (((error as AggregateException)?.InnerExceptions[0] ?? error)
+            is (DataDirectoryException or DiskFailedException) and var cause)
         {
             // Who asks by HTTP meanwhile is answered before what answers goes away.
             using var patience = new CancellationTokenSource(FinishPatience);
             await web.StopAsync(patience.Token);
-            throw error.InnerExceptions[0];
+            throw cause;
         }
         foreach (string warning in report.Exposure.Warnings())
             log.Unsafe(warning);

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Torc.Base;
 using Torc.Core.Consensus;
 using Torc.Server.Platform.Disks;
@@ -85,11 +84,24 @@ public sealed class DataDirectory : IDisposable
     internal void UseKeys(KeyRing keys)
     {
         Encryption = new NodeEncryption(keys);
-        foreach (string path in Enumerable.Range(0, Identity.ShardCount).Select(ShardPath).Where(Directory.Exists))
+        foreach (string path in Enumerable.Range(0, Identity.ShardCount).Select(LogPath).Where(Directory.Exists))
         {
             using LibcDisk disk = LibcDisk.OpenDirectory(path);
             Encryption.Check(disk, path);
         }
+
+        string LogPath(int shard)
+        {
+            string newPath = System.IO.Path.Combine(Path, ShardSwitch.NewFolderOf(shard));
+            return Identity.IsSwitchingShards && Directory.Exists(newPath) ? newPath : ShardPath(shard);
+        }
+    }
+
+    /// <summary>Runs <see cref="ShardSwitch"/>. Call it at every start, before <see cref="ShardDisk"/>.</summary>
+    internal void ChangeShardCount(int count, ShardSwitch.Copier copy)
+    {
+        using var folders = new LogFolders(Path, _disk, Encryption);
+        new ShardSwitch(folders, Replace).Run(Identity, count, copy);
     }
 
     /// <summary>Counts this start and makes it durable.</summary>
@@ -126,7 +138,7 @@ public sealed class DataDirectory : IDisposable
     /// <summary>The disk of one shard's log, made when it is missing. Owned by this directory.</summary>
     public IDisk ShardDisk(int shard)
     {
-        Check.That(shard >= 0 && shard < Identity.ShardCount);
+        Check.That(shard >= 0 && shard < Identity.ShardCount && !Identity.IsSwitchingShards);
         LibcDisk disk = LibcDisk.OpenDirectory(ShardPath(shard));
         if (Retiring is { } retiring)
             disk.Retiring = (name, usedBytes) => retiring(shard, name, usedBytes);
@@ -144,7 +156,7 @@ public sealed class DataDirectory : IDisposable
         _lock.Dispose();
     }
 
-    internal string ShardPath(int shard) => System.IO.Path.Combine(Path, string.Create(CultureInfo.InvariantCulture, $"shard-{shard:00}"));
+    internal string ShardPath(int shard) => System.IO.Path.Combine(Path, ShardSwitch.FolderOf(shard));
 
     internal static Identity Fresh(DataDirectoryOptions wish, SeededRandom random)
     {

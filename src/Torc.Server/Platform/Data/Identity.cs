@@ -6,10 +6,12 @@ namespace Torc.Server.Platform.Data;
 
 /// <summary>
 /// Who a data directory belongs to, and what is fixed for its life. Made once, changed only by
-/// <see cref="WithNextStart"/>, <see cref="WithEncryption"/> and <see cref="WithMap"/>. The bytes (little-endian):
+/// <see cref="WithNextStart"/>, <see cref="WithEncryption"/>, <see cref="WithMap"/> and <see cref="ShardSwitch"/>.
+/// The bytes (little-endian):
 /// <code>
 ///   0  "TORCNODE"                      8   magic
 ///   8  format version                  4   2; 1: made before VOTE was made with the directory; 3: as 2, and logs may be encrypted; others are refused
+///                                          256 is added while the shards are being switched
 ///  12  birth                           4   random; the directory's identity in the cluster map
 ///  16  incarnation seed                4   random; drawn anew at every start
 ///  20  start counter                   2   starts, modulo 65,536
@@ -29,6 +31,7 @@ public sealed record Identity
 
     /// <summary>Of directories that were made without a vote: in those, none may mean that the node never voted.</summary>
     private const uint FormatWithoutVote = 1;
+    private const uint SwitchingFlag = 256;
     public const int BytesMax = 16 << 20;
     private static ReadOnlySpan<byte> Magic => "TORCNODE"u8;
 
@@ -46,6 +49,11 @@ public sealed record Identity
     public required ushort StartCounter { get; init; }
 
     public required ushort ShardCount { get; init; }
+
+    /// <summary>
+    /// Some folders may still hold the logs of the previous shard count. Older versions refuse such a directory.
+    /// </summary>
+    public bool IsSwitchingShards { get; init; }
 
     /// <summary>Bytes of a segment file of every shard's log.</summary>
     public required long SegmentBytes { get; init; }
@@ -73,7 +81,7 @@ public sealed record Identity
     {
         int start = to.Length;
         to.Write(Magic);
-        to.WriteUInt32(Format);
+        to.WriteUInt32(IsSwitchingShards ? Format | SwitchingFlag : Format);
         to.WriteUInt32(Birth);
         to.WriteUInt32(IncarnationSeed);
         to.WriteUInt16(StartCounter);
@@ -94,16 +102,18 @@ public sealed record Identity
             problem = "it is not a Torc identity file";
             return false;
         }
-        uint format = reader.ReadUInt32();
+        uint stored = reader.ReadUInt32();
+        uint format = stored & ~SwitchingFlag;
         if (!reader.Failed && format is < FormatWithoutVote or > EncryptedFormat)
         {
-            problem = $"it has data format {format}, but this version of Torc reads only formats {FormatWithoutVote} "
+            problem = $"it has data format {stored}, but this version of Torc reads only formats {FormatWithoutVote} "
                 + $"to {EncryptedFormat}";
             return false;
         }
         var decoded = new Identity
         {
             Format = format,
+            IsSwitchingShards = stored != format,
             Birth = reader.ReadUInt32(),
             IncarnationSeed = reader.ReadUInt32(),
             StartCounter = reader.ReadUInt16(),

@@ -24,6 +24,13 @@ internal static partial class LogMessages
     [LoggerMessage(3, LogLevel.Information, "shard {Shard} opened in {Milliseconds} ms: {Records} records, {Bytes} bytes, {Segments} segments")]
     internal static partial void ShardOpened(this ILogger log, int shard, long milliseconds, long records, long bytes, int segments);
 
+    [LoggerMessage(90, LogLevel.Information, "changing the number of shards from {Current} to {Wanted}: {Step}")]
+    internal static partial void ChangingShardCount(this ILogger log, int current, int wanted, string step);
+
+    [LoggerMessage(91, LogLevel.Warning,
+        "the number of shards stays {Current} instead of {Wanted}: {Reason}. The next start tries again")]
+    internal static partial void ShardCountKept(this ILogger log, int current, int wanted, string reason);
+
     [LoggerMessage(4, LogLevel.Warning, "damaged data in {File} at offset {Offset}: {What}")]
     internal static partial void Damaged(this ILogger log, string file, long offset, string what);
 

@@ -217,9 +217,8 @@ public static class SettingTable
         ("log", StorageChoice.Log), ("memory", StorageChoice.Memory));
     public static readonly Setting<int> Shards = Number(StorageGroup, "shards", 0, 0, ShardsMax,
         "; 0: the value of event-loops, or else one per two CPUs",
-        "Number of shards, each with its own lock and log. It is fixed when the data directory is created.")
-        with
-    { HowToChange = DirectoryMade };
+        "Number of shards, each with its own lock and log. If the number changes, the node rewrites its logs when it "
+        + "starts. With 0, the number can grow but never shrinks.");
     public static readonly Setting<long> SegmentBytes = Size(StorageGroup, "segment-bytes", "64mb", "1mb", "1gb",
         "Size of a log file. A value that is not split into chunks can be at most half this size. It is fixed when the "
         + "data directory is created.")

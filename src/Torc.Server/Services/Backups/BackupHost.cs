@@ -46,7 +46,9 @@ internal sealed class BackupHost : IDisposable
         (_host, _directory, _log) = (host, directory, log);
         Destination = BackupDestination.Open(host.Settings.Now, RetryPolicy.OfNode);
         _troubles = new BackupProblems(log, _stopping.Token);
-        _held = new RetainedSegments([.. Enumerable.Range(0, directory.Identity.ShardCount).Select(directory.ShardPath)], FolderIn(directory), directory.Identity.SegmentBytes,
+        // The number of shards may still change before the logs are opened.
+        string[] shardPaths = [.. Enumerable.Range(0, SettingTable.ShardsMax).Select(directory.ShardPath)];
+        _held = new RetainedSegments(shardPaths, FolderIn(directory), directory.Identity.SegmentBytes,
             taken => Math.Min(host.Settings.Now.Get(BackupSettings.HeldBytesMax), (directory.FreeBytes + taken) / 2));
         directory.Retiring = _held.Retire;
         Throttle = new BackupThrottle(() => host.Settings.Now.Get(BackupSettings.BytesPerSecondMax), IsBusy);
@@ -154,6 +156,7 @@ internal sealed class BackupHost : IDisposable
         var folder = new BackupFolder(Destination, BackupFolder.NameOf(View.Map!.ClusterId), _stopping.Token);
         var logs = new NodeLogs(_host, _held, (int)_directory.Identity.SegmentBytes);
         var ledger = new UploadLedger(Path.Combine(FolderIn(_directory), "ledger.json"));
+        ledger.ForgetShardsFrom(_directory.Identity.ShardCount);
         var snapshots = new Snapshots(self, logs, ledger, Throttle, _directory.Encryption.Keys, () => _host.Settings.Now.Get(BackupSettings.ArchiveIntervalMs));
         BackupWorker work = _work = new BackupWorker(self, folder, snapshots, logs, ledger, _troubles);
         BackupCatalogReader catalogue = _catalogue = new BackupCatalogReader(folder);

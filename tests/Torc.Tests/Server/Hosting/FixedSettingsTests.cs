@@ -45,7 +45,6 @@ public sealed class FixedSettingsTests
                 + "move-on-rack-change = on",
             "read-consistency is quorum, not one (option --read-consistency): the cluster has stored its own value since it was created; change it with 'torc keyspace', or for one connection with TORC.CONSISTENCY",
             "replication-factor is 1, not 3 (option --replication-factor): the cluster has stored its own value since it was created; change it with 'torc copies'",
-            "shards is 2, not 4 (option --shards): it was fixed when the data directory was created; to change it, replace the node with one that has an empty data directory",
             "sloppy-quorum is on, not off (option --sloppy-quorum): it was fixed when the cluster was created",
             "weight is 100, not 200 (option --weight): the cluster has stored the weight since the node joined; change it with 'torc weight'",
         ]);

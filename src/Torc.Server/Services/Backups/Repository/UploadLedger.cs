@@ -71,6 +71,13 @@ internal sealed class UploadLedger
             _entries.Remove(key);
     }
 
+    /// <summary>Forgets the shards that the node no longer has, so that their pieces can be deleted.</summary>
+    internal void ForgetShardsFrom(int count)
+    {
+        foreach ((int, long) key in _entries.Keys.Where(key => key.Shard >= count).ToArray())
+            _entries.Remove(key);
+    }
+
     internal void Save()
     {
         try

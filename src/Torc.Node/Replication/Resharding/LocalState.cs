@@ -1,0 +1,99 @@
+using Torc.Core.Clocks;
+using Torc.Core.Maps;
+using Torc.Core.Repair;
+using Torc.Node.Cluster.Links;
+using Torc.Node.Replication.Commits;
+using Torc.Node.Replication.LegacyCommits;
+using Torc.Node.Replication.Repair;
+using Torc.Node.Replication.Rows;
+using Torc.Node.Replication.Transactions;
+using Torc.Storage;
+using Torc.Storage.Copying;
+using Torc.Storage.Disk;
+
+namespace Torc.Node.Replication.Resharding;
+
+/// <summary>
+/// Collects the records of the local keyspace from a node's old shards, and divides them among the new ones. A log
+/// with a record that this class cannot account for is refused, so a new kind of record cannot be lost unnoticed.
+/// </summary>
+internal sealed class LocalState(int partitionCount, int oldShards)
+{
+    /// <summary>Stands for the next run of the node, which replaces it. No real incarnation is this large.</summary>
+    private const ulong NextIncarnation = ulong.MaxValue;
+
+    private readonly bool[] _wasInSync = new bool[partitionCount];
+    private readonly ReplicaWatermark[] _watermarks = new ReplicaWatermark[partitionCount];
+    private readonly List<LogRuns> _runs = [];
+    private readonly List<PrepareMessage> _prepared = [];
+    private readonly List<WriteBatch> _legacyBatches = [];
+    private readonly List<BatchKey> _unwritten = [];
+    private Version _promised;
+    private bool _isProved = true;
+
+    public void Read(int shard, ShardStore store, IDisk disk, RecoveryReport report)
+    {
+        var sync = SyncState.Open(store, disk, Durability.Always, partitionCount, report, NextIncarnation);
+        var watermarks = GcWatermarks.Open(store, disk, new HybridClock(default), sync);
+        for (int partition = shard; partition < partitionCount; partition += oldShards)
+        {
+            _wasInSync[partition] = sync.LacksOnlyLogTail(partition);
+            _watermarks[partition] = watermarks.Of(partition);
+        }
+        _runs.Add(sync.Runs);
+        _isProved &= sync.IsProved;
+        _promised = Version.Max(_promised, Promises.ReadBound(store, disk));
+        _unwritten.AddRange(TurnLog.ReadUnwritten(store, disk, watermarks));
+        PrepareMessage[] prepared =
+            [.. PreparedLog.Read(store, disk).Select(static one => one.Part).OfType<PrepareMessage>()];
+        _prepared.AddRange(prepared);
+        List<PendingBatch> legacy = PendingBatches.Read(store, disk);
+        _legacyBatches.AddRange(legacy.Select(static pending => pending.Batch));
+
+        int known = watermarks.LoadedRecords + prepared.Length + legacy.Count
+            + Count(SyncState.Key) + Count(Promises.Key) + Count(TurnLog.Key);
+        if (store.Statistics.DamagedReadsTotal > 0)
+            throw Resharder.Damaged(shard);
+        if (known != store.Counts(KeyspaceSettings.LocalId, 0).Records)
+            throw new CopyRefusedException($"shard {shard} has internal records that this version cannot move");
+
+        int Count(in RecordKey key) => ShardRecovery.Find(store, disk, key, out _, out _) == FindOutcome.Found ? 1 : 0;
+    }
+
+    public void Write(LogBuilder[] logs)
+    {
+        // Peers know only the sum over all logs, so the first log inherits the offsets of all earlier runs.
+        LogRuns runs = LogRuns.Sum([.. _runs]);
+        for (int shard = 0; shard < logs.Length; shard++)
+        {
+            Write(logs[shard], runs, partition => partition % logs.Length == shard);
+            runs = runs.WithoutOffsets();
+        }
+    }
+
+    private void Write(LogBuilder log, LogRuns runs, Func<int, bool> isHere)
+    {
+        SyncState.Write(log, [.. _wasInSync.Select((was, partition) => was && isHere(partition))], _isProved, runs);
+        for (int partition = 0; partition < partitionCount; partition++)
+        {
+            if (isHere(partition) && _watermarks[partition] != default)
+                GcWatermarks.Write(log, partition, _watermarks[partition]);
+        }
+        if (!_promised.IsNone)
+            Promises.WriteBound(log, _promised.Stamp);
+        if (_unwritten.FindAll(key => isHere(key.Partition)) is { Count: > 0 } unwritten)
+            TurnLog.Write(log, unwritten);
+        PendingBatches.Write(log, _legacyBatches.FindAll(batch => isHere(batch.Partition)));
+
+        // A shard has one record for each part, so pieces that an earlier change has separated are joined again.
+        PreparedLog.Write(log,
+        [
+            .. _prepared.GroupBy(static part => (part.Batch, part.Part))
+                .Select(pieces => pieces.First() with
+                {
+                    Keys = [.. pieces.SelectMany(static piece => piece.Keys).Where(key => isHere(key.Partition))],
+                })
+                .Where(static part => part.Keys.Length > 0),
+        ]);
+    }
+}

@@ -1,0 +1,47 @@
+using Torc.Node.Replication.Resharding;
+using Torc.Server.Platform.Data;
+using Torc.Server.Platform.Logging;
+using Torc.Server.Platform.Runtime;
+using Torc.Server.Platform.Settings;
+using Torc.Storage;
+using Torc.Storage.Copying;
+
+namespace Torc.Server.Hosting;
+
+/// <summary>Gives a data directory the number of shards that the settings ask for, before its logs open.</summary>
+internal static class ShardCountChange
+{
+    /// <summary>
+    /// Unless <c>shards</c> is set, the count only grows, because spare shards cost less than rewriting the logs each
+    /// time that a node moves between machines. It stops at one shard for each partition.
+    /// </summary>
+    internal static int Wanted(SettingValues settings, int current, int partitions) =>
+        settings.Get(SettingTable.Shards) is > 0 and int given
+            ? given
+            : Math.Max(current, Math.Min(settings.EventLoops, Math.Min(partitions, SettingTable.ShardsMax)));
+
+    /// <summary>If the logs cannot be copied, the directory keeps its count, so that the node still starts.</summary>
+    internal static void Run(
+        DataDirectory directory, SettingValues settings, StorageOptions options, int partitions, ILogger log)
+    {
+        int current = directory.Identity.ShardCount;
+        int wanted = Wanted(settings, current, partitions);
+        var resharder = new Resharder(options, partitions, HostClock.Now) { OnStep = OnStep };
+        try
+        {
+            directory.ChangeShardCount(wanted, resharder.Run);
+            if (wanted != current)
+                OnStep("done");
+        }
+        catch (CopyRefusedException refusal)
+        {
+            log.ShardCountKept(current, wanted, refusal.Message);
+        }
+
+        void OnStep(string step)
+        {
+            log.ChangingShardCount(current, wanted, step);
+            GC.Collect(); // frees the rows of the previous log, because nothing enforces maxmemory yet
+        }
+    }
+}

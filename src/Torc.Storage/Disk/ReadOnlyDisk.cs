@@ -1,0 +1,36 @@
+namespace Torc.Storage.Disk;
+
+/// <summary>
+/// Lets a store recover a log without changing it. The disk appears to be full, so the store starts no segment, and
+/// the files that recovery would truncate, rename or delete stay as they are.
+/// </summary>
+public sealed class ReadOnlyDisk(IDisk disk) : IDisk
+{
+    private readonly Dictionary<string, string> _realNames = [];
+
+    public long FreeBytes => 0;
+
+    public IReadOnlyList<DiskFileInfo> List() => [.. disk.List().Where(static file => !LogFiles.IsSpare(file.Name))];
+
+    public IDiskFile Open(string name)
+    {
+        IDiskFile file = disk.Open(_realNames.GetValueOrDefault(name, name));
+        return new FilePrefix(file, file.Length);
+    }
+
+    public DiskOutcome Create(string name, long length, out IDiskFile? file)
+    {
+        file = null;
+        return DiskOutcome.Full;
+    }
+
+    public void Rename(string from, string to) => _realNames[to] = _realNames.GetValueOrDefault(from, from);
+
+    public void Delete(string name)
+    {
+    }
+
+    public void SyncDirectory()
+    {
+    }
+}
