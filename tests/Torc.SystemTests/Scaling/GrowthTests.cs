@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Numerics;
 using Torc.SystemTests.Harness;
 using Torc.SystemTests.Kills;
 using Torc.SystemTests.Pages;
@@ -8,16 +9,16 @@ namespace Torc.SystemTests.Scaling;
 
 /// <summary>
 /// Real processes grow from three nodes to thirty under light load, and a node is killed during each larger change.
-/// TORC_GROWTH_NODES sets another final size, from 6 up.
+/// TORC_GROWTH_NODES sets another final size, such as 7.
 /// </summary>
 [Trait(Nightly.Trait, Nightly.Growth)]
 public sealed class GrowthTests(ITestOutputHelper output)
 {
     private const int NodesAtStart = 3;
-    private const int NodesInManual = 6;
     private const int NodesPerJoin = 4;
-    private const int Partitions = 128;
+    private const int PartitionsPerNodeMin = 4;
     private const int WritesBetweenChanges = 100;
+    private static readonly string[] SmallNode = ["--shards=1", "--event-loops=1"];
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     private static readonly int NodesAtEnd =
@@ -29,7 +30,8 @@ public sealed class GrowthTests(ITestOutputHelper output)
     [SystemFact]
     public void A_cluster_that_grows_and_is_rebalanced_under_kills_loses_no_acknowledged_write()
     {
-        using var cluster = new ChangingCluster(NodesAtStart, _seed, Partitions, "--shards=1", "--event-loops=1");
+        int partitions = (int)BitOperations.RoundUpToPowerOf2((uint)(NodesAtEnd * PartitionsPerNodeMin));
+        using var cluster = new ChangingCluster(NodesAtStart, _seed, partitions, SmallNode);
         LoadWorker[] workers =
             [.. cluster.Stayers.Select(node => new LoadWorker(node.Id, node, _totals, _seed) { RestMs = 800 })];
         Array.ForEach(workers, static worker => worker.Start());
@@ -58,16 +60,22 @@ public sealed class GrowthTests(ITestOutputHelper output)
             + $"{_totals.Acknowledged} writes acknowledged, {_totals.Refused} refused, {_totals.Unknown} unknown");
     }
 
+    [SystemFact]
+    public void The_manual_shows_a_rebalance()
+    {
+        using var cluster = new ChangingCluster(5, _seed, partitions: 32, SmallNode);
+        new KnownKeys("user", 1_000, 100).Write(cluster.Stayers[0]);
+        cluster.Join(1);
+        Wait.Until("the end of the join", cluster.IsSettled, Patience, cluster.Describe);
+        using var terminal = new PageTerminal(cluster.Running);
+        terminal.Take("changing.md", "torc rebalance");
+    }
+
     private void Grow(ChangingCluster cluster)
     {
-        for (int nodes = NodesAtStart; nodes < NodesInManual; nodes++)
-        {
-            cluster.Join(1);
-            Settle(cluster, $"a join to {nodes} nodes");
-        }
-        using (var terminal = new PageTerminal(cluster.Running))
-            terminal.Take("changing.md", "torc rebalance");
-        for (int nodes = NodesInManual; nodes < NodesAtEnd; nodes += NodesPerJoin)
+        cluster.Join(1); // several nodes would form a ring at once
+        Settle(cluster, "the first join");
+        for (int nodes = NodesAtStart + 1; nodes < NodesAtEnd; nodes += NodesPerJoin)
         {
             cluster.Join(Math.Min(NodesPerJoin, NodesAtEnd - nodes));
             cluster.KillDuringChange();
