@@ -1,8 +1,10 @@
 using System.Globalization;
 using Torc.Core.Maps;
 using Torc.Core.Replication;
+using Torc.Node;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Clients;
+using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Ledgers;
 using Torc.Simulator.Runs;
 
@@ -29,6 +31,7 @@ public sealed record CommandLine
           --shards N          give each node N shards
           --reshard           give a node a random number of shards at each restart
           --level N           keep the cluster at level N
+          --full-mesh-max N   open links on demand in clusters of more than N nodes, and close idle ones quickly
           --cache             give the nodes little memory, and fill them with keys that they evict
           --indexes           keep indexes, and have clients query and watch them while they change their documents
           --paging            page collections in every run, instead of in seven out of ten
@@ -36,6 +39,7 @@ public sealed record CommandLine
           --policies          a linearizable keyspace and one with siblings; 15 seeds in a row have every pair of six families of faults
           --order-writes      hold SET and DEL, too, to one order per key with GET, INCR, APPEND, SET NX and GETDEL
           --day               in the place of all that: 24 hours of rising and falling load with kills, which the controller scales for
+          --large-cluster N   instead: form a cluster of N nodes (8 to 1024), load it, and silence and repair one node
           --capacity 3,10     instead: find the request rate that clusters of these sizes handle within a p99 latency
           --partitions N      with --capacity: the number of partitions (default 256)
           --keys N            with --capacity: the number of keys (default 10000 for each node)
@@ -116,6 +120,11 @@ public sealed record CommandLine
 
     public byte? Level { get; init; }
 
+    public int? FullMeshNodesMax { get; init; }
+
+    /// <summary>If set, each seed is a <see cref="LargeClusterRun"/> of this size.</summary>
+    public int? LargeClusterNodes { get; init; }
+
     /// <summary>The run that these options make of a seed.</summary>
     public RunPlan PlanOf(ulong seed)
     {
@@ -130,6 +139,12 @@ public sealed record CommandLine
             settings = settings with { Sloppy = false }; // a SET that hints have acknowledged is not visible at once
         if (Rebalance)
             settings = settings with { Changes = settings.Changes.WithRebalances(), Partitions = 32 };
+        if (FullMeshNodesMax is { } meshMax)
+        {
+            int idleMs = (int)new Base.SeededRandom(seed).Fork("idle links").Between(1, 1_000);
+            NodeOptions node = settings.Node with { FullMeshNodesMax = meshMax, LinkIdleMs = idleMs };
+            settings = settings with { Node = node };
+        }
         if (OnlyUnits)
         {
             WorkloadOptions idle = settings.Workload with { Clients = 0 };
@@ -223,6 +238,10 @@ public sealed record CommandLine
             "--shards" when isSeed && seed is > 0 and <= 16 => this with { Shards = (int)seed },
             "--level" when isSeed && seed is >= ClusterLevel.Oldest and <= ClusterLevel.Newest =>
                 this with { Level = (byte)seed, Capacity = Capacity with { Level = (byte)seed } },
+            "--full-mesh-max" when isSeed && seed is > 0 and <= ClusterMap.NodesMax =>
+                this with { FullMeshNodesMax = (int)seed },
+            "--large-cluster" when isSeed && seed is >= LargeClusterRun.NodesMin and <= ClusterMap.NodesMax =>
+                this with { LargeClusterNodes = (int)seed },
             "--minutes" when isNumber && number > 0 => this with { Minutes = number },
             "--shrink-seconds" when isNumber => this with { ShrinkSeconds = number },
             "--defect" when Enum.TryParse(value, ignoreCase: true, out Defect defect) => this with { Defect = defect, Provoked = defect },

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Torc.Simulator;
 using Torc.Simulator.Capacity;
 using Torc.Simulator.Days;
+using Torc.Simulator.LargeClusters;
 using Torc.Simulator.Paging;
 using Torc.Simulator.Recovery;
 using Torc.Simulator.Runs;
@@ -23,6 +24,16 @@ int failures = 0;
 double simulatedSeconds = 0;
 var paging = new PagingCoverage();
 IEnumerable<ulong> seeds = Enumerable.Range(0, (int)(line.LastSeed - line.FirstSeed + 1)).Select(index => line.FirstSeed + (ulong)index);
+
+if (line.LargeClusterNodes is { } size)
+{
+    foreach (LargeClusterResult result in seeds.Select(seed => LargeClusterRun.Run(size, seed)))
+    {
+        Console.WriteLine(result.Report());
+        failures += result.HasPassed ? 0 : 1;
+    }
+    return failures == 0 ? 0 : 1;
+}
 
 if (line.Day)
 {

@@ -1,3 +1,4 @@
+using Torc.Core.Maps;
 using Torc.Core.Membership;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.HotKeys;
@@ -203,8 +204,14 @@ public sealed record NodeOptions
     /// <summary>Partitions that one node takes over at a time while the cluster changes.</summary>
     public int MovesPerNodeMax { get; init; } = 4;
 
-    /// <summary>Peers that get a heartbeat in each interval; with more they take turns, and silences may last as much longer.</summary>
+    /// <summary>In a full mesh with more peers, they take turns at heartbeats, and silences may last longer.</summary>
     public int HeartbeatPeersMax { get; init; } = 16;
+
+    /// <summary>A cluster with more nodes opens its links on demand. It must be the same on all nodes.</summary>
+    public int FullMeshNodesMax { get; init; } = 17;
+
+    /// <summary>An on-demand link is closed when neither side has needed it for this long.</summary>
+    public int LinkIdleMs { get; init; } = 60_000;
 
     /// <summary>A node whose clock is further than this from the median of its peers' does not stamp client writes.</summary>
     public int ClockSkewMsMax { get; init; } = 5_000;
@@ -224,4 +231,7 @@ public sealed record NodeOptions
         ProbeTimeoutMs = ProbeTimeoutMs,
         IndirectProbes = IndirectProbes,
     };
+
+    internal bool UsesLinksOnDemand(byte level, int nodes) =>
+        level >= ClusterLevel.LinksOnDemand && nodes > FullMeshNodesMax;
 }

@@ -115,9 +115,13 @@ public sealed class Outbox
     public Vote? VoteToPersist { get; set; }
 
     /// <summary>
-    /// Links that the host must close, because the peer is no longer a member or knows this node by a different ID.
+    /// Links that the host must close, because they are idle, or the peer is no longer a member or knows this node by
+    /// a different ID.
     /// </summary>
     public List<ushort> LinksToClose { get; } = [];
+
+    /// <summary>The host must apply these in order, before it sends the turn's frames.</summary>
+    public List<(LinkQueue Queue, LinkQueueAction Action)> LinkQueueActions { get; } = [];
 
     /// <summary>The size of the replies and peer frames so far. The host ends a turn that grows too large.</summary>
     public long Bytes => ReplyBytes.Length + PeerBytes;
@@ -160,6 +164,7 @@ public sealed class Outbox
         Map = null;
         MapToPersist = null;
         LinksToClose.Clear();
+        LinkQueueActions.Clear();
         VoteToPersist = null;
     }
 

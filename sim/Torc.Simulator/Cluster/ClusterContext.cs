@@ -50,6 +50,10 @@ internal sealed record ClusterContext(
     public const long EpochWallMs = 1_790_000_000_000;
 
     private const int ClientAddressOffset = 100;
+
+    /// <summary>Machines from number 100 on have their addresses above those of all clients.</summary>
+    private const int HighPeerAddressOffset = 20_000, HighClientAddressOffset = 30_000;
+
     private const ulong HostLabel = 1UL << 60;
 
     /// <summary>
@@ -81,10 +85,11 @@ internal sealed record ClusterContext(
     public ClusterSecret? Secret { get; } = Settings.HasClusterSecret ? new ClusterSecret("the simulated cluster's secret") : null;
 
     /// <summary>Where a node takes links of peers, as a host of the network.</summary>
-    public static int PeerAddress(int node) => node;
+    public static int PeerAddress(int node) => node < ClientAddressOffset ? node : HighPeerAddressOffset + node;
 
     /// <summary>Where it takes clients: a host of its own, so that clients can be cut off from it alone.</summary>
-    public static int ClientAddress(int node) => ClientAddressOffset + node;
+    public static int ClientAddress(int node) =>
+        node + (node < ClientAddressOffset ? ClientAddressOffset : HighClientAddressOffset);
 
     public static ulong Label(int node) => HostLabel | (uint)node;
 }

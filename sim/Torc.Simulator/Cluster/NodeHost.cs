@@ -39,6 +39,7 @@ internal sealed class NodeHost
     private ulong _lastVote;
     private readonly List<ShardHost> _shards = [];
     private readonly PeerLinks _links;
+    private readonly Action<ushort, ReadOnlySpan<byte>> _transmit;
     private readonly ClientListener _door;
     private readonly FrameTampering? _tampering;
     private readonly EarlyCollection? _collection;
@@ -58,6 +59,7 @@ internal sealed class NodeHost
             Node.MemoryBrake = _ => Now.MonotonicMicros % BrakePeriodMicros < BrakedMicros;
         Processor = context.Costs is { } costs ? new SimulatedProcessor(costs, (micros, action) => context.Queue.After(micros, ClusterContext.Label(Id), () => WhileRunning(action))) : null;
         _links = new PeerLinks(this);
+        _transmit = Transmit;
         _door = new ClientListener(this);
         _tampering = FrameTampering.For(context.Defect, this, context);
         _collection = context.Defect == Defect.TombstoneDroppedEarly ? new EarlyCollection(this) : null;
@@ -83,6 +85,8 @@ internal sealed class NodeHost
     public bool IsRunning { get; private set; } = true;
 
     public bool IsStopping => _isStopping;
+
+    public int OpenLinks => _links.Count;
 
     public ulong SettingsDigest => Node.Control.SettingsDigest;
 
@@ -300,6 +304,17 @@ internal sealed class NodeHost
 
     private void Send(ushort node, ReadOnlySpan<byte> frames)
     {
+        if (Node.Control.QueueOf(node) is not { } queue)
+            Transmit(node, frames);
+        else if (queue.Send(frames, _transmit))
+            AskForLink(node);
+    }
+
+    private void AskForLink(ushort node) =>
+        After(1, () => ControlTurn((control, outbox) => control.OnLinkNeeded(node, Now, outbox)));
+
+    private void Transmit(ushort node, ReadOnlySpan<byte> frames)
+    {
         _tampering?.Sent(frames);
         if (node == Node.View.Self && Node.View.IsFormed)
             SendToOwnShards(frames);
@@ -361,7 +376,13 @@ internal sealed class NodeHost
     private void EndControlTurn(ClusterView before, Outbox outbox)
     {
         Report(outbox.Events);
-        SendImmediate(outbox);
+        foreach ((LinkQueue queue, LinkQueueAction action) in outbox.LinkQueueActions)
+        {
+            if (!queue.TryApply(action, _transmit))
+                outbox.LinksToClose.Add(queue.Node);
+        }
+        foreach (ushort node in outbox.ImmediateNodes)
+            Transmit(node, outbox.ImmediateFrames(node));
         ushort[] ending = [.. outbox.LinksToClose];
         if (outbox.MapToPersist is { } map)
             AfterDiskWork(DiskWork.Flush, () => OnMapPersisted(map));

@@ -17,7 +17,10 @@ internal sealed class PeerLinks(NodeHost host)
     private const long RetryMsMax = 300;
     private readonly Dictionary<int, PeerLink> _established = [];
     private readonly HashSet<LinkTarget> _dialled = []; // connected, connecting, or about to
+    private readonly Dictionary<int, (PeerLink Link, bool IsOwn)> _newest = []; // by remote host
     private ImmutableArray<LinkTarget> _targets = [];
+
+    public int Count => _established.Count;
 
     /// <summary>Dials whom the control plane wants from now on. A link that is wanted no more stays until the control plane ends it.</summary>
     public void Follow(ImmutableArray<LinkTarget> targets)
@@ -48,11 +51,25 @@ internal sealed class PeerLinks(NodeHost host)
             host.Write(link.End, frames);
     }
 
-    public IConnectionHandler Accept(ConnectionEnd end)
+    public IConnectionHandler? Accept(ConnectionEnd end)
     {
         var link = new PeerLink(this, host, target: null);
+        if (!TryAdmit(link, end, isOwn: false))
+            return null;
         link.Opened(end);
         return link;
+    }
+
+    /// <summary>On demand, both sides may dial at once. As in the server, the lower one keeps the first.</summary>
+    private bool TryAdmit(PeerLink link, ConnectionEnd end, bool isOwn)
+    {
+        if (!host.Node.View.UsesLinksOnDemand || end.Host > end.RemoteHost)
+            return true;
+        if (_newest.TryGetValue(end.RemoteHost, out (PeerLink Link, bool IsOwn) other) && other.IsOwn != isOwn
+            && other.Link.End!.IsOpen && (isOwn || other.Link.Peer < 0))
+            return false;
+        _newest[end.RemoteHost] = (link, isOwn);
+        return true;
     }
 
     private void Dial(LinkTarget target)
@@ -69,10 +86,15 @@ internal sealed class PeerLinks(NodeHost host)
     /// <summary>An end that closed before this node woke up has its own notice, which dials again.</summary>
     private void OnDialled(LinkTarget target, PeerLink link, ConnectionEnd? end)
     {
-        if (end is null)
-            DialLater(target);
-        else if (end.IsOpen)
+        if (end is { IsOpen: false })
+            return;
+        if (end is not null && TryAdmit(link, end, isOwn: true))
+        {
             link.Opened(end);
+            return;
+        }
+        end?.Close();
+        DialLater(target);
     }
 
     private void DialLater(LinkTarget target) => host.After(host.Random.Between(RetryMsMin, RetryMsMax) * Instant.MicrosPerMs, () =>

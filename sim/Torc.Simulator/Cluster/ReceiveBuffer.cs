@@ -5,6 +5,8 @@ namespace Torc.Simulator.Cluster;
 /// <summary>Bytes that arrived and are not consumed yet.</summary>
 internal sealed class ReceiveBuffer
 {
+    private const int KeptBytesMax = 64 << 10;
+
     private byte[] _bytes = [];
     private int _start;
     private int _end;
@@ -35,6 +37,8 @@ internal sealed class ReceiveBuffer
         _start += count;
         if (_start == _end)
             _start = _end = 0;
+        if (_end == 0 && _bytes.Length > KeptBytesMax)
+            _bytes = [];
     }
 
     public byte[] Take(int count)

@@ -33,7 +33,7 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
 
     /// <summary>Returns when the first nodes have formed a cluster.</summary>
     /// <param name="prepare">Gets each process before it serves.</param>
-    public LoadedCluster(RunSettings settings, ProcessorCosts costs, ulong seed, Action<NodeHost>? prepare = null)
+    public LoadedCluster(RunSettings settings, ProcessorCosts? costs, ulong seed, Action<NodeHost>? prepare = null)
     {
         _prepare = prepare;
         Random = new SeededRandom(seed);
@@ -89,7 +89,6 @@ internal sealed class LoadedCluster : INodeObserver, IDisposable
     public SimulatedMachine AddMachine()
     {
         int number = Machines.All.Count;
-        Check.That(ClusterContext.PeerAddress(number) < ClusterContext.ClientAddress(0));
         var machine = new SimulatedMachine(number, _context, Random.Fork($"machine {number}"));
         Machines.Add(machine);
         Machines.Install(machine);

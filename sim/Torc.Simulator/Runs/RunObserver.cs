@@ -149,9 +149,9 @@ internal sealed class RunObserver(RunSettings settings, EventQueue queue, Histor
     {
         if (torc.View.Map is not { } map)
             return false;
-        for (int partition = 0; partition < map.PartitionCount; partition++)
+        foreach (ushort partition in map.PartitionsOf(torc.Identity.Self.Id))
         {
-            if (map.IsMember(partition, torc.Identity.Self.Id) && !torc.IsCompleteHere(partition))
+            if (!torc.IsCompleteHere(partition))
                 return false;
         }
         return true;

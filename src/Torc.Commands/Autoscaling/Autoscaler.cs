@@ -54,6 +54,8 @@ public sealed class Autoscaler : IAutoscaler
     /// <summary>Empty while this node is not the controller.</summary>
     internal string OwnReason => _ownReason;
 
+    bool IAutoscaler.IsController => _ownReason.Length > 0;
+
     void IAutoscaler.SendLoad(ushort to, Outbox outbox) => Loads.Tell(to, outbox);
 
     bool IAutoscaler.TryTakeLoad(ushort from, ReadOnlySpan<byte> body) => Loads.TryTake(from, body);
@@ -79,8 +81,10 @@ public sealed class Autoscaler : IAutoscaler
     {
         ushort id = peer.Node.Id;
         bool isSelf = id == view.Self, isWhole = true;
-        for (int partition = 0; partition < view.Map!.PartitionCount && isWhole; partition++)
-            isWhole = (isSelf ? _node.IsCompleteHere(partition) : peer.IsComplete(partition)) || !view.Map.IsReplica(partition, id);
+        int reported = isSelf ? _node.PartitionCount : peer.Incomplete.Length;
+        for (int partition = 0; partition < reported && isWhole; partition++)
+            isWhole = (isSelf ? _node.IsCompleteHere(partition) : peer.IsComplete(partition))
+                || !view.Map!.IsReplica(partition, id);
         bool hasProvisioner = isSelf ? Provisioner is not null : Loads.ToldBy(id) is { Provisioner.Length: > 0 };
         return new MemberSnapshot(id, peer.IsStopping ? null : Loads.Of(id), view.IsAlive(id), isWhole, hasProvisioner)
         {

@@ -156,6 +156,9 @@ public static class ClusterLevel
     /// <summary>From this level on the users in a map can have rate limits.</summary>
     public const byte RateLimits = 9;
 
+    /// <summary>From this level on a large cluster opens links on demand, and its voters relay heartbeats.</summary>
+    public const byte LinksOnDemand = 9;
+
     /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
     public const byte HoldsWithoutValues = 9;
 

@@ -29,6 +29,7 @@ public sealed class ClusterMap
     private readonly ushort[] _dataCentres;
     private readonly uint _placesWithSiblings;
     private readonly uint _fencedPlaces;
+    private Tuple<ushort, ushort[]>? _lastPartitionsOf;
 
     /// <summary>Takes the parts of a draft that was checked.</summary>
     internal ClusterMap(ClusterMapDraft draft)
@@ -50,6 +51,7 @@ public sealed class ClusterMap
         Scaling = draft.Scaling;
         _partitionEpochs = draft.PartitionEpochs;
         _moves = draft.Moves.Any(move => move is not null) ? draft.Moves : null;
+        IsChanging = _moves is not null || Nodes.Any(static node => node.State != NodeState.Normal);
         _places = new ushort[draft.Nodes[^1].Id + 1];
         _dataCentres = new ushort[_places.Length];
         var names = new List<string>();
@@ -145,6 +147,20 @@ public sealed class ClusterMap
 
     public bool IsMember(int partition, ushort node) => MembersOf(partition).Contains(node);
 
+    /// <summary>The partitions of which a node is a member, in order. The last result is cached.</summary>
+    public ReadOnlySpan<ushort> PartitionsOf(ushort node)
+    {
+        if (_lastPartitionsOf is { } last && last.Item1 == node)
+            return last.Item2;
+        List<ushort> partitions = [];
+        for (ushort partition = 0; partition < PartitionCount; partition++)
+        {
+            if (IsMember(partition, node))
+                partitions.Add(partition);
+        }
+        return (_lastPartitionsOf = new(node, [.. partitions])).Item2;
+    }
+
     /// <summary>Whether a node is only becoming a replica of a partition: its copy may lack anything that was written before the move began.</summary>
     public bool IsNewcomer(int partition, ushort node) => IsPending(partition) && !IsReplica(partition, node) && PendingOf(partition).Contains(node);
 
@@ -152,7 +168,7 @@ public sealed class ClusterMap
     public ReplicaMove? MoveOf(int partition) => _moves?[partition];
 
     /// <summary>A change is under way: it has moves left, or nodes that are joining or leaving.</summary>
-    public bool IsChanging => _moves is not null || Nodes.Any(node => node.State != NodeState.Normal);
+    public bool IsChanging { get; }
 
     /// <summary>Whether hints count in the keyspace that is stored at a place. One that is not listed is strict.</summary>
     public bool IsSloppy(byte place)

@@ -49,6 +49,8 @@ public enum FormationOutcome
 /// </remarks>
 public sealed class Formation
 {
+    public const ushort Coordinator = 0;
+
     private readonly FormationSettings _settings;
     private readonly ulong _settingsDigest;
     private readonly NodeInfo _self;
@@ -74,6 +76,14 @@ public sealed class Formation
 
     public ClusterMap? Map { get; private set; }
 
+    /// <summary>
+    /// Whether the first nodes are too many to greet each other. They then confirm the list of identities that
+    /// <see cref="Coordinator"/> has collected, and adopt the map that it makes.
+    /// </summary>
+    public bool IsCoordinated { get; init; }
+
+    public bool KnowsAllNodes => !_identities.AsSpan().Contains(0UL);
+
     /// <summary>What the planner could not give; filled when this node made the map.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
@@ -82,6 +92,9 @@ public sealed class Formation
 
     /// <summary>What to send to every other first node, on connecting and at each heartbeat until the cluster has formed.</summary>
     public Greeting Greet() => new(_settingsDigest, _self, _settings.LevelMax, [.. _identities], Map);
+
+    /// <summary>See <see cref="Greeting.OmitsMap"/>.</summary>
+    public Greeting GreetWithoutMap() => new(_settingsDigest, _self, _settings.LevelMax, [], null);
 
     /// <summary>Makes the map at once when this node is the only first node. Call at start.</summary>
     public FormationOutcome Begin() => TryMake();
@@ -96,7 +109,9 @@ public sealed class Formation
             return greeting.Map is not null && greeting.Map.ClusterId != Map.ClusterId ? FormationOutcome.ForeignCluster : FormationOutcome.Waiting;
         if (greeting.Map is { } map)
             return Adopt(map);
-        if (_self.Id == NodeInfo.NoId)
+        if (greeting.OmitsMap && greeting.Sender.Id < _heard.Length)
+            _heard[greeting.Sender.Id] = null; // it has a map now, so its confirmation no longer counts
+        if (_self.Id == NodeInfo.NoId || greeting.OmitsMap)
             return FormationOutcome.Waiting;
         if (greeting.SettingsDigest != _settingsDigest)
             return FormationOutcome.SettingsDiffer;
@@ -104,6 +119,11 @@ public sealed class Formation
         if (sender == _self.Id || sender >= _settings.FirstNodes.Count || greeting.Sender.PeerAddress != _settings.FirstNodes[sender])
             return FormationOutcome.UnknownNode;
         _heard[sender] = greeting;
+        if (IsCoordinated && sender == Coordinator && greeting.Identities.Count == _identities.Length)
+        {
+            for (int id = 0; id < _identities.Length; id++)
+                _identities[id] = id == _self.Id ? _identities[id] : greeting.Identities[id];
+        }
         _identities[sender] = IdentityOf(greeting.Sender, greeting.Level);
         return TryMake();
     }

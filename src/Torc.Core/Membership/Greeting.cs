@@ -20,6 +20,9 @@ public sealed record Greeting(ulong SettingsDigest, NodeInfo Sender, byte Level,
 {
     private const byte Format = 2;
 
+    /// <summary>The sender is a member of a large cluster, and sends its map only to the peers that need it.</summary>
+    public bool OmitsMap => Map is null && Identities.Count == 0;
+
     public void Encode(ByteWriter to)
     {
         to.WriteByte(Format);

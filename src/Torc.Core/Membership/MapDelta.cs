@@ -13,7 +13,7 @@ namespace Torc.Core.Membership;
 /// Base epoch 0 is nothing: the one step inserts the whole map. A step copies bytes of the base, then inserts. The hash is that of the whole new encoding. It shows
 /// when the receiver's base differs from the sender's, which never happens between maps of one epoch.
 /// </summary>
-internal static class MapDelta
+public static class MapDelta
 {
     /// <summary>A map of <see cref="ClusterMap.NodesMax"/> nodes and <see cref="ClusterMap.PartitionsMax"/> partitions stays below.</summary>
     public const int MapBytesMax = 4 << 20;

@@ -30,6 +30,13 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
 
     public void LinkDown(ushort node) => PeerOf(node).IsLinked = false;
 
+    /// <summary>Drops all measurements of a peer.</summary>
+    public void Forget(ushort node)
+    {
+        if (node < _peers.Length)
+            _peers[node] = null;
+    }
+
     /// <summary>Anything at all arrived from a peer.</summary>
     public void Heard(ushort node, Instant now) => PeerOf(node).HeardMicros = now.MonotonicMicros;
 
@@ -43,7 +50,7 @@ public sealed class PeerHealth(ushort self, PeerHealthTunables tunables)
         peer.SilenceMsMax = SilenceMsMax(peer);
     }
 
-    /// <summary>In a large cluster heartbeats are this many times rarer, and silences are allowed to be as much longer.</summary>
+    /// <summary>In a large full mesh, heartbeats are rarer and silences may be longer by this factor.</summary>
     public int Stretch { get; set; } = 1;
 
     /// <summary>Whether a peer takes requests. This node itself always does.</summary>

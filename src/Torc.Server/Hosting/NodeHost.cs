@@ -89,7 +89,11 @@ internal sealed class NodeHost : IDisposable
         ProcessEnvironment.Metrics = node.Metrics;
         PauseBarrier = new PauseBarrier(node.Control.PauseRecovery, _stopping.Token);
         Clients = clients;
-        var links = new PeerLinks(OnLinkUp, OnLinkDown);
+        var links = new PeerLinks(OnLinkUp, OnLinkDown)
+        {
+            QueueOf = node.Control.QueueOf,
+            OnNeeded = peer => _control!.OnLinkNeeded(peer),
+        };
         _parts = new HostParts(node, clients, links, new EventSink(_log), new OutboxPool(), fate);
         _control = new ControlHost(_parts, _log, map => Save(() => _home.SaveMap(map)), vote => Save(() => _home.SaveVote(vote)));
         _broker = new BrokerHost(_parts, transport.LoopFor(0));

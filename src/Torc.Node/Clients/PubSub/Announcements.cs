@@ -29,6 +29,10 @@ internal sealed class Announcements(Topics topics)
     private readonly SortedDictionary<ushort, Listener> _listeners = [];
     private readonly List<ushort> _uninformed = []; // listeners that were told nothing yet
     private readonly List<Topic> _changed = [];
+    private int _announcedTopics;
+
+    /// <summary>Thread-safe.</summary>
+    public bool HasTopics => Volatile.Read(ref _announcedTopics) > 0;
 
     /// <summary>Of the last announcement.</summary>
     public ulong Number { get; private set; }
@@ -75,6 +79,11 @@ internal sealed class Announcements(Topics topics)
             if (listener.Heard < number && view.IsUp(node) && !view.IsStalled(node))
                 return false;
         }
+        foreach (PeerState peer in view.UsesLinksOnDemand ? view.Peers : [])
+        {
+            if (peer.IsUp && peer.Node.Id != view.Self && !_listeners.ContainsKey(peer.Node.Id))
+                return false; // its link is still opening
+        }
         return true;
     }
 
@@ -108,6 +117,7 @@ internal sealed class Announcements(Topics topics)
         }
         foreach (Topic topic in _changed)
         {
+            _announcedTopics += Math.Sign(topic.LocalCount) - Math.Sign(topic.AnnouncedCount);
             topic.AnnouncedCount = topic.LocalCount;
             topic.IsDirty = false;
             topics.RemoveIfUnused(topic);

@@ -62,6 +62,9 @@ public sealed class Broker
 
     internal Topics Topics => _topics;
 
+    /// <summary>Whether any member may have a publication for this node, and so needs a link. Thread-safe.</summary>
+    internal bool HasAnnouncedTopics => _announcements.HasTopics;
+
     internal Monitors Monitors { get; }
 
     internal Instant Now { get; private set; }

@@ -97,7 +97,8 @@ public sealed class ChangeCoordinator
                 RefuseWaiting(MembershipErrors.SavingMap);
             return;
         }
-        _stuckSinceMicros = ChangeDriver.IsStuck(map, _reports) ? _stuckSinceMicros ?? now.MonotonicMicros : null;
+        bool isStuck = map.Voters.Contains(_self) && ChangeDriver.IsStuck(map, _reports);
+        _stuckSinceMicros = isStuck ? _stuckSinceMicros ?? now.MonotonicMicros : null;
         bool mayPutOff = now.MonotonicMicros - _stuckSinceMicros >= PostponeAfterMs * Instant.MicrosPerMs;
         if (_proposed is not null)
             Settle(_proposed, map);

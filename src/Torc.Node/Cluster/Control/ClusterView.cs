@@ -5,8 +5,8 @@ using Torc.Core.Membership;
 
 namespace Torc.Node.Cluster.Control;
 
-/// <summary>This node's current opinion of one member. Opinions are local, and are never sent to other nodes.</summary>
-/// <param name="IsUp">It takes requests from here: the link is there and heartbeats arrive on it.</param>
+/// <summary>This node's current opinion of one member.</summary>
+/// <param name="IsUp">It takes requests: heartbeats arrive on its link, or a link can be opened on demand.</param>
 /// <param name="Incomplete">One flag per partition: the node said that its copy may lack acknowledged writes.</param>
 /// <param name="LatencyMicros">Recent round trip; 0 for this node.</param>
 /// <param name="ClockOffsetMs">The peer's wall clock minus ours, as last measured.</param>
@@ -51,7 +51,7 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>Round trips below twice this are all near.</summary>
     private const long NearMicros = 2_000;
 
-    /// <summary>The map by which it answers requests, as it told over the link that is open; 0 while it has not.</summary>
+    /// <summary>The map by which it answers requests, as it or a voter has reported; 0 while unknown.</summary>
     public ulong MapEpoch { get; init; }
 
     public bool IsComplete(int partition) => (uint)partition >= (uint)Incomplete.Length || !Incomplete[partition];
@@ -89,6 +89,11 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
 
     /// <summary>This node's log ends before the place that an earlier run told a peer. So no copy in the log counts (<see cref="LogPositions"/>).</summary>
     public bool LogRolledBack { get; init; }
+
+    /// <summary>Whether a peer can be up without a link (<see cref="PartialMesh"/>).</summary>
+    public bool UsesLinksOnDemand { get; init; }
+
+    internal bool AreAllAlive { get; } = peers.All(static peer => peer.IsAlive);
 
     public bool IsFormed => Map is not null;
 
@@ -143,18 +148,21 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
     internal bool IsSameForDecisions(ClusterView other)
     {
         if (Map != other.Map || Membership != other.Membership || Self != other.Self || ClockIsTrusted != other.ClockIsTrusted || !Clock.IsNear(other.Clock) || LogRolledBack != other.LogRolledBack || Peers.Length != other.Peers.Length
-            || !Candidates.SequenceEqual(other.Candidates))
+            || UsesLinksOnDemand != other.UsesLinksOnDemand || !Candidates.SequenceEqual(other.Candidates))
             return false;
         for (int i = 0; i < Peers.Length; i++)
         {
-            PeerState a = Peers[i], b = other.Peers[i];
-            if (a.Responsiveness != b.Responsiveness || a.ReportedOutages != b.ReportedOutages)
-                return false;
-            if (a.IsUp != b.IsUp || a.IsAlive != b.IsAlive || a.HasSlowDisk != b.HasSlowDisk || a.HasFullDisk != b.HasFullDisk || a.IsStopping != b.IsStopping || a.HasHints != b.HasHints || a.Node != b.Node || a.MapEpoch != b.MapEpoch || a.Incomplete != b.Incomplete || IsOtherOffset(a, b) || IsOtherLatency(a, b))
+            if (!ReferenceEquals(Peers[i], other.Peers[i]) && !IsSameForDecisions(Peers[i], other.Peers[i]))
                 return false;
         }
         return true;
     }
+
+    internal static bool IsSameForDecisions(PeerState a, PeerState b) =>
+        a.Responsiveness == b.Responsiveness && a.ReportedOutages == b.ReportedOutages && a.IsUp == b.IsUp
+        && a.IsAlive == b.IsAlive && a.HasSlowDisk == b.HasSlowDisk && a.HasFullDisk == b.HasFullDisk
+        && a.IsStopping == b.IsStopping && a.HasHints == b.HasHints && a.Node == b.Node && a.MapEpoch == b.MapEpoch
+        && a.Incomplete == b.Incomplete && !IsOtherOffset(a, b) && !IsOtherLatency(a, b);
 
     /// <summary>Offsets are shown to people. One is the difference of two readings in whole milliseconds, and goes to and fro by one.</summary>
     private static bool IsOtherOffset(PeerState a, PeerState b) => Math.Abs(a.ClockOffsetMs - b.ClockOffsetMs) >= 5;

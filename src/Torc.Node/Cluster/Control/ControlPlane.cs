@@ -2,13 +2,14 @@
 // are in sync, and whose clock is right.
 //
 // Like a shard, it is a state machine that runs in turns under its own lock. It publishes an immutable ClusterView,
-// which shards and sessions read. Opinions about peers are never sent to other nodes. A cluster map is used, and sent
-// to other nodes, only after the host has made it durable.
+// which shards and sessions read. A cluster map is used, and sent to other nodes, only after the host has made it
+// durable.
 //
 // There are two failure detectors, because there are two questions. PeerHealth says whether a peer can take requests,
 // which requires an open link with heartbeats, so a broken link gives an immediate no. Gossip says whether the peer is
 // alive at all. Other nodes may still reach it, so there a broken link only triggers a probe.
-// StallDetector reacts much sooner than either, but only makes requests prefer other nodes.
+// StallDetector reacts much sooner than either, but only makes requests prefer other nodes. In a large cluster,
+// PartialMesh replaces Gossip, and also answers the first question for the peers to which no link is open.
 //
 // Heartbeats and PeerReports exchange the nodes' status. A change of the map goes through ChangeCoordinator to
 // MapRegister. See docs/internals/membership.md and docs/internals/topology-changes.md.
@@ -25,6 +26,9 @@ namespace Torc.Node.Cluster.Control;
 
 public sealed class ControlPlane
 {
+    /// <summary>For this long, only the node that made a large cluster's first map hands it out.</summary>
+    private const long FirstMapMicros = 1_000_000;
+
     private readonly TorcNode _node;
     private readonly NodeOptions _options;
     private readonly FormationSettings _settings;
@@ -42,6 +46,10 @@ public sealed class ControlPlane
     private readonly Heartbeats _heartbeats;
     private readonly Joiner _joiner;
     private readonly HashSet<ushort> _linked = [];
+    private readonly PartialMesh _mesh;
+    private readonly MapTransfers _mapTransfers = new();
+    private bool _asksForMaps; // a peer's greeting has left out its map
+    private long _sharesMapFromMicros;
     private FormationOutcome _made;
     private ClusterMap? _mapInUse;
     private ClusterMap? _mapBeingSaved;
@@ -54,7 +62,10 @@ public sealed class ControlPlane
         Stalls = new StallDetector(_options);
         Healing = new SelfHealing(node);
         _targets = new LinkTargets(settings, of => _reports!.AddressOf(of));
-        _reports = new PeerReports(node, settings.LevelMax, of => _gossip!.IsLive(of));
+        _reports = new PeerReports(
+            node, settings.LevelMax, of => _mesh!.IsEnabled ? View!.IsAlive(of) : _gossip!.IsLive(of));
+        _mesh = new PartialMesh(node, _reports, _linked, (peer, now) => _health!.IsUp(peer, now));
+        SettingsDigest = settings.Digest();
         _heartbeats = new Heartbeats(node, settings.LevelMax, _reports);
         _joiner = new Joiner(node.PartitionCount);
         bool isRemoved = persisted is not null && persisted.NodeOf(self.Id) is null;
@@ -76,7 +87,10 @@ public sealed class ControlPlane
     internal StallDetector Stalls { get; }
 
     /// <summary>Equal on all nodes that were told the same first nodes and settings; checked when a link opens.</summary>
-    public ulong SettingsDigest => _settings.Digest();
+    public ulong SettingsDigest { get; }
+
+    /// <inheritdoc cref="Formation.IsCoordinated"/>
+    public bool IsFormationCoordinated => _options.UsesLinksOnDemand(_settings.LevelMax, _settings.FirstNodes.Count);
 
     /// <summary>Whom to keep links open to. Replaced, never changed: readable from anywhere.</summary>
     public ImmutableArray<LinkTarget> Targets => _targets.Present;
@@ -111,7 +125,7 @@ public sealed class ControlPlane
     public void Start(Instant now, Outbox outbox)
     {
         if (_mapInUse is { } persisted)
-            Use(persisted, now);
+            Use(persisted, now, outbox);
         if (_membership == MembershipState.Removed)
             outbox.Events.Add(new NodeEvent(NodeEventKind.Removed, Node: _self.Id, Detail: MembershipErrors.Removed));
         On(_formation.Begin(), outbox);
@@ -138,7 +152,9 @@ public sealed class ControlPlane
         if (map != _formation.Map)
             _formation.Advance(map);
         _membership = MembershipState.Member;
-        Use(map, now);
+        if (_mapInUse is null && _made == FormationOutcome.Adopted)
+            _sharesMapFromMicros = now.MonotonicMicros + FirstMapMicros;
+        Use(map, now, outbox);
         // Removed ones and guests too: this is how they hear of it.
         foreach (ushort node in _linked)
             SendGreeting(node, outbox);
@@ -194,6 +210,16 @@ public sealed class ControlPlane
         Refresh(now, outbox);
     }
 
+    /// <summary>The queue that the shards' frames for a peer pass through, if there is one. Thread-safe.</summary>
+    public LinkQueue? QueueOf(ushort node) => _mesh.Links.QueueOf(node);
+
+    /// <summary>Frames have begun to wait in a peer's <see cref="LinkQueue"/>.</summary>
+    public void OnLinkNeeded(ushort node, Instant now, Outbox outbox)
+    {
+        _mesh.Links.OnNeeded(node, now, outbox);
+        Refresh(now, outbox);
+    }
+
     /// <summary>A link to a peer is open in both directions.</summary>
     public void OnLinkUp(ushort node, Instant now, Outbox outbox)
     {
@@ -202,6 +228,8 @@ public sealed class ControlPlane
         {
             _health.LinkUp(node, now);
             Stalls.LinkUp(node);
+            _mesh.Links.OnLinkUp(node, now, outbox);
+            _mesh.Changed.Add(node);
             _gossip.Heard(node, now);
         }
         SendGreeting(node, outbox);
@@ -219,11 +247,15 @@ public sealed class ControlPlane
             Refresh(now, outbox);
             return;
         }
+        if (_mesh.OnLinkDown(node, now, outbox))
+            Forget(node);
+        _mesh.Changed.Add(node);
         _reports.LinkDown(node);
         _health.LinkDown(node);
         Stalls.LinkDown(node);
         _heartbeats.LinkDown(node);
-        _gossip.Suspect(node, now, FramesIn(outbox));
+        if (!_mesh.IsEnabled)
+            _gossip.Suspect(node, now, FramesIn(outbox));
         Refresh(now, outbox);
     }
 
@@ -246,10 +278,15 @@ public sealed class ControlPlane
                 if (_membership == MembershipState.Forming || node == _register.VoterBehind)
                     SendGreeting(node, outbox);
             }
+            if (_mesh.IsEnabled)
+                _mesh.OnHeartbeatRound(_mapInUse!, now, outbox);
         }
         Stalls.Tick(_mapInUse, now, outbox);
         _lingeringLinks.Run(now, outbox);
-        _gossip.Tick(now, FramesIn(outbox));
+        if (_mesh.IsEnabled)
+            _mesh.Tick(View, now, outbox);
+        else
+            _gossip.Tick(now, FramesIn(outbox));
         _register.Tick(now);
         if (_mapInUse is { } map)
             _changes.Step(map, _mapBeingSaved is not null, now);
@@ -273,10 +310,13 @@ public sealed class ControlPlane
             PeerMessageKind.Heartbeat => TryHeartbeat(from, message, now, outbox),
             PeerMessageKind.HeartbeatEcho => TryHeartbeatEcho(from, message, now, outbox),
             PeerMessageKind.Load => _node.Scaling?.TryTakeLoad(from, message.Body) ?? true,
-            PeerMessageKind.Greeting => TryGreeting(from, message, outbox),
+            PeerMessageKind.Greeting => TryGreeting(from, message, now, outbox),
             PeerMessageKind.Consensus => _register.TryReceive(from, message.Body, now),
             PeerMessageKind.Map or (>= PeerMessageKind.GossipRound and <= PeerMessageKind.NewerMap) => TryGossip(from, message, now, outbox),
             PeerMessageKind.JoinAnswer => true, // to what this node asked before it was a member
+            >= PeerMessageKind.MemberStatuses and <= PeerMessageKind.LinkClosing =>
+                _mesh.TryReceive(from, message, now, outbox),
+            PeerMessageKind.MapQuestion when _mesh.IsEnabled => _mapTransfers.TryAnswer(from, message.Body, outbox),
             PeerMessageKind.MapQuestion => MapMessages.TryAnswer(message.Body, _mapInUse, from, outbox),
             _ => false,
         };
@@ -284,7 +324,24 @@ public sealed class ControlPlane
             _health.Heard(from, now);
         else
             outbox.Events.Add(new NodeEvent(NodeEventKind.PeerRefused, Node: from, Detail: $"malformed control message {(byte)message.Kind}"));
-        Refresh(now, outbox);
+        _mesh.Changed.Add(from);
+        // A voter of a large cluster gets thousands of heartbeats per second, so the next tick publishes them together.
+        if (!_mesh.IsEnabled || message.Kind == PeerMessageKind.Consensus)
+            Refresh(now, outbox);
+    }
+
+    /// <summary>Drops the knowledge that would go stale while there is no link to a healthy peer.</summary>
+    private void Forget(ushort node)
+    {
+        _reports.Forget(node);
+        _health.Forget(node);
+        _heartbeats.Positions.Forget(node);
+    }
+
+    private void AskForNewerMap(ushort from, ulong epoch, Instant now, Outbox outbox)
+    {
+        if ((_mesh.IsEnabled || _asksForMaps) && _mapBeingSaved is null)
+            _mapTransfers.OnEpochHeard(from, epoch, now, outbox);
     }
 
     private bool TryHeartbeat(ushort from, in PeerMessage message, Instant now, Outbox outbox)
@@ -295,6 +352,8 @@ public sealed class ControlPlane
         _gossip.Heard(from, now);
         _heartbeats.Take(from, heartbeat, outbox);
         _heartbeats.Echo(from, heartbeat, now, outbox);
+        _mesh.OnHeartbeat(from);
+        AskForNewerMap(from, heartbeat.MapEpoch, now, outbox);
         return true;
     }
 
@@ -303,6 +362,7 @@ public sealed class ControlPlane
         if (!HeartbeatMessage.TryRead(message.Body, out HeartbeatMessage echo))
             return false;
         _heartbeats.TakeEcho(from, echo, outbox);
+        AskForNewerMap(from, echo.MapEpoch, now, outbox);
         long roundTrip = now.MonotonicMicros - echo.SentMicros;
         if (roundTrip < 0)
             return false;
@@ -312,7 +372,7 @@ public sealed class ControlPlane
         return true;
     }
 
-    private bool TryGreeting(ushort from, in PeerMessage message, Outbox outbox)
+    private bool TryGreeting(ushort from, in PeerMessage message, Instant now, Outbox outbox)
     {
         if (!Greeting.TryDecode(message.Body, out Greeting? greeting) || greeting.Sender.Id != from)
             return false;
@@ -320,11 +380,22 @@ public sealed class ControlPlane
         On(_formation.Hear(greeting), outbox, from);
         if (greeting.Map is { } map)
             Offer(map, from, outbox);
+        else if (greeting.OmitsMap)
+            _asksForMaps = true;
+        else if (_mesh.IsEnabled && now.MonotonicMicros >= _sharesMapFromMicros)
+            SendGreeting(from, outbox, needsMap: true);
         return true;
     }
 
     private bool TryGossip(ushort from, in PeerMessage message, Instant now, Outbox outbox)
     {
+        if (_mesh.IsEnabled && message.Kind != PeerMessageKind.Map)
+        {
+            bool isWanted = message.Kind == PeerMessageKind.NewerMap && _mapBeingSaved is null;
+            if (isWanted && MapDelta.Apply(message.Body, _mapInUse!) is { } changed)
+                Offer(changed, from, outbox);
+            return true;
+        }
         bool valid = message.Kind == PeerMessageKind.Map ? ClusterMap.TryDecode(message.Body, out ClusterMap? newer)
             : _gossip.TryReceive(from, (GossipKind)message.Kind, message.Body, now, FramesIn(outbox), out newer);
         if (newer is not null)
@@ -349,12 +420,19 @@ public sealed class ControlPlane
         outbox.MapToPersist = map;
     }
 
-    private void Use(ClusterMap map, Instant now)
+    private void Use(ClusterMap map, Instant now, Outbox outbox)
     {
         _mapInUse = map;
         _register.Use(map);
         Admissions.Use(map);
         _lingeringLinks.Use(map, _linked, now);
+        _mapTransfers.Use(map, _self.Id);
+        _mesh.Links.Use(map, _self.Id, _linked, now, outbox);
+        if (_mesh.IsEnabled)
+        {
+            _health.Stretch = 1;
+            return;
+        }
         _health.Stretch = Math.Max(1, (map.Nodes.Count - 1 + _options.HeartbeatPeersMax - 1) / _options.HeartbeatPeersMax);
         _gossip.UseMap(map, now);
         foreach (ushort node in _linked)
@@ -367,7 +445,7 @@ public sealed class ControlPlane
     {
         ulong incarnation = _node.Identity.Incarnation;
         _self = self;
-        _formation = new Formation(_settings, self, map);
+        _formation = new Formation(_settings, self, map) { IsCoordinated = IsFormationCoordinated };
         _health = new PeerHealth(self.Id, _options.Health);
         _gossip = new Gossip(self.Id, incarnation, _options.Health, new SeededRandom(incarnation).Fork($"gossip of node {self.Id}"));
         _register = new MapRegister(
@@ -458,13 +536,15 @@ public sealed class ControlPlane
         }
     }
 
-    private void SendGreeting(ushort node, Outbox outbox)
+    private void SendGreeting(ushort node, Outbox outbox, bool needsMap = false)
     {
         // A map that is not durable here yet must not be told: this node could forget that it was a member.
         if (_membership == MembershipState.Joining || (_formation.Map is not null && _mapInUse is null))
             return;
         ByteWriter body = outbox.Immediate(node).Begin(PeerMessageKind.Greeting, PeerFrame.ControlPartition);
-        _formation.Greet().Encode(body);
+        bool omitsMap = _mesh.IsEnabled && !needsMap && _mapInUse!.PlaceOf(node) >= 0;
+        (omitsMap ? _formation.GreetWithoutMap() : _formation.Greet()).Encode(body);
+        outbox.Immediate(node).ShrinkAfterUse();
         outbox.Immediate(node).End();
     }
 
@@ -474,7 +554,8 @@ public sealed class ControlPlane
         _register.Flush(now, outbox);
         if (_register.TakeDecided() is { } decided)
             Offer(decided, _self.Id, outbox);
-        PeersKnowOfStop = _heartbeats.IsSelfStopping && AllKnowOfStop(now);
+        PeersKnowOfStop = _heartbeats.IsSelfStopping && AllKnowOfStop(now)
+            && (!_mesh.IsEnabled || _heartbeats.StoppingMicros(now) > 2 * StatusRelay.IntervalMicros);
         Publish(now, outbox);
     }
 
@@ -485,11 +566,16 @@ public sealed class ControlPlane
     [MemberNotNull(nameof(View), nameof(Policy))]
     private void Publish(Instant now, Outbox? outbox = null)
     {
-        _targets.Update(_membership, _self, _mapInUse ?? _joiner.SeenMap, _linked, now);
+        if (_membership == MembershipState.Forming)
+            _targets.OnForming(_formation, now);
+        ImmutableArray<ushort>? needed = _mesh.IsEnabled ? _mesh.Links.ToDial : null;
+        _targets.Update(_membership, _self, _mapInUse ?? _joiner.SeenMap, _linked, needed, now);
         if (Policy is null || Policy.Self != _self || Policy.Membership != _membership || Policy.Map != _mapInUse || Policy.Logs != _heartbeats.Positions.Reported || Policy.Runs != _heartbeats.Positions.Runs)
             Policy = new LinkPolicy(_self, _membership, _mapInUse, _settings.FirstNodes.Count) { LevelMax = _settings.LevelMax, Logs = _heartbeats.Positions.Reported, Runs = _heartbeats.Positions.Runs };
-        ClusterView next = MakeView(now);
-        if (View is not null && View.IsSameForDecisions(next))
+        bool isIncremental = _mesh.IsEnabled && View is { UsesLinksOnDemand: true } && View.Map == _mapInUse;
+        ClusterView next = isIncremental ? UpdateView(View!, now) : MakeView(now);
+        _mesh.Changed.Clear();
+        if (View is not null && (View == next || View.IsSameForDecisions(next)))
             return;
         foreach (PeerState peer in next.Peers)
         {
@@ -497,7 +583,9 @@ public sealed class ControlPlane
             if (was == peer.IsUp || peer.Node.Id == _self.Id)
                 continue;
             outbox?.Events.Add(new NodeEvent(was ? NodeEventKind.PeerDown : NodeEventKind.PeerUp, Node: peer.Node.Id, Detail: peer.Node.PeerAddress));
-            if (!was && View?.PeerOf(peer.Node.Id) is not null)
+            if (was)
+                _mesh.Links.OnPeerDown(peer.Node.Id, now, outbox!);
+            else if (View?.PeerOf(peer.Node.Id) is not null)
                 _heartbeats.OnOutageEnded(peer.Node.Id);
         }
         View = next;
@@ -509,23 +597,57 @@ public sealed class ControlPlane
             return new ClusterView(_self.Id, null, [], clockIsTrusted: true, _membership) { LogRolledBack = _heartbeats.Positions.WasRolledBack };
         var peers = ImmutableArray.CreateBuilder<PeerState>(map.Nodes.Count);
         foreach (NodeInfo listed in map.Nodes)
+            peers.Add(StateOf(listed, now));
+        return ViewOf(peers.DrainToImmutable(), MeasureClock(now), now);
+    }
+
+    /// <summary>Looks only at the members that may have changed, and returns the same view if nothing has.</summary>
+    private ClusterView UpdateView(ClusterView view, Instant now)
+    {
+        AgreedClock clock = _mesh.Changed.Count > 0 ? MeasureClock(now) : view.Clock;
+        ImmutableArray<PeerState>.Builder? peers = null;
+        _mesh.Changed.Add(_self.Id);
+        foreach (ushort id in _mesh.Changed)
         {
-            peers.Add(new PeerState(
-                _reports.Newest(listed), _health.IsUp(listed.Id, now), _reports.IncompleteOf(listed.Id),
-                _health.LatencyMicros(listed.Id), _health.ClockOffsetMs(listed.Id, now))
-            {
-                IsAlive = _gossip.IsLive(listed.Id),
-                Responsiveness = Stalls.Of(listed.Id),
-                HasHints = _reports.KeepsHints(listed.Id),
-                HasFullDisk = _reports.HasFullDisk(listed.Id),
-                HasSlowDisk = _heartbeats.HasSlowDisk(listed.Id),
-                IsStopping = _heartbeats.IsStopping(listed.Id),
-                ReportedOutages = _reports.OutagesReportedBy(listed.Id),
-                MapEpoch = listed.Id == _self.Id ? map.Epoch : _reports.ReportedMapEpochOf(listed.Id),
-            });
+            if (view.Map!.PlaceOf(id) is not (>= 0 and int place))
+                continue;
+            PeerState state = StateOf(view.Map.Nodes[place], now);
+            if (!ClusterView.IsSameForDecisions(view.Peers[place], state))
+                (peers ??= view.Peers.ToBuilder())[place] = state;
         }
-        AgreedClock clock = _health.AgreedClock(_node.Options.ClockSkewMsMax, now, map);
-        return new ClusterView(_self.Id, map, peers.DrainToImmutable(), clockIsTrusted: clock.ErrorMsOf(now) == 0, _membership)
-        { Clock = clock, Candidates = Admissions.Nodes, LogRolledBack = _heartbeats.Positions.WasRolledBack };
+        bool isSame = peers is null && view.Membership == _membership && view.Clock.IsNear(clock)
+            && view.ClockIsTrusted == (clock.ErrorMsOf(now) == 0) && view.Candidates.SequenceEqual(Admissions.Nodes)
+            && view.LogRolledBack == _heartbeats.Positions.WasRolledBack;
+        return isSame ? view : ViewOf(peers?.DrainToImmutable() ?? view.Peers, clock, now);
+    }
+
+    private AgreedClock MeasureClock(Instant now) => _health.AgreedClock(_node.Options.ClockSkewMsMax, now, _mapInUse);
+
+    private ClusterView ViewOf(ImmutableArray<PeerState> peers, AgreedClock clock, Instant now) =>
+        new(_self.Id, _mapInUse, peers, clockIsTrusted: clock.ErrorMsOf(now) == 0, _membership)
+        {
+            Clock = clock,
+            Candidates = Admissions.Nodes,
+            LogRolledBack = _heartbeats.Positions.WasRolledBack,
+            UsesLinksOnDemand = _mesh.IsEnabled,
+        };
+
+    private PeerState StateOf(NodeInfo listed, Instant now)
+    {
+        if (_mesh.IsEnabled && listed.Id != _self.Id && _mesh.RelayedStateOf(listed, now) is { } relayed)
+            return relayed;
+        return new PeerState(
+            _reports.Newest(listed), _health.IsUp(listed.Id, now), _reports.IncompleteOf(listed.Id),
+            _health.LatencyMicros(listed.Id), _health.ClockOffsetMs(listed.Id, now))
+        {
+            IsAlive = _mesh.IsEnabled ? _mesh.IsAlive(listed.Id, now) : _gossip.IsLive(listed.Id),
+            Responsiveness = Stalls.Of(listed.Id),
+            HasHints = _reports.KeepsHints(listed.Id),
+            HasFullDisk = _reports.HasFullDisk(listed.Id),
+            HasSlowDisk = _heartbeats.HasSlowDisk(listed.Id),
+            IsStopping = _heartbeats.IsStopping(listed.Id),
+            ReportedOutages = _reports.OutagesReportedBy(listed.Id),
+            MapEpoch = listed.Id == _self.Id ? _mapInUse!.Epoch : _reports.ReportedMapEpochOf(listed.Id),
+        };
     }
 }

@@ -17,6 +17,7 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
     private long _stopsSinceMicros = long.MaxValue;
     private long _nextRoundMicros;
     private int _round;
+    private ulong _epochOfRound;
 
     public LogPositions Positions { get; } = new(node);
 
@@ -29,6 +30,8 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
 
     /// <summary>From now on heartbeats say that this node stops.</summary>
     public void BeginStopping(Instant now) => _stopsSinceMicros = Math.Min(_stopsSinceMicros, now.MonotonicMicros);
+
+    public long StoppingMicros(Instant now) => now.MonotonicMicros - _stopsSinceMicros;
 
     /// <summary>A peer has answered a heartbeat that said that this node stops.</summary>
     public bool KnowsOfStop(ushort peer) => _knowOfStop.Contains(peer);
@@ -46,17 +49,22 @@ internal sealed class Heartbeats(TorcNode node, byte levelMax, PeerReports repor
         node.Scaling?.OnLinkDown(from);
     }
 
-    /// <summary>Starts a round of heartbeats if one is due. After a pause, one is due at once.</summary>
+    /// <summary>
+    /// Starts a round of heartbeats if one is due. One is due at once after a pause, and after a new map in a cluster
+    /// that relies on <see cref="MapTransfers"/>.
+    /// </summary>
     public bool TryBeginRound(Instant now, bool wasPaused)
     {
-        if (now.MonotonicMicros < _nextRoundMicros && !wasPaused)
+        bool hasNewMap = node.View.UsesLinksOnDemand && node.MapEpochInShards != _epochOfRound;
+        if (now.MonotonicMicros < _nextRoundMicros && !wasPaused && !hasNewMap)
             return false;
+        _epochOfRound = node.MapEpochInShards;
         _nextRoundMicros = now.MonotonicMicros + _intervalMs * Instant.MicrosPerMs;
         _round++;
         return true;
     }
 
-    /// <summary>In a large cluster, a peer gets a heartbeat only once in <paramref name="stretch"/> rounds.</summary>
+    /// <summary>In a large full mesh, a peer gets a heartbeat once in <paramref name="stretch"/> rounds.</summary>
     public bool IsTurnOf(ushort peer, int stretch) => (peer + _round) % stretch == 0;
 
     public void AssessDisk(Instant now, bool wasPaused, Outbox outbox)

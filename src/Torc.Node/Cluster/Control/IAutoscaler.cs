@@ -9,6 +9,9 @@ namespace Torc.Node.Cluster.Control;
 /// </summary>
 internal interface IAutoscaler
 {
+    /// <summary>Whether this node makes the scaling decisions, and so needs the load of every member.</summary>
+    bool IsController { get; }
+
     /// <summary>Adds this node's load report to a heartbeat.</summary>
     void SendLoad(ushort to, Outbox outbox);
 

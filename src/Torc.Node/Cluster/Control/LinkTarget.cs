@@ -26,6 +26,7 @@ public sealed record LinkTarget(ushort? Node, string Address);
 /// admit it.</item>
 /// <item>A member whose address differs from the map dials all the others (see <see cref="AddressCorrection"/>).</item>
 /// </list>
+/// In a large cluster, <see cref="OnDemandLinks"/> chooses the members instead, and only node 0 dials during formation.
 /// </remarks>
 /// <param name="settings">What this node was told.</param>
 /// <param name="addressOf">Where a linked node said that it is, or null.</param>
@@ -33,25 +34,43 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
 {
     private const long AloneMs = 5_000;
     private const int MembersAskedMax = 64; // besides the seeds
+
+    /// <summary>A coordinated formation that takes longer may have an older node, which needs all links.</summary>
+    private const long CoordinationMicrosMax = 5_000_000;
+
     private readonly Dictionary<ushort, long> _seenMicros = []; // by member: the last time that there was a link with it
     private long _linkedMicros = -1;
-    private (MembershipState Standing, ushort Self, ClusterMap? Map, bool IsAlone)? _made;
+    private (MembershipState Standing, ushort Self, ClusterMap? Map, bool IsAlone, bool IsPartial)? _made;
+    private long? _allKnownSinceMicros;
+    private bool _isPartial; // this node does not need links to all others
     private ImmutableArray<ushort> _missing = [];
     private bool _isSettled; // the map says where all are
 
     /// <summary>Replaced, never changed: readable from anywhere.</summary>
     public ImmutableArray<LinkTarget> Present { get; private set; } = [];
 
-    public void Update(MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked, Instant now)
+    public void OnForming(Formation formation, Instant now)
     {
+        _allKnownSinceMicros = formation.KnowsAllNodes ? _allKnownSinceMicros ?? now.MonotonicMicros : null;
+        bool isOverdue = now.MonotonicMicros - _allKnownSinceMicros > CoordinationMicrosMax;
+        _isPartial = formation.IsCoordinated && !isOverdue;
+    }
+
+    /// <summary>Takes the members to dial in <paramref name="needed"/>, which is null in a full mesh.</summary>
+    public void Update(
+        MembershipState standing, NodeInfo self, ClusterMap? map, IReadOnlyCollection<ushort> linked,
+        ImmutableArray<ushort>? needed, Instant now)
+    {
+        if (standing != MembershipState.Forming)
+            _isPartial = needed is not null;
         if (_linkedMicros < 0 || linked.Any(node => map is null ? !GuestLinks.IsGuest(node) : map.PlaceOf(node) >= 0))
             _linkedMicros = now.MonotonicMicros;
         bool isAlone = now.MonotonicMicros - _linkedMicros > AloneMs * Instant.MicrosPerMs;
-        ImmutableArray<ushort> missing = MissingMembers(map, linked, now);
-        if (_made == (standing, self.Id, map, isAlone) && missing.SequenceEqual(_missing) && _isSettled)
+        ImmutableArray<ushort> missing = needed ?? MissingMembers(map, linked, now);
+        if (_made == (standing, self.Id, map, isAlone, _isPartial) && missing.SequenceEqual(_missing) && _isSettled)
             return;
         _isSettled = standing != MembershipState.Member || !(AddressCorrection.HasMoved(map!, self) || map!.Nodes.Any(static node => node.PeerAddress.Length == 0));
-        _made = (standing, self.Id, map, isAlone);
+        _made = (standing, self.Id, map, isAlone, _isPartial);
         _missing = missing;
         ImmutableArray<LinkTarget> targets = [.. Choose(standing, self, map, linked, isAlone)];
         if (!targets.SequenceEqual(Present))
@@ -79,17 +98,25 @@ internal sealed class LinkTargets(FormationSettings settings, Func<ushort, strin
         MembershipState.Removed or MembershipState.Replaced => [],
         MembershipState.Joining => Seeds(self, null).Concat(Members(self, map)),
         MembershipState.Forming => Enumerable.Range(0, settings.FirstNodes.Count)
-            .Where(node => node > self.Id || (isAlone && node < self.Id)).Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
+            .Where(node => DialsFirstNode(self.Id, node, isAlone))
+            .Select(node => new LinkTarget((ushort)node, settings.FirstNodes[node])),
         _ => OthersOf(self, map!, isAlone).Concat(_isSettled ? isAlone ? Seeds(self, map) : [] : Unlinked(self, map!, linked, isAlone)),
     };
+
+    private bool DialsFirstNode(ushort self, int node, bool isAlone) => _isPartial && self != Formation.Coordinator
+        ? isAlone && node < Math.Min((int)self, ClusterMap.VotersMax)
+        : node > self || (isAlone && node < self);
 
     private IEnumerable<LinkTarget> OthersOf(NodeInfo self, ClusterMap map, bool isAlone)
     {
         if (AddressCorrection.HaveAllMoved(map, self, settings))
             return [];
         bool dialsAll = isAlone || AddressCorrection.HasMoved(map, self);
-        return map.Nodes
-            .Where(node => node.PeerAddress.Length > 0 && node.PeerAddress != self.PeerAddress && node.Id != self.Id && (node.Id > self.Id || dialsAll || _missing.Contains(node.Id)))
+        IEnumerable<NodeInfo> wanted = _isPartial
+            ? _missing.Select(id => map.NodeOf(id)!)
+            : map.Nodes.Where(node => node.Id > self.Id || dialsAll || _missing.Contains(node.Id));
+        return wanted
+            .Where(node => node.PeerAddress.Length > 0 && node.PeerAddress != self.PeerAddress && node.Id != self.Id)
             .Select(static node => new LinkTarget(node.Id, node.PeerAddress));
     }
 

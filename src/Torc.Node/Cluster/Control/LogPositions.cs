@@ -48,6 +48,12 @@ internal sealed class LogPositions(TorcNode node)
         return now.Current == told.Incarnation;
     }
 
+    public void Forget(ushort peer)
+    {
+        Reported = Reported.Remove(peer);
+        Runs = Runs.Remove(peer);
+    }
+
     /// <summary>A run tells nothing until its own log says that it may. That does not replace what an earlier run told.</summary>
     public void Take(ushort from, in LogPosition told)
     {

@@ -21,6 +21,7 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
     private readonly HashSet<ushort> _stopping = []; // over the present link
     private readonly Dictionary<ushort, NodeInfo> _greeted = [];
     private readonly HashSet<ushort> _linked = []; // those whose greeting came over a link that is open
+    private readonly ushort[] _allPartitions = [.. node.AllPartitions];
 
     private NodeInfo Self => node.Identity.Self;
 
@@ -37,6 +38,14 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
         _stopping.Remove(from);
         _fullDisks.Remove(from);
         _linked.Remove(from);
+    }
+
+    public void Forget(ushort peer)
+    {
+        _greeted.Remove(peer);
+        _incomplete.Remove(peer);
+        _behind.Remove(peer);
+        _withHints.Remove(peer);
     }
 
     public void Take(ushort from, in HeartbeatMessage heartbeat)
@@ -134,15 +143,23 @@ internal sealed class PeerReports(TorcNode node, byte levelMax, Func<ushort, boo
 
     private ReadOnlySpan<byte> BitsOf(Func<TorcNode, int, bool> isSet)
     {
-        int partitions = node.PartitionCount, used = 0;
-        var bits = new byte[(partitions + 7) / 8];
-        for (int partition = 0; partition < partitions; partition++)
+        int used = 0;
+        byte[]? bits = null;
+        foreach (ushort partition in ReportedPartitions())
         {
             if (!isSet(node, partition))
                 continue;
+            bits ??= new byte[(node.PartitionCount + 7) / 8];
             bits[partition / 8] |= (byte)(1 << partition % 8);
             used = partition / 8 + 1;
         }
         return bits.AsSpan(0, used);
     }
+
+    /// <summary>
+    /// A member of a large cluster reports only on the partitions that it stores, so that its flags are normally empty.
+    /// The driver of a change is not misled, because it ignores reports that are older than a partition's replica set.
+    /// </summary>
+    private ReadOnlySpan<ushort> ReportedPartitions() =>
+        node.View is { UsesLinksOnDemand: true, Map: { } map } ? map.PartitionsOf(Self.Id) : _allPartitions;
 }

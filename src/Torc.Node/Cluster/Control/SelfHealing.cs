@@ -26,8 +26,7 @@ public sealed class SelfHealing
     internal ClusterMap? Step(ClusterMap map, ChangeDriver.IReports reports, Instant now)
     {
         ClusterView view = _node.View;
-        bool areAllAlive = view.Peers.All(static peer => peer.IsAlive);
-        bool isDue = areAllAlive ? _healer.HasOutage : now.MonotonicMicros >= _nextMicros;
+        bool isDue = view.AreAllAlive ? _healer.HasOutage : now.MonotonicMicros >= _nextMicros;
         if (view.Map != map || !isDue)
             return null;
         _nextMicros = now.MonotonicMicros + StepMicros;

@@ -12,6 +12,7 @@ public static class MapMessages
     public static void WriteMap(PeerBuffer to, ClusterMap map)
     {
         map.Encode(to.Begin(PeerMessageKind.Map, PeerFrame.ControlPartition));
+        to.ShrinkAfterUse();
         to.End();
     }
 

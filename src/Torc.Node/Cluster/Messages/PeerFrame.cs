@@ -101,10 +101,13 @@ public ref struct PeerMessageReader(ReadOnlySpan<byte> messages)
 /// </summary>
 public sealed class PeerBuffer(Outbox? owner = null)
 {
+    private const int ShrunkBytesMax = 4 << 10;
+
     private readonly ByteWriter _bytes = new();
     private int _frameStart = -1;
     private int _messageStart;
     private bool _isInMessage;
+    private bool _shrinks;
 
     public bool IsEmpty => _bytes.Length == 0;
 
@@ -150,10 +153,14 @@ public sealed class PeerBuffer(Outbox? owner = null)
         return _bytes.Written;
     }
 
+    /// <summary>Call this after a rare, large message, so that the buffer of every peer does not stay large.</summary>
+    public void ShrinkAfterUse() => _shrinks = true;
+
     public void Clear()
     {
         Check.That(!_isInMessage);
-        _bytes.Clear();
+        _bytes.ClearAndKeep(_shrinks ? ShrunkBytesMax : int.MaxValue);
+        _shrinks = false;
         _frameStart = -1;
     }
 

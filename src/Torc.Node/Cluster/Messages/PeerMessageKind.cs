@@ -80,4 +80,9 @@ public enum PeerMessageKind : byte
     UntaggedKeys = 64,
     RecordQuery = 65,
     RecordReply = 66,
+
+    MemberStatuses = 80,
+    MembersHeard = 81,
+    LinkIdle = 82,
+    LinkClosing = 83,
 }

@@ -73,7 +73,7 @@ internal sealed class CatchUp(Shard shard)
     /// <summary>This node or the peer has considered the other down, so writes may be missing here.</summary>
     public void OnOutageEnded(ushort node)
     {
-        for (ushort partition = 0; partition < Map.PartitionCount; partition++)
+        foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
         {
             if (Map.IsReplica(partition, node) && shard.IsMemberOf(partition))
                 Refresh(partition, [node]);
@@ -109,9 +109,11 @@ internal sealed class CatchUp(Shard shard)
     {
         AwaitsTrees = null;
         FinishLoggedExchanges();
-        for (ushort partition = 0; partition < Map.PartitionCount && _inProgress.Count < shard.Options.ExchangesMax; partition++)
+        foreach (ushort partition in Map.PartitionsOf(shard.View.Self))
         {
-            bool isWanted = shard.IsMemberOf(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
+            if (_inProgress.Count >= shard.Options.ExchangesMax)
+                break;
+            bool isWanted = shard.IsHere(partition) && (!shard.IsInSync(partition) || shard.IsBehind(partition));
             if (isWanted && !_inProgress.ContainsKey(partition) && !_awaitingLog.ContainsKey(partition) && IsReady(partition))
                 Start(partition, SourcesOf(partition), shard.IsInSync(partition) ? ExchangePurpose.CatchUp : ExchangePurpose.Complete);
         }

@@ -199,7 +199,7 @@ internal sealed class BrokerHost(HostParts parts, EventLoop? home) : SerialExecu
     {
         if (outbox.Events.Count > 0)
             parts.Events.Take(outbox.Events);
-        parts.Links.SendImmediate(outbox);
+        parts.Links.SendOnOpenLinks(outbox);
         foreach (ushort node in outbox.GatedNodes)
         {
             if (parts.Links.Of(node) is { WaitingBytes: <= PeerWaitingBytesMax } link)

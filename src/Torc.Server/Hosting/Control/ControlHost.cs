@@ -4,6 +4,7 @@ using Torc.Core.Consensus;
 using Torc.Core.Maps;
 using Torc.Node;
 using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
 using Torc.Server.Hosting.Peers;
 using Torc.Server.Hosting.Shards;
@@ -12,7 +13,10 @@ using Torc.Server.Platform.Runtime;
 
 namespace Torc.Server.Hosting.Control;
 
-internal enum ControlWorkKind { LinkUp, LinkDown, Frame, MapPersisted, VoteSaved, Request, LogWentBack, Replaced, Stop, Tick }
+internal enum ControlWorkKind
+{
+    LinkNeeded, LinkUp, LinkDown, Frame, MapPersisted, VoteSaved, Request, LogWentBack, Replaced, Stop, Tick,
+}
 
 /// <summary>One input of the control plane.</summary>
 internal readonly record struct ControlWork(ControlWorkKind Kind, ushort Node = 0, object? Subject = null);
@@ -45,6 +49,12 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
 
     /// <summary>From now on links are opened to whom the control plane wants, with its next turn.</summary>
     internal void Dial(PeerDialers dialers) => Volatile.Write(ref _dialers, dialers);
+
+    internal void OnLinkNeeded(ushort node)
+    {
+        Add(new ControlWork(ControlWorkKind.LinkNeeded, node));
+        Pump();
+    }
 
     internal void OnLinkUp(ushort node)
     {
@@ -125,10 +135,11 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         step(_control, HostClock.Now, outbox);
         _peerDowns.OnEvents(outbox.Events, _published);
         parts.Events.Take(outbox.Events);
-        parts.Links.SendImmediate(outbox);
-        parts.Links.SendGated(outbox);
+        foreach ((LinkQueue queue, LinkQueueAction action) in outbox.LinkQueueActions)
+            parts.Links.Apply(queue, action);
+        parts.Links.SendOnOpenLinks(outbox);
         foreach (ushort node in outbox.LinksToClose)
-            parts.Links.End(node, "the peer is no longer a member, has a different node ID, or is running twice");
+            parts.Links.End(node, "the peer is idle, was removed, has a different node ID, or is running twice");
         ClusterMap? map = outbox.MapToPersist;
         Vote? vote = outbox.VoteToPersist;
         parts.Outboxes.Return(outbox);
@@ -146,6 +157,9 @@ internal sealed class ControlHost(HostParts parts, ILogger log, Action<ClusterMa
         _peerDowns.BeginTurn(work, now, control.LinkSilenceMs);
         switch (work.Kind)
         {
+            case ControlWorkKind.LinkNeeded:
+                control.OnLinkNeeded(work.Node, now, outbox);
+                break;
             case ControlWorkKind.LinkUp:
                 control.OnLinkUp(work.Node, now, outbox);
                 break;

@@ -56,6 +56,8 @@ internal sealed class PeerDownLog(ILogger log)
     {
         if (before.PeerOf(node) is { IsStopping: true })
             return "it was shut down";
+        if (before.UsesLinksOnDemand && before.PeerOf(node) is { LatencyMicros: 0 })
+            return "the voters have lost contact with it, or a new connection to it failed";
         return _work.Kind == ControlWorkKind.LinkDown && _work.Node == node
             ? $"the connection ended: {_work.Subject}"
             : $"no heartbeat for at least {_silenceMs} ms; it is paused, overloaded or unreachable";

@@ -16,7 +16,7 @@ internal sealed class CrossedLinks(Func<ushort, bool> isLinked)
     internal bool TryGreet(ushort self, ushort peer)
     {
         lock (_gate)
-            return self > peer || (!_answered.Contains(peer) && !isLinked(peer) && _greeted.Add(peer));
+            return !isLinked(peer) && (self > peer || (!_answered.Contains(peer) && _greeted.Add(peer)));
     }
 
     /// <summary>Before this node answers a peer that dialled. False: it is to be closed.</summary>

@@ -26,10 +26,11 @@ internal sealed class PeerDialers(LoopTransport transport, PeerTls tls, PeerLink
             if (targets == _present || stopping.IsCancellationRequested)
                 return;
             _present = targets;
-            foreach (LinkTarget gone in _dialers.Keys.Where(target => !targets.Contains(target)).ToArray())
+            foreach (LinkTarget gone in _dialers.Keys.Except(targets).ToArray())
             {
                 _dialers.Remove(gone, out CancellationTokenSource? end);
                 end!.Cancel();
+                end.Dispose();
             }
             foreach (LinkTarget target in targets.Where(target => !_dialers.ContainsKey(target)))
                 Start(target);
@@ -51,6 +52,7 @@ internal sealed class PeerDialers(LoopTransport transport, PeerTls tls, PeerLink
         var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         _dialers.Add(target, end);
         var dialer = new PeerDialer(target.Node, address, transport, tls, links, serve, log);
-        _running.Add(Task.Run(() => dialer.Run(end.Token)));
+        CancellationToken ended = end.Token;
+        _running.Add(Task.Run(() => dialer.Run(ended)));
     }
 }

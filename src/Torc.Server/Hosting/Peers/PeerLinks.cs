@@ -12,6 +12,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ushort, string> _endReasons = [];
+    private Action<ushort, ReadOnlySpan<byte>>? _transmit;
     private (long Input, long Output) _past; // of links that ended
     private PeerLink?[] _links = new PeerLink?[GuestLinks.Max]; // replaced when it grows; GuestLinks.PlaceOf says what is where
 
@@ -20,6 +21,12 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
 
     /// <summary>Gets the frames for nodes without a link, which include those between this node's own shards.</summary>
     internal Action<ushort, ReadOnlySpan<byte>>? Loopback { get; set; }
+
+    /// <summary>Finds the queue for a peer whose link opens on demand.</summary>
+    internal Func<ushort, LinkQueue?> QueueOf { get; init; } = static _ => null;
+
+    /// <summary>Called on the thread pool when frames have begun to wait for a link.</summary>
+    internal Action<ushort> OnNeeded { get; init; } = static _ => { };
 
     internal PeerLink? Of(ushort node)
     {
@@ -53,7 +60,7 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
             .Select(static link => new LinkDescription(link.Node, link.OpenedWallMs, link.WaitingBytes)),
     ];
 
-    /// <summary>Sends an outbox's frames of one kind. Without a link they are lost: who waits for an answer times out.</summary>
+    /// <summary>Sends a shard's frames. Without a link or a queue they are lost, and the request times out.</summary>
     internal void SendImmediate(Outbox outbox)
     {
         for (int i = 0; i < outbox.ImmediateNodes.Count; i++)
@@ -63,7 +70,38 @@ internal sealed class PeerLinks(Action<ushort> onUp, Action<ushort> onDown)
         }
     }
 
+    /// <summary>Sends the immediate frames of the control plane or the broker, which never wait for a link.</summary>
+    internal void SendOnOpenLinks(Outbox outbox)
+    {
+        for (int i = 0; i < outbox.ImmediateNodes.Count; i++)
+            Transmit(outbox.ImmediateNodes[i], outbox.ImmediateFrames(outbox.ImmediateNodes[i]));
+    }
+
+    internal void Apply(LinkQueue queue, LinkQueueAction action)
+    {
+        lock (queue)
+        {
+            if (queue.TryApply(action, _transmit ??= Transmit))
+                return;
+        }
+        End(queue.Node, "too much data was waiting for the connection to open");
+    }
+
     private void Send(ushort node, ReadOnlySpan<byte> frames)
+    {
+        if (QueueOf(node) is not { } queue)
+        {
+            Transmit(node, frames);
+            return;
+        }
+        lock (queue)
+        {
+            if (queue.Send(frames, _transmit ??= Transmit))
+                ThreadPool.UnsafeQueueUserWorkItem(OnNeeded, node, preferLocal: false);
+        }
+    }
+
+    private void Transmit(ushort node, ReadOnlySpan<byte> frames)
     {
         if (Of(node) is { } link)
             link.Send(frames);

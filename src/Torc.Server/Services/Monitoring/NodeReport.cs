@@ -47,6 +47,8 @@ internal sealed class NodeReport(SettingValues settings, RespListener listener, 
             {
                 MembershipState.Forming when host.Parts.Node.Control.FormationProblem is { Length: > 0 } problem =>
                     $"the cluster has not formed: {problem}",
+                MembershipState.Forming when host.Parts.Node.Control.IsFormationCoordinated && host.View.Self != 0 =>
+                    "the cluster has not formed: waiting for node 0 to connect to all first nodes",
                 MembershipState.Forming =>
                     $"the cluster has not formed: {host.Parts.Links.Open} of {settings.FirstNodes.Addresses.Count - 1} "
                     + "other first nodes are connected",

@@ -1,0 +1,115 @@
+// Membership in a cluster that is too large for a link between every two nodes. It takes the place of Gossip.
+//
+// Every open link carries a heartbeat in each interval, and the voters have links to all members. They pass on what
+// they hear, so every node learns of a failure one hop after the voters do, whatever the size of the cluster. Gossip
+// needs more rounds as the cluster grows, and its random partners would keep opening links.
+
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Node.Cluster.Control;
+
+internal sealed class PartialMesh(
+    TorcNode node, PeerReports reports, IReadOnlySet<ushort> linked, Func<ushort, Instant, bool> isReachable)
+{
+    private readonly RelayedStatuses _statuses = new(node, isReachable);
+    private readonly Witnesses _witnesses = new(node.Options);
+    private readonly List<ushort> _active = [];
+    private readonly StatusRelay _relay =
+        new(node, (peer, now) => isReachable(peer, now) && reports.ReportedMapEpochOf(peer) > 0);
+
+    public OnDemandLinks Links { get; } = new(node.Options);
+
+    public bool IsEnabled => Links.IsEnabled;
+
+    /// <summary>The members whose entry in the view may be outdated. Whoever updates the view clears it.</summary>
+    public List<ushort> Changed { get; } = [];
+
+    /// <summary>Returns true if the link was closed because it was idle.</summary>
+    public bool OnLinkDown(ushort peer, Instant now, Outbox outbox)
+    {
+        _relay.OnLinkDown(peer);
+        _statuses.OnLinkDown(peer);
+        bool wasIdle = Links.OnLinkDown(peer, now, outbox);
+        if (IsEnabled && !wasIdle && isReachable(peer, now))
+            _witnesses.Extend(peer, now);
+        return wasIdle;
+    }
+
+    public void OnHeartbeat(ushort from)
+    {
+        if (IsEnabled && _statuses.Of(from) is null)
+            _witnesses.OnUnreportedHeartbeat(from);
+    }
+
+    public void OnHeartbeatRound(ClusterMap map, Instant now, Outbox outbox)
+    {
+        _witnesses.Send(map.Voters.Where(linked.Contains), outbox);
+        foreach (ushort peer in linked)
+        {
+            if (_statuses.Of(peer) is not null)
+                Links.OfferToClose(peer, now, outbox);
+        }
+    }
+
+    public void Tick(ClusterView view, Instant now, Outbox outbox)
+    {
+        _statuses.Tick(view.Map!, view.Self, now, Changed);
+        foreach (ushort id in Changed)
+        {
+            if (!view.IsAlive(id) && _statuses.Of(id) is not null)
+                Links.OnPeerBack(id, now);
+        }
+        _witnesses.Expire(now, Changed);
+        bool needsAll = _statuses.LacksMajority(now) || node.Broker.HasAnnouncedTopics
+            || node.Scaling is { IsController: true };
+        Links.Tick(needsAll, now, outbox);
+        _relay.Tick(view, linked, now, outbox);
+        _active.Clear();
+        Links.CollectActive(_active);
+        foreach (ushort id in _active)
+        {
+            PeerState peer = view.PeerOf(id)!;
+            if (peer.IsUp != IsUp(id, now) || peer.Responsiveness != node.Control.Stalls.Of(id))
+                Changed.Add(id);
+        }
+    }
+
+    public bool TryReceive(ushort from, in PeerMessage message, Instant now, Outbox outbox)
+    {
+        if (message.Kind == PeerMessageKind.MemberStatuses)
+            return _statuses.TryReceive(from, message.Body);
+        if (message.Kind == PeerMessageKind.MembersHeard)
+            return _witnesses.TryReceive(message.Body, now, Changed);
+        if (!message.Body.IsEmpty)
+            return false;
+        if (message.Kind == PeerMessageKind.LinkClosing)
+            Links.OnClosing(from, now, outbox);
+        else if (_statuses.Of(from) is not null)
+            Links.OnIdle(from, now, outbox);
+        return true;
+    }
+
+    public bool IsAlive(ushort member, Instant now) =>
+        isReachable(member, now) || _statuses.Of(member) is not null || _witnesses.IsAlive(member);
+
+    /// <summary>A peer as the voters report it. Null if it is down, or sends its own heartbeats here.</summary>
+    public PeerState? RelayedStateOf(NodeInfo member, Instant now)
+    {
+        if (_statuses.Of(member.Id) is not { } status || reports.ReportedMapEpochOf(member.Id) > 0
+            || !IsUp(member.Id, now))
+            return null;
+        return new PeerState(member, IsUp: true, status.Incomplete, LatencyMicros: 0, ClockOffsetMs: 0)
+        {
+            IsAlive = true,
+            HasHints = status.HasHints,
+            HasFullDisk = status.HasFullDisk,
+            HasSlowDisk = status.HasSlowDisk,
+            IsStopping = status.IsStopping,
+            MapEpoch = status.MapEpoch,
+        };
+    }
+
+    private bool IsUp(ushort member, Instant now) =>
+        isReachable(member, now) || (Links.CanOpen(member) && _statuses.Of(member) is not null);
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.Runtime.InteropServices;
+using Torc.Node.Cluster.Links;
+
+namespace Torc.Node.Cluster.Messages;
+
+/// <summary>The part of a member's heartbeat and greeting that a voter passes on to the other members.</summary>
+/// <remarks>
+/// A <see cref="PeerMessageKind.MemberStatuses"/> message is a series of groups, so that members with the same status
+/// cost two bytes each: <c>count u16 | node IDs u16 | map epoch u64</c>. An epoch of 0 withdraws the status. Any other
+/// is followed by <c>flags u8 (1: slow disk, 2: has hints, 4: stopping, 8: full disk) | cluster port u16 | Sentinel
+/// port u16 and start time i64 | count u16 | partitions that are not in sync, u16 each</c>.
+/// </remarks>
+internal sealed record RelayedStatus(ulong MapEpoch, ImmutableArray<bool> Incomplete)
+{
+    private const int SlowDiskFlag = 1, HintsFlag = 2, StoppingFlag = 4, FullDiskFlag = 8;
+
+    public bool HasSlowDisk { get; init; }
+
+    public bool HasHints { get; init; }
+
+    public bool IsStopping { get; init; }
+
+    public bool HasFullDisk { get; init; }
+
+    public int ClusterPort { get; init; }
+
+    public SentinelInfo? Sentinel { get; init; }
+
+    public static void WriteGroup(ByteWriter to, ReadOnlySpan<ushort> nodes, RelayedStatus? status)
+    {
+        NumberList.Write(to, nodes);
+        to.WriteUInt64(status?.MapEpoch ?? 0);
+        if (status is null)
+            return;
+        to.WriteByte((byte)((status.HasSlowDisk ? SlowDiskFlag : 0) | (status.HasHints ? HintsFlag : 0)
+            | (status.IsStopping ? StoppingFlag : 0) | (status.HasFullDisk ? FullDiskFlag : 0)));
+        to.WriteUInt16((ushort)status.ClusterPort);
+        (status.Sentinel ?? new SentinelInfo(0, 0)).Encode(to);
+        List<ushort> incomplete = [];
+        for (int partition = 0; partition < status.Incomplete.Length; partition++)
+        {
+            if (status.Incomplete[partition])
+                incomplete.Add((ushort)partition);
+        }
+        NumberList.Write(to, CollectionsMarshal.AsSpan(incomplete));
+    }
+
+    public static bool TryReadGroup(ref ByteReader from, int partitions, out ushort[] nodes, out RelayedStatus? status)
+    {
+        status = null;
+        nodes = NumberList.Read(ref from);
+        ulong epoch = from.ReadUInt64();
+        if (epoch == 0)
+            return !from.Failed;
+        int flags = from.ReadByte(), clusterPort = from.ReadUInt16();
+        SentinelInfo? sentinel = SentinelInfo.Decode(ref from);
+        ushort[] listed = NumberList.Read(ref from);
+        int length = listed.Length == 0 ? 0 : listed.Max() + 1;
+        if (from.Failed || length > partitions)
+            return false;
+        var incomplete = new bool[length];
+        foreach (ushort partition in listed)
+            incomplete[partition] = true;
+        status = new RelayedStatus(epoch, length == 0 ? [] : ImmutableCollectionsMarshal.AsImmutableArray(incomplete))
+        {
+            HasSlowDisk = (flags & SlowDiskFlag) != 0,
+            HasHints = (flags & HintsFlag) != 0,
+            IsStopping = (flags & StoppingFlag) != 0,
+            HasFullDisk = (flags & FullDiskFlag) != 0,
+            ClusterPort = clusterPort,
+            Sentinel = sentinel,
+        };
+        return true;
+    }
+}

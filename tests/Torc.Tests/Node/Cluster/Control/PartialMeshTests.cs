@@ -1,0 +1,145 @@
+using Torc.Core.Maps;
+using Torc.Node;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Cluster.Links;
+using Torc.Node.Cluster.Messages;
+
+namespace Torc.Tests.Node.Cluster.Control;
+
+/// <summary>With one replica of each key, no two nodes share a partition, so only the voters' links stay.</summary>
+public sealed class PartialMeshTests
+{
+    private const ushort Near = 5, Far = 6, Third = 7;
+
+    private static readonly NodeOptions Options = new() { FullMeshNodesMax = 3, LinkIdleMs = 500 };
+    private readonly LoopCluster _cluster = new(nodes: 8, shards: 1, copies: 1, options: Options);
+
+    public PartialMeshTests() => _cluster.Elapse(1_000);
+
+    private ClusterView View => _cluster[Near].Node.View;
+
+    [Fact]
+    public void Idle_links_close_and_their_peers_stay_up()
+    {
+        Enumerable.Range(0, 8).Where(node => _cluster.AreLinked(Near, node)).ShouldBe([0, 1, 2, 3, 4]);
+        View.Peers.ShouldAllBe(peer => peer.IsUp && peer.IsAlive && peer.MapEpoch == 1);
+        _cluster.Events.ShouldNotContain(static happened => happened.Kind == NodeEventKind.PeerDown);
+        Dialed().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_cluster_at_an_older_level_stays_a_full_mesh()
+    {
+        var older = new LoopCluster(8, copies: 1, options: Options, levelMax: ClusterLevel.LinksOnDemand - 1);
+        older.Elapse(1_000);
+
+        older.AreLinked(Near, Far).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_peer_is_up_while_any_voter_hears_it()
+    {
+        for (int voter = 0; voter < 4; voter++)
+            _cluster.Cut(Far, voter);
+        _cluster.Elapse(4_000);
+        View.IsUp(Far).ShouldBeTrue();
+
+        _cluster.Cut(Far, 4);
+        _cluster.Elapse(3_200);
+        View.IsUp(Far).ShouldBeFalse();
+        View.IsAlive(Far).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_node_without_voters_dials_everyone_and_its_peers_testify_that_it_is_alive()
+    {
+        for (ushort voter = 0; voter < 5; voter++)
+            _cluster.EndLink(Near, voter);
+        _cluster.Elapse(3_200);
+        View.IsUp(Far).ShouldBeTrue();
+        Dialed().ShouldBe([0, 1, 2, 3, 4, Far, Third], ignoreOrder: true);
+
+        Connect(Far);
+        _cluster.Elapse(5_000);
+        View.IsUp(Far).ShouldBeTrue();
+        View.IsUp(Third).ShouldBeFalse();
+        _cluster[0].Node.View.IsAlive(Near).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_subscription_waits_for_links_to_all_members_and_keeps_them_open()
+    {
+        _cluster[Near].Call("SUBSCRIBE", "news").ShouldBe("");
+        _cluster.Elapse(40);
+        Dialed().ShouldBe([Far, Third]);
+
+        Connect(Far);
+        Connect(Third);
+        _cluster[Near].TakeOutput().ShouldBe("*3 $9 subscribe $4 news :1");
+        _cluster.Elapse(3_000);
+        _cluster[Far].Call("PUBLISH", "news", "hello").ShouldBe(":1");
+        _cluster.Run();
+        _cluster[Near].TakeOutput().ShouldBe("*3 $7 message $4 news $5 hello");
+
+        _cluster[Near].Call("UNSUBSCRIBE");
+        _cluster.Elapse(3_000);
+        _cluster.AreLinked(Near, Far).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void Nodes_without_a_link_learn_of_a_stop_before_it_happens()
+    {
+        _cluster[Far].ControlTurn((control, outbox) => control.BeginStopping(_cluster.Now, outbox));
+        for (int ticks = 0; !_cluster[Far].Node.Control.PeersKnowOfStop; ticks++)
+        {
+            ticks.ShouldBeLessThan(50);
+            _cluster.Elapse(20);
+        }
+
+        View.PeerOf(Far)!.IsStopping.ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(PeerMessageKind.MemberStatuses)]
+    [InlineData(PeerMessageKind.MembersHeard)]
+    [InlineData(PeerMessageKind.LinkIdle)]
+    [InlineData(PeerMessageKind.LinkClosing)]
+    public void A_malformed_message_is_reported_and_ignored(PeerMessageKind kind)
+    {
+        var frame = new PeerBuffer();
+        frame.Begin(kind, PeerFrame.ControlPartition).Write([1, 0, (byte)Far]);
+        frame.End();
+
+        _cluster[Near].Receive(0, frame.Seal().ToArray());
+        _cluster.Elapse(100);
+
+        _cluster.Events.Count(static happened => happened.Kind == NodeEventKind.PeerRefused).ShouldBe(1);
+        View.Peers.ShouldAllBe(peer => peer.IsUp);
+    }
+
+    [Fact]
+    public void A_queue_that_has_overflowed_sends_nothing()
+    {
+        var queue = new LinkQueue(Far);
+        int sent = 0;
+        queue.TryApply(LinkQueueAction.Hold, Transmit);
+        queue.Send([1], Transmit).ShouldBeTrue();
+        queue.Send(GC.AllocateUninitializedArray<byte>(2 * PeerFrame.LengthMax), Transmit).ShouldBeFalse();
+
+        queue.TryApply(LinkQueueAction.Flush, Transmit).ShouldBeFalse();
+        queue.Send([2], Transmit);
+        queue.TryApply(LinkQueueAction.Discard, Transmit).ShouldBeTrue();
+        sent.ShouldBe(0);
+
+        void Transmit(ushort node, ReadOnlySpan<byte> frames) => sent += frames.Length;
+    }
+
+    private int[] Dialed() => [.. _cluster[Near].Node.Control.Targets.Select(static target => (int)target.Node!)];
+
+    private void Connect(int peer)
+    {
+        _cluster.Link(Near, peer);
+        _cluster.Link(peer, Near);
+        _cluster.Run();
+    }
+}
