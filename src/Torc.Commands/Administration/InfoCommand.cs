@@ -26,7 +26,7 @@ internal static class InfoCommand
         },
     ];
 
-    private sealed class Plan : PartsPlan
+    private sealed class Plan() : CountPlan(isDetailed: true)
     {
         private readonly long[] _keys = new long[KeyspaceSettings.UserKeyspacesMax];
         private readonly long[] _withDeadline = new long[KeyspaceSettings.UserKeyspacesMax];
@@ -39,7 +39,7 @@ internal static class InfoCommand
         public override void Start(PlanContext context)
         {
             bool counts = context.Session.View.Map is not null && IsWanted(context, "keyspace");
-            Begin(context, counts ? context.Partitions.Count : 0);
+            BeginCounting(context, counts ? context.Partitions : []);
         }
 
         public override void OnReply(PlanContext context, int part, ReadOnlySpan<byte> reply)
@@ -56,20 +56,13 @@ internal static class InfoCommand
 
         public override void OnClosed(PlanContext context) => _sizes?.Cancel();
 
-        protected override void Issue(PlanContext context, int part)
-        {
-            Request request = context.NewRequest(InternalCommands.Count);
-            request.Arguments.Add("fields"u8);
-            context.IssueToPartition(request, context.Partitions[part]);
-        }
-
         protected override bool IsExpectedError(ReadOnlySpan<byte> reply) => true;
 
-        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
+        protected override void OnCount(PlanContext context, int partitions, ReadOnlySpan<byte> reply)
         {
             if (ReplyReader.IsError(reply))
             {
-                _unanswered++;
+                _unanswered += partitions;
                 return;
             }
             var reader = new ReplyReader(reply);
@@ -83,7 +76,7 @@ internal static class InfoCommand
             }
         }
 
-        protected override void OnAllDone(PlanContext context)
+        protected override void OnCounted(PlanContext context)
         {
             _sizes = IsWanted(context, InfoSections.KeySizesName) ? new KeySizesQuery(context) : null;
             _sizes?.Start();

@@ -8,7 +8,7 @@ using Torc.Protocols.Resp;
 namespace Torc.Commands.Keys;
 
 /// <summary>
-/// DBSIZE, FLUSHDB and FLUSHALL. The receiving node sends one small request to each partition of the cluster.
+/// DBSIZE, FLUSHDB and FLUSHALL. The receiving node sends small requests that cover each partition of the cluster.
 /// </summary>
 internal static class KeyspaceCommands
 {
@@ -63,18 +63,16 @@ internal static class KeyspaceCommands
         return valid;
     }
 
-    private sealed class Size : PartsPlan
+    private sealed class Size() : CountPlan(isDetailed: false)
     {
         private long _keys;
 
-        public override void Start(PlanContext context) => Begin(context, context.Partitions.Count);
+        public override void Start(PlanContext context) => BeginCounting(context, context.Partitions);
 
-        protected override void Issue(PlanContext context, int part) =>
-            context.IssueToPartition(context.NewRequest(InternalCommands.Count), context.Partitions[part]);
+        protected override void OnCount(PlanContext context, int partitions, ReadOnlySpan<byte> reply) =>
+            _keys += ReplyReader.IntegerOf(reply);
 
-        protected override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply) => _keys += ReplyReader.IntegerOf(reply);
-
-        protected override void OnAllDone(PlanContext context)
+        protected override void OnCounted(PlanContext context)
         {
             context.Reply.Integer(_keys);
             context.Finish();

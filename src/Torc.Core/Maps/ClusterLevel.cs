@@ -159,6 +159,9 @@ public static class ClusterLevel
     /// <summary>From this level on a large cluster opens links on demand, and its voters relay heartbeats.</summary>
     public const byte LinksOnDemand = 9;
 
+    /// <summary>From this level on one request can count the keys of several partitions.</summary>
+    public const byte GroupedCounts = 9;
+
     /// <summary>From this level on a transaction can hold a key without fetching its value.</summary>
     public const byte HoldsWithoutValues = 9;
 

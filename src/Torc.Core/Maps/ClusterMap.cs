@@ -122,6 +122,12 @@ public sealed class ClusterMap
     /// <summary>Copies that the partition with most of them has: fewer than wanted while there are fewer nodes; not the same for all during a change.</summary>
     public int ReplicasPerPartition { get; }
 
+    /// <summary>
+    /// The factor for limits that count partitions per tick or per step. They suit nodes with up to 256 replicas. With
+    /// more replicas each one is smaller, so the same data would otherwise take longer to sweep, repair or move.
+    /// </summary>
+    public int PartitionScale => ((PartitionCount * ReplicasPerPartition) - 1) / (Nodes.Count * 256) + 1;
+
     /// <summary>A power of two, as the number of partitions is.</summary>
     public int SlotsPerPartition { get; }
 

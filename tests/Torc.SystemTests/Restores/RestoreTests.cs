@@ -36,6 +36,17 @@ public sealed class RestoreTests(BackedUpCluster backedUp) : IClassFixture<Backe
     }
 
     [SystemFact]
+    [Trait(Nightly.Trait, Nightly.Operations)]
+    public void A_cluster_moves_to_one_with_many_more_partitions()
+    {
+        using TorcCluster target = TorcCluster.Start(3, "--partitions=2048", "--durability=os", "--segment-bytes=16mb");
+
+        backedUp.Restore.Prove(target[0], "--users").ShouldMatch("all 6,?144 replicas of 2,?048 partitions");
+
+        BackedUpCluster.Look(target[1]).ShouldBe(_expected);
+    }
+
+    [SystemFact]
     public void Three_nodes_go_into_five_with_their_users()
     {
         Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "SKIPPED, NOT TESTED: five more nodes run with TORC_NIGHTLY=1");

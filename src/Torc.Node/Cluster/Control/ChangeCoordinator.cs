@@ -113,7 +113,7 @@ public sealed class ChangeCoordinator
 
     private ClusterMap? Drive(ClusterMap map, ClusterMap? unfenced, bool mayPutOff) =>
         ChangeDriver.IsDriver(map, _self, _reports)
-            ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax, mayPutOff)
+            ? unfenced ?? ChangeDriver.Next(map, _reports, _movesPerNodeMax * map.PartitionScale, mayPutOff)
             : null;
 
     /// <summary>This node is no member any more. Nothing is decided through it from now on, and who asked it for something is not left waiting.</summary>

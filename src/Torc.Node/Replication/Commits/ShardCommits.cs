@@ -1,6 +1,7 @@
 using Torc.Node.Cluster.Messages;
 using Torc.Node.Replication.Contracts;
 using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Rows;
 using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Commits;
@@ -86,8 +87,9 @@ internal sealed class ShardCommits(Shard shard)
                 holder.IsContended = true;
                 shard.Queues.Add(request, WaitReason.Lock);
                 return true;
-            case CommandKind.PartitionScan or CommandKind.PartitionCount when Parts.MustWaitForLocks(request.Partition):
-                Parts.WaitForLocks(request.Partition, new WaitingScan(shard, request));
+            case CommandKind.PartitionScan or CommandKind.PartitionCount
+                when Parts.MustWaitForLocks(PartitionCount.PartitionOf(request)):
+                Parts.WaitForLocks(PartitionCount.PartitionOf(request), new WaitingScan(shard, request));
                 return true;
             default:
                 return false;

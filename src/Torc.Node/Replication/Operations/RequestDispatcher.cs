@@ -82,7 +82,7 @@ internal sealed class RequestDispatcher(Shard shard)
                 shard.Operations.Add(new TickOperation(shard, request), shard.Deadline(shard.Options.OperationTimeoutMs));
                 break;
             case CommandKind.PartitionCount:
-                PartitionCount.Write(shard.Store, request, shard.Replies.Begin(request));
+                PartitionCount.Write(shard, request, shard.Replies.Begin(request));
                 shard.Replies.End(request);
                 break;
             default:

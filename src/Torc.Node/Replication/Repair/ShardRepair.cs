@@ -17,7 +17,8 @@ internal sealed class ShardRepair
     private readonly Shard _shard;
     private readonly AntiEntropy _antiEntropy;
     private readonly TreeBuilder _builder;
-    private int _nextRoot;
+    private int _nextRoot, _earlyStartsLeft;
+    private bool _hasExchangeEnded;
 
     public ShardRepair(Shard shard)
     {
@@ -38,24 +39,45 @@ internal sealed class ShardRepair
     public void Run()
     {
         _shard.Trees.Switch(_shard.View.Map!.ReplicasPerPartition > 1);
-        CatchUp.Run();
-        _shard.Tombstones.Participant.Run(CatchUp);
-        _antiEntropy.Run();
+        int scale = _shard.View.Map.PartitionScale;
+        _earlyStartsLeft = (scale - 1) * _shard.Options.ExchangesMax;
+        StartExchanges();
         _builder.Awaited = CatchUp.AwaitsTrees;
         _builder.Run();
         _shard.Store.MaySalvage = _shard.Store.HasDamage && IsHeldByOthers();
-        for (int count = 0; count < RootsPerTick; count++)
+        for (int count = 0; count < RootsPerTick * scale; count++)
         {
             _nextRoot = (_nextRoot + 1) % _shard.ClusterPartitionCount;
             Publish((ushort)_nextRoot);
         }
     }
 
+    /// <summary>
+    /// On a node with many small partitions, the next exchange does not wait for a tick. No more exchanges run at once,
+    /// and the limit on their bytes is the same.
+    /// </summary>
+    public void OnTurnEnding()
+    {
+        if (_earlyStartsLeft == 0 || !_hasExchangeEnded || _shard.View.Refusal is not null)
+            return;
+        _earlyStartsLeft--;
+        StartExchanges();
+    }
+
     public void OnExchanged(ExchangeOperation exchange)
     {
+        _hasExchangeEnded = true;
         CatchUp.OnExchanged(exchange);
         if (exchange.Purpose is ExchangePurpose.Compare or ExchangePurpose.CompareTrees)
             _antiEntropy.OnExchanged(exchange.ComparedEverything);
+    }
+
+    private void StartExchanges()
+    {
+        _hasExchangeEnded = false;
+        CatchUp.Run();
+        _shard.Tombstones.Participant.Run(CatchUp);
+        _antiEntropy.Run();
     }
 
     /// <summary>Every copy here was compared with others since damage was met here.</summary>

@@ -46,7 +46,8 @@ internal sealed class ExpirySweep(Shard shard) : IScanVisitor, IRequestOwner
     {
         int budget = shard.Options.ExpiryRecordsPerTickMax;
         int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        for (int looked = 0; looked < Math.Min(places, PlacesPerTickMax) && budget > 0; looked++)
+        int lookedMax = Math.Min(places, PlacesPerTickMax * shard.View.Map.PartitionScale);
+        for (int looked = 0; looked < lookedMax && budget > 0; looked++)
         {
             if (Outstanding >= shard.Options.ExpiriesOutstandingMax)
                 return;

@@ -25,6 +25,13 @@ internal sealed class FlushSweep(Shard shard) : IScanVisitor, IResumable
 
     public void Run()
     {
+        long scannedMax = shard.Store.ScannedTotal + RecordsPerTickMax;
+        for (int step = 0; step < shard.View.Map!.PartitionScale && shard.Store.ScannedTotal < scannedMax; step++)
+            Step();
+    }
+
+    private void Step()
+    {
         if (_isParked || !shard.FlushWatermarks.TryNextSweep(out byte keyspace, out ushort partition))
             return;
         _watermark = shard.FlushWatermarks.Of(keyspace, partition).Version;

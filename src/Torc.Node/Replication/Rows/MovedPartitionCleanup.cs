@@ -4,9 +4,9 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Rows;
 
 /// <summary>
-/// Drops the partitions that have moved to other nodes, one per tick, once no topology change is in progress. A change
-/// ends only after a majority of each partition's replicas use the map that ended its move, so no request still relies
-/// on these rows.
+/// Drops the partitions that have moved to other nodes, a few per tick, once no topology change is in progress. A
+/// change ends only after a majority of each partition's replicas use the map that ended its move, so no request still
+/// relies on these rows.
 /// </summary>
 /// <remarks>
 /// This is needed for correctness, not only for space: if the partition moved back, leftover rows whose tombstones have
@@ -37,13 +37,15 @@ internal sealed class MovedPartitionCleanup(Shard shard)
         }
         if (map.IsChanging && (shard.Now.MonotonicMicros < _dropPutOffMicros || !shard.Node.HasFullDisk))
             return;
-        for (; _next < map.PartitionCount; _next++)
+        for (int left = map.PartitionScale; _next < map.PartitionCount; _next++)
         {
             if (!shard.IsHere(_next) || !IsUnused(map, _next) || !shard.Rows.Has(_next))
                 continue;
-            if (shard.Rows.TryDrop(_next))
-                shard.Emit(new NodeEvent(NodeEventKind.PartitionDropped, _next));
-            return;
+            if (!shard.Rows.TryDrop(_next))
+                return;
+            shard.Emit(new NodeEvent(NodeEventKind.PartitionDropped, _next));
+            if (--left == 0)
+                return;
         }
     }
 

@@ -103,7 +103,8 @@ internal sealed class TreeBuilder(Shard shard) : IScanVisitor, IResumable
                 return true;
         }
         int places = shard.View.Map!.PartitionCount * RowTrees.Keyspaces;
-        for (int looked = 0; looked < Math.Min(places, PlacesPerSearchMax); looked++)
+        int lookedMax = Math.Min(places, PlacesPerSearchMax * shard.View.Map.PartitionScale);
+        for (int looked = 0; looked < lookedMax; looked++)
         {
             _place = (_place + 1) % places;
             if (TryBegin((ushort)(_place / RowTrees.Keyspaces), RowTrees.KeyspaceAt(_place % RowTrees.Keyspaces)))

@@ -402,6 +402,7 @@ public sealed class Shard
 
     public void EndTurn()
     {
+        _repair.OnTurnEnding();
         RunWaitingWork();
         Paging.OnTurnEnded();
         Eviction.OnTurnEnded();

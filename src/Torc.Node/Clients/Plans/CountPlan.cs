@@ -1,0 +1,88 @@
+using System.Runtime.InteropServices;
+using Torc.Core.Maps;
+using Torc.Core.Replication;
+using Torc.Node.Cluster.Control;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
+using Torc.Node.Replication.Rows;
+
+namespace Torc.Node.Clients.Plans;
+
+/// <summary>
+/// Counts keys with <see cref="PartitionCount"/>. If there are more partitions than can be asked at once, it sends one
+/// request for all partitions of a shard. The partitions of a group that is refused are then counted one by one.
+/// </summary>
+/// <param name="isDetailed">Count all databases, and their keys with a TTL.</param>
+internal abstract class CountPlan(bool isDetailed) : PartsPlan
+{
+    private readonly List<ushort> _ungrouped = [];
+    private List<ushort>[]? _groups; // null while single partitions are counted
+    private IReadOnlyList<ushort> _singles = [];
+    private ulong _epoch;
+
+    protected void BeginCounting(PlanContext context, IReadOnlyList<ushort> partitions)
+    {
+        ClusterView view = context.Session.View;
+        _singles = partitions;
+        if (partitions.Count > PartsOutstandingMax && view.Refusal is null
+            && view.Map is { Level: >= ClusterLevel.GroupedCounts } map)
+        {
+            _epoch = map.Epoch;
+            _groups = Group(context.Session.Node, view, partitions, Levels.IsLocal(context.Call.ReadLevel));
+        }
+        Begin(context, _groups?.Length ?? partitions.Count);
+    }
+
+    /// <summary>Receives the reply for this many partitions.</summary>
+    protected abstract void OnCount(PlanContext context, int partitions, ReadOnlySpan<byte> reply);
+
+    protected abstract void OnCounted(PlanContext context);
+
+    protected sealed override void Issue(PlanContext context, int part)
+    {
+        ReadOnlySpan<ushort> partitions = _groups is null ? [_singles[part]] : CollectionsMarshal.AsSpan(_groups[part]);
+        Request request = context.NewRequest(InternalCommands.Count);
+        PartitionCount.AddArguments(request, isDetailed, _epoch, partitions);
+        context.IssueToPartition(request, partitions[0]);
+    }
+
+    protected sealed override void OnPart(PlanContext context, int part, ReadOnlySpan<byte> reply)
+    {
+        if (_groups is not null && reply.SequenceEqual(PartitionCount.GroupRefused))
+            _ungrouped.AddRange(_groups[part]);
+        else
+            OnCount(context, _groups?[part].Count ?? 1, reply);
+    }
+
+    protected sealed override void OnAllDone(PlanContext context)
+    {
+        if (_groups is null)
+        {
+            OnCounted(context);
+            return;
+        }
+        _groups = null;
+        _singles = _ungrouped;
+        Begin(context, _singles.Count);
+    }
+
+    private List<ushort>[] Group(TorcNode node, ClusterView view, IReadOnlyList<ushort> partitions, bool isLocal)
+    {
+        Dictionary<int, List<ushort>> byShard = [];
+        foreach (ushort partition in partitions)
+        {
+            int replica = Router.Coordinator(
+                view, CommandKind.PartitionCount, partition, node.IsCompleteHere(partition), isLocal);
+            if (replica == Router.None)
+            {
+                _ungrouped.Add(partition);
+                continue;
+            }
+            int shard = replica != view.Self && node.TaskLayouts.ShardsOf((ushort)replica) is { } shards
+                ? partition % shards
+                : node.ShardOf(partition);
+            (CollectionsMarshal.GetValueRefOrAddDefault(byShard, (replica << 16) | shard, out _) ??= []).Add(partition);
+        }
+        return [.. byShard.OrderBy(static group => group.Key).Select(static group => group.Value)];
+    }
+}

@@ -1,0 +1,129 @@
+using Torc.Core.Changes;
+using Torc.Core.Maps;
+using Torc.Node.Cluster.Control;
+using Torc.Simulator.Runs;
+
+namespace Torc.Tests.Node.Replication.Shards;
+
+/// <summary>What a small cluster pays for many partitions, in virtual time and in bytes between nodes.</summary>
+public sealed class ManyPartitionsTests(ITestOutputHelper output)
+{
+    private const int Few = 256, Many = 2_048, Keys = 500;
+
+    [Fact]
+    public void Eight_times_the_partitions_do_not_slow_down_single_keys_or_background_work()
+    {
+        Dictionary<string, long> few = Measure(Few), many = Measure(Many);
+        foreach (string cost in few.Keys)
+            output.WriteLine($"{cost}: {few[cost]} with {Few} partitions, {many[cost]} with {Many}");
+
+        string[] flat =
+            ["SET bytes", "GET bytes", "DBSIZE bytes", "INFO bytes", "catch-up ms", "expiry ms", "leave ms"];
+        flat.Where(cost => many[cost] > few[cost] * 3 / 2).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(ClusterLevel.GroupedCounts - 1, 2)]
+    [InlineData(ClusterLevel.Newest, 2)]
+    [InlineData(ClusterLevel.Newest, 3)]
+    public void Counts_are_exact_at_any_level_and_with_any_number_of_shards(byte level, int shardsOfOneNode)
+    {
+        var cluster = new LoopCluster(4, partitions: 512, levelMax: level);
+        SetAll(cluster, "EX", "1000");
+        cluster.ShardCount = shardsOfOneNode;
+        cluster.Kill(1);
+        cluster.RestartEmpty(1, wiped: false, starts: 2);
+
+        do
+        {
+            cluster.Elapse(200);
+            cluster[0].CallPatiently("DBSIZE").ShouldBe($":{Keys}");
+            cluster[1].CallPatiently("INFO", "keyspace").ShouldContain($"db0:keys={Keys},expires={Keys},");
+        }
+        while (!IsInSync(cluster[1]));
+    }
+
+    [Fact]
+    public void Info_reports_how_many_partitions_it_could_not_count()
+    {
+        var cluster = new LoopCluster(2, partitions: 512, copies: 1);
+        cluster.Kill(1);
+        cluster.Elapse(100);
+
+        string info = cluster[0].Call("INFO", "keyspace");
+        MsUntil(cluster, () => (info += cluster[0].TakeOutput()).Length > 0);
+
+        info.ShouldContain("torc_partitions_not_counted:256");
+    }
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(8)]
+    public void A_simulated_run_with_faults_and_topology_changes_passes(ulong seed)
+    {
+        Assert.SkipUnless(Environment.GetEnvironmentVariable("TORC_NIGHTLY") == "1", "runs with TORC_NIGHTLY=1");
+        const long Micros = 10_000_000;
+        RunSettings settings = RunPlan.Draw(seed, Micros, changes: true).Settings with { Partitions = 1_024 };
+
+        RunResult result = SimulationRun.Run(RunPlan.Of(seed, settings, Micros));
+
+        result.Violations.ShouldBeEmpty(RunReport.Violations(result));
+    }
+
+    private static Dictionary<string, long> Measure(int partitions)
+    {
+        var cluster = new LoopCluster(4, partitions);
+        cluster.Elapse(2_000);
+        Dictionary<string, long> costs = new()
+        {
+            ["SET bytes"] = BytesOf(cluster, () => SetAll(cluster)) / Keys,
+            ["GET bytes"] = BytesOf(cluster, () => CallForAll(cluster, static key => ["GET", key], "$1 v")) / Keys,
+            ["idle bytes per second"] = BytesOf(cluster, () => cluster.Elapse(1_000)),
+            ["DBSIZE bytes"] = BytesOf(cluster, () => cluster[0].Call("DBSIZE").ShouldBe($":{Keys}")),
+            ["INFO bytes"] = BytesOf(cluster, () => cluster[0].Call("INFO", "keyspace")),
+            ["KEYS bytes"] = BytesOf(cluster, () => cluster[0].Call("KEYS", "*").ShouldStartWith($"*{Keys} ")),
+        };
+        cluster.Kill(1);
+        cluster.RestartEmpty(1, wiped: false, starts: 2);
+        costs["catch-up ms"] = MsUntil(cluster, () => IsInSync(cluster[1]));
+
+        var leave = new ClusterRequest(1, new OperatorRequest.Change(new ChangeRequest.Leave([3])));
+        cluster[0].ControlTurn((control, outbox) => control.Ask(leave, cluster.Now, outbox));
+        costs["leave ms"] = MsUntil(cluster, () => cluster[0].Node.View.Map!.Nodes.Count == 3);
+
+        SetAll(cluster, "PX", "1");
+        costs["expiry ms"] = MsUntil(cluster, () => cluster[0].LiveRecords() == 0);
+        costs["FLUSHDB bytes"] = BytesOf(cluster, () => cluster[0].Call("FLUSHDB").ShouldBe("+OK"));
+        return costs;
+    }
+
+    private static void SetAll(LoopCluster cluster, params string[] options) =>
+        CallForAll(cluster, key => ["SET", key, "v", .. options], "+OK");
+
+    private static void CallForAll(LoopCluster cluster, Func<string, string[]> command, string reply)
+    {
+        for (int key = 0; key < Keys; key++)
+            cluster[0].CallPatiently(command($"key{key}")).ShouldBe(reply);
+    }
+
+    private static bool IsInSync(LoopNode node) => node.Node.AllPartitions.All(partition =>
+        !node.Node.View.Map!.IsReplica(partition, (ushort)node.Index) || node.Node.IsCompleteHere(partition));
+
+    private static long BytesOf(LoopCluster cluster, Action action)
+    {
+        long before = cluster.BytesSent;
+        action();
+        return cluster.BytesSent - before;
+    }
+
+    private static long MsUntil(LoopCluster cluster, Func<bool> isDone)
+    {
+        long ms = 0;
+        for (; !isDone(); ms += 20)
+        {
+            ms.ShouldBeLessThan(120_000);
+            cluster.Elapse(20);
+        }
+        return ms;
+    }
+}
