@@ -18,6 +18,9 @@ public sealed class OverloadTests(ITestOutputHelper output)
     private static readonly int[] Concurrencies = [512, 2_048];
     private static readonly Lazy<double> MeasuredPeak = new(static () => Concurrencies.Max(RateAt));
 
+    /// <summary>The server's default timeouts, from which the node derives its budget.</summary>
+    private static NodeOptions Options => new() { OperationTimeoutMs = 3_000, ForwardTimeoutMs = 3_500 };
+
     private static double Peak => MeasuredPeak.Value;
 
     /// <summary>A whole second's work, which is too much unless the node lowers it.</summary>
@@ -76,7 +79,7 @@ public sealed class OverloadTests(ITestOutputHelper output)
         using LoadedCluster cluster = Start(budget);
         var clients = new LoadClients(cluster, Writes);
         clients.Offer(static _ => 3 * Peak);
-        cluster.Run(3 * Second);
+        cluster.Run(4 * Second);
         LoadTally tally = Measure(cluster, clients);
         output.WriteLine($"peak {Peak:F0}/s; budget {budget}: {RateOf(tally):F0}/s, {tally.Failed} errors");
         return tally;
@@ -105,7 +108,7 @@ public sealed class OverloadTests(ITestOutputHelper output)
         costs.Times(900 / (costs.SocketMicros + costs.CommandMicros + (2 * costs.MessageMicros)));
 
     private static LoadedCluster Start(int budget, string users = "") => new(
-        LoadedCluster.Calm with { Nodes = Nodes, Node = new NodeOptions { PipelinedCommandsMax = budget } },
+        LoadedCluster.Calm with { Nodes = Nodes, Node = Options with { PipelinedCommandsMax = budget } },
         SlowDown(new ProcessorCosts()), seed: 1,
         host => host.Node.Access.UseFile(new MemoryUserFile(users)).ShouldBeNull());
 }
