@@ -19,6 +19,11 @@ public sealed class PipelineBudget
     /// <summary>The smallest budget is this part of <see cref="NodeOptions.PipelinedCommandsMax"/>.</summary>
     private const int FloorOneIn = 8;
 
+    /// <summary>
+    /// With smaller shares, socket writes would take most of the time, which would shrink the budget further.
+    /// </summary>
+    private const int EfficientShareUnits = 24;
+
     /// <summary>Completed work loses one of this many parts, this many times per period.</summary>
     private const int DecaySteps = 8;
 
@@ -45,7 +50,8 @@ public sealed class PipelineBudget
             Interlocked.Add(ref _completedUnits, -forgotten);
         }
         int unitsMax = options.PipelinedCommandsMax;
-        return Math.Clamp(Interlocked.Add(ref _completedUnits, completedUnits), unitsMax / FloorOneIn, unitsMax);
+        int unitsMin = Math.Clamp(Connections * EfficientShareUnits, unitsMax / FloorOneIn, unitsMax);
+        return Math.Clamp(Interlocked.Add(ref _completedUnits, completedUnits), unitsMin, unitsMax);
     }
 
     internal void Join() => Interlocked.Increment(ref _connections);

@@ -36,6 +36,17 @@ public sealed class PipelineWindowTests
         Stuck(1_000).Outstanding.ShouldBe(share);
     }
 
+    [Theory]
+    [InlineData(20, 24)]
+    [InlineData(80, 12)]
+    public void Only_the_configured_maximum_makes_shares_inefficiently_small(int connections, int share)
+    {
+        for (int other = 1; other < connections; other++)
+            Stuck(8);
+
+        Stuck(100).Outstanding.ShouldBe(share);
+    }
+
     [Fact]
     public void Large_commands_count_several_times()
     {
@@ -54,7 +65,7 @@ public sealed class PipelineWindowTests
     }
 
     [Fact]
-    public void The_smallest_window_completes_bulk_loads_and_ordered_pipelines()
+    public void A_small_window_completes_bulk_loads_and_ordered_pipelines()
     {
         for (int other = 0; other < Budget; other++)
             Stuck(8);
