@@ -121,7 +121,7 @@ def run(cluster: Torc, seconds: float, shapes: dict[str, Shape]) -> list[dict[st
 def warm_up(cluster: Torc, seconds: float) -> None:
     for _ in range(WARM_UPS_MAX):
         before = cluster.compiler_seconds(), cluster.processor_seconds()
-        run(cluster, seconds, {"bulk loads": Shape(*PEAK_SHAPES[1]), "short pipelines": Shape(30, 1, TENANT_RATE)})
+        run(cluster, seconds, {"bulk loads": Shape(*PEAK_SHAPES[1]), "short pipelines": Shape(6, 4)})
         if cluster.is_warm_since(*before):
             return
 

@@ -17,7 +17,7 @@ namespace Torc.Node.Clients.Access;
 internal sealed class Throttle
 {
     /// <summary>The commands over its limits that a user may send to a node before its connections pause.</summary>
-    public const int ExcessPerSecond = 1_000;
+    public const int ExcessPerSecond = 200;
 
     /// <summary>A command over the limit counts once more for each multiple of this size.</summary>
     private const int BytesPerExcessCommand = 16 << 10;

@@ -46,7 +46,7 @@ public sealed class ClientConnectionTests : IDisposable
     [Fact]
     public async Task A_throttled_connection_resumes_by_itself_and_ends_when_its_client_has_left()
     {
-        const int count = Throttle.ExcessPerSecond + 200;
+        const int count = Throttle.ExcessPerSecond + 50;
         (IDuplexPipe client, Task served, ClientConnection connection) = _shard.Connect();
         connection.Session.Node.Access.UseFile(new MemoryUserFile("user default on nopass +@all commands-per-second=1"))
             .ShouldBeNull();
