@@ -20,11 +20,13 @@ internal sealed class RebalanceRule
     private (ulong Epoch, PlacementPlan Plan)? _cached;
 
     /// <param name="map">A map without a change in progress.</param>
+    /// <param name="policy">The limits for CPU usage and latency.</param>
     /// <param name="history">The load since the last change.</param>
     /// <param name="hold">The decision of the other rules, which stands unless a rebalance is due.</param>
-    public ScalingDecision Decide(ClusterMap map, LoadHistory history, ScalingDecision.Hold hold)
+    public ScalingDecision Decide(ClusterMap map, ScalingPolicy policy, LoadHistory history, ScalingDecision.Hold hold)
     {
         if (!history.IsFull || !history.Slices.All(static slice => slice.WasWhole)
+            || !history.Recent.All(slice => HasHeadroom(slice, policy))
             || map.Nodes.Count * map.PartitionCount > NodesTimesPartitionsMax)
             return hold;
         PlacementPlan plan = PlanFor(map);
@@ -48,6 +50,13 @@ internal sealed class RebalanceRule
         if (_cached is not { } cached || cached.Epoch != map.Epoch)
             _cached = (map.Epoch, ChangePlanner.Plan(map, new ChangeRequest.Rebalance()));
         return _cached.Value.Plan;
+    }
+
+    private static bool HasHeadroom(LoadSlice slice, ScalingPolicy policy)
+    {
+        Resource processor = Resource.Processor(policy);
+        return processor.Mean(slice) <= processor.Limit * ScalingRules.StayingPart
+            && slice.P99Micros <= policy.P99GoalMs * Instant.MicrosPerMs * ScalingRules.NearGoalPart;
     }
 
     private static bool HasRoom(NodeLoad load, double growth) => Array.TrueForAll(

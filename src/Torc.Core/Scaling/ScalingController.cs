@@ -27,7 +27,17 @@ public sealed record MemberSnapshot(ushort Id, NodeLoad? Load, bool IsAlive, boo
 /// <summary>What the controller goes by at one moment.</summary>
 /// <param name="Members">Those of the map.</param>
 /// <param name="Candidates">Nodes that ask to be let in.</param>
-public sealed record ClusterSnapshot(ClusterMap Map, IReadOnlyList<MemberSnapshot> Members, IReadOnlyList<NodeInfo> Candidates, Instant Now);
+public sealed record ClusterSnapshot(
+    ClusterMap Map, IReadOnlyList<MemberSnapshot> Members, IReadOnlyList<NodeInfo> Candidates, Instant Now)
+{
+    /// <summary>CPU usage is ignored without requests, because more nodes would not reduce background work.</summary>
+    internal IEnumerable<KeyValuePair<ushort, NodeLoad>> Loads()
+    {
+        bool hasRequests = Members.Any(static member => member.Load is { RequestsPerSecond: > 0 });
+        return Members.Where(static member => member.Load is not null).Select(member =>
+            KeyValuePair.Create(member.Id, hasRequests ? member.Load! : member.Load! with { Processor = 0 }));
+    }
+}
 
 /// <param name="self">The member that runs it.</param>
 /// <param name="provisioner">Null: it moves weight, and only suggests nodes.</param>
@@ -39,6 +49,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     private readonly LoadHistory _history = new();
     private readonly Provisioning _provisioning = new(provisioner);
     private readonly RebalanceRule _rebalance = new();
+    private RebalanceMonitor? _monitor;
     private ScalingDecision? _decision;
     private ScalingPolicy? _decidedBy;
     private bool _mayMoveWeight = true;
@@ -54,6 +65,8 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
     {
         ScalingState state = ScalingState.Of(sight.Map);
         Watch(sight, state);
+        _monitor = state.Task == ScalingTask.Rebalancing && sight.Map.IsChanging ? _monitor ?? new() : null;
+        string? reasonToCancel = _monitor?.Observe(sight, state.Policy);
         Reason = "";
         if (state.Controller != self)
             _provisioning.Forget();
@@ -62,6 +75,11 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         if (state.Controller != self)
             return TakesOver(sight, state) ? ScalingSteps.Set(sight.Map, state with { Controller = self }) : null;
         _vacantSinceMicros = null;
+        if (reasonToCancel is not null)
+        {
+            Reason = $"Canceled the rebalance because {reasonToCancel}.";
+            return ScalingSteps.Into(ChangeSteps.Cancel(sight.Map), state.Idle().Noting(sight.Now.WallMs, Reason));
+        }
         (ClusterMap? next, Reason) = state.Task == ScalingTask.None ? Decide(sight, state) : _provisioning.Continue(sight, state);
         return next;
     }
@@ -77,10 +95,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
             (_decision, _mayMoveWeight, _members) = (null, true, map.Nodes.Count);
             return;
         }
-        // What nodes do while nobody asks them anything, such as compacting or compiling their code, is not shared by more of them.
-        bool isAsked = sight.Members.Any(static member => member.Load is { RequestsPerSecond: > 0 });
-        IEnumerable<KeyValuePair<ushort, NodeLoad>> loads = sight.Members.Where(static member => member.Load is not null)
-            .Select(member => KeyValuePair.Create(member.Id, isAsked ? member.Load! : member.Load! with { Processor = 0 }));
+        IEnumerable<KeyValuePair<ushort, NodeLoad>> loads = sight.Loads();
         if (_history.Add(loads, !sight.Members.Any(IsUnwell), state.Policy.CoolDownMicros, sight.Now.MonotonicMicros) || state.Policy != _decidedBy)
             _decision = null;
     }
@@ -111,7 +126,7 @@ public sealed class ScalingController(ushort self, IProvisioner? provisioner)
         {
             _decision = new ScalingRules(map, state, _history) { Unwell = unwell, MayMoveWeight = _mayMoveWeight, Provisioner = provisioner }.Decide();
             if (_decision is ScalingDecision.Hold hold && unwell.Length == 0)
-                _decision = _rebalance.Decide(map, _history, hold);
+                _decision = _rebalance.Decide(map, state.Policy, _history, hold);
         }
         _decidedBy = state.Policy;
         ScalingDecision decision = _decision;

@@ -18,13 +18,13 @@ namespace Torc.Core.Scaling;
 internal sealed class ScalingRules
 {
     /// <summary>Nodes that stay are to be at no more than this part of a limit.</summary>
-    private const double StayingPart = 0.87;
+    internal const double StayingPart = 0.87;
 
     /// <summary>From this part of a limit on, load may be the cause of slow answers, and is worth spreading.</summary>
     private const double BusyPart = 2.0 / 3;
 
     /// <summary>Busy nodes get help from this part of the goal on: help takes a while, and clients wait for a node's sockets too, which it does not see.</summary>
-    private const double NearGoalPart = 2.0 / 3;
+    internal const double NearGoalPart = 2.0 / 3;
 
     /// <summary>Nodes that stay are to be at no more than this part of that. Latency rises more slowly than load.</summary>
     private const double StayingLatencyPart = 0.92;

@@ -68,6 +68,66 @@ public sealed class RebalanceRuleTests
         IsRing(cluster).ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData(0.7, 1_000)]
+    [InlineData(0.62, 40_000)]
+    public void It_waits_for_headroom(double processor, long p99Micros)
+    {
+        ModelCluster cluster = Scattered();
+        cluster.Shape = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
+        cluster.Run(2 * CoolDown);
+
+        IsRing(cluster).ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData(0)] // the controller
+    [InlineData(7)]
+    public void It_is_canceled_when_a_node_stays_down(ushort node)
+    {
+        ModelCluster cluster = Stalled();
+        cluster.Down.Add(node);
+        cluster.Run(55);
+        cluster.Map.IsChanging.ShouldBeTrue();
+        cluster.Run(2 * CoolDown);
+
+        ShouldCancelAndResume(cluster, $"node {node} stayed down");
+    }
+
+    [Theory]
+    [InlineData(0.9, 1_000)]
+    [InlineData(0.62, 60_000)]
+    public void It_is_canceled_when_the_cluster_stays_overloaded(double processor, long p99Micros)
+    {
+        ModelCluster cluster = Stalled();
+        cluster.Shape = (_, load) => load with { Processor = processor, P99Micros = p99Micros };
+        cluster.Run(3);
+        cluster.Map.IsChanging.ShouldBeTrue();
+        cluster.Run(2 * CoolDown);
+
+        ShouldCancelAndResume(cluster, "the cluster is overloaded");
+    }
+
+    private static void ShouldCancelAndResume(ModelCluster cluster, string reason)
+    {
+        (cluster.Map.IsChanging, cluster.State.Task).ShouldBe((false, ScalingTask.None));
+        cluster.State.Notes[^1].Text.ShouldBe($"Canceled the rebalance because {reason}.");
+
+        cluster.Down.Clear();
+        cluster.Shape = static (_, load) => load;
+        cluster.IsStalled = false;
+        cluster.Run(2 * CoolDown);
+        IsRing(cluster).ShouldBeTrue();
+    }
+
+    private static ModelCluster Stalled()
+    {
+        ModelCluster cluster = Scattered();
+        cluster.IsStalled = true;
+        cluster.RunUntil(() => cluster.State.Task == ScalingTask.Rebalancing);
+        return cluster;
+    }
+
     /// <summary>Ten upgraded nodes, without a provisioner and with a load that needs all of them.</summary>
     private static ModelCluster Scattered()
     {
