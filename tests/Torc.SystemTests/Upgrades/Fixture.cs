@@ -26,15 +26,18 @@ internal sealed class Fixture : IDisposable
 
     internal string Sub(string path) => _root.Sub(path);
 
+    /// <summary>A node that is started with this count opens the released logs in place, on any machine.</summary>
+    internal int ShardsOf(string directory) => Directory.GetDirectories(Sub(directory), "shard-*").Length;
+
     /// <summary>Starts the current build on the directories <c>node-0</c> to <c>node-2</c> of a folder.</summary>
-    internal TorcCluster StartCluster(string folder, int shards = 0)
+    internal TorcCluster StartCluster(string folder, int? shards = null)
     {
         string[] flags = [.. Expected.GetProperty("flags").EnumerateArray().Select(static flag => flag.GetString()!)];
         string nameFile = Sub($"{folder}/cluster-name");
         string[] options =
         [
             $"--segment-bytes={flags[Array.IndexOf(flags, "--segment-bytes") + 1]}",
-            $"--shards={shards}",
+            $"--shards={shards ?? ShardsOf($"{folder}/node-0")}",
             .. File.Exists(nameFile) ? [$"--cluster-name={File.ReadAllText(nameFile).Trim()}"] : (string[])[],
         ];
         TorcCluster cluster = TorcCluster.Prepare(3, static id => [$"--rack=rack{id + 1}"], options);

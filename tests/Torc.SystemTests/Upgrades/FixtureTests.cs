@@ -74,12 +74,13 @@ public sealed class FixtureTests
     }
 
     [SystemTheory]
-    [InlineData(Second, 0)]
-    [InlineData(Third, 0)]
+    [InlineData(Second, null)]
+    [InlineData(Third, null)]
     [InlineData(Third, 5)]
-    public void An_encrypted_directory_opens_with_its_key(string name, int shards)
+    public void An_encrypted_directory_opens_with_its_key(string name, int? shards)
     {
         using var fixture = new Fixture(name);
+        shards ??= fixture.ShardsOf("encrypted");
         string[] options = [$"--encryption-key-file={fixture.Sub("key.txt")}", $"--shards={shards}"];
         using var node = new TorcNode(0, FreePorts.Take(TorcCluster.PortsPerNode), fixture.Sub("encrypted"), options);
         node.Restart();

@@ -31,7 +31,7 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
         long offsets = 0;
         for (int shard = 0; shard < sources.Count; shard++)
         {
-            using ShardStore store = Open("checking", sources, shard, out RecoveryReport report);
+            using ShardStore store = OpenSource("checking", sources, shard, out RecoveryReport report);
             state.Read(shard, store, sources[shard], report);
             neededBytes += store.GetLiveRecords().CopyBytes;
             offsets += report.EndOffset;
@@ -70,7 +70,7 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
 
     private void Copy(IReadOnlyList<IDisk> sources, int shard, LogBuilder[] logs)
     {
-        using ShardStore store = Open("copying", sources, shard, out _);
+        using ShardStore store = OpenSource("copying", sources, shard, out _);
         if (!store.GetLiveRecords().TryCopy(TargetOf))
             throw Damaged(shard);
 
@@ -81,19 +81,34 @@ public sealed class Resharder(StorageOptions options, int partitionCount, Instan
     private void Finish(IReadOnlyList<IDisk> targets, int shard, LogBuilder log)
     {
         log.Finish();
-        using ShardStore store = Open("verifying new", targets, shard, out RecoveryReport report);
+        using ShardStore? store = Open("verifying new", targets, shard, out _, out RecoveryReport report);
+        if (store is null)
+            throw new CopyRefusedException($"the new log of shard {shard} cannot be opened: {report.Refusal}");
+        if (report.Damages.Count > 0)
+            throw new CopyRefusedException($"the new log of shard {shard} was not written correctly; check the disk");
         if (report.Records != log.Records)
             throw new CopyRefusedException($"new shard {shard} has {report.Records} records instead of {log.Records}");
     }
 
-    private ShardStore Open(string step, IReadOnlyList<IDisk> disks, int shard, out RecoveryReport report)
+    private ShardStore OpenSource(string step, IReadOnlyList<IDisk> sources, int shard, out RecoveryReport report)
+    {
+        ShardStore store = Open(step, sources, shard, out OpenOutcome outcome, out report)
+            ?? throw new CopyRefusedException($"the log of shard {shard} cannot be opened: {report.Refusal}")
+            {
+                IsDamage = outcome == OpenOutcome.Unreadable,
+            };
+        if (report.Damages.Count == 0)
+            return store;
+        store.Dispose();
+        throw Damaged(shard);
+    }
+
+    private ShardStore? Open(
+        string step, IReadOnlyList<IDisk> disks, int shard, out OpenOutcome outcome, out RecoveryReport report)
     {
         OnStep?.Invoke($"{step} shard {shard}");
         StorageOptions reading = options with { ShardIndex = shard };
-        ShardStore.Open(new ReadOnlyDisk(disks[shard]), reading, now, out ShardStore? store, out report);
-        if (store is not null && report.Damages.Count == 0)
-            return store;
-        store?.Dispose();
-        throw Damaged(shard);
+        outcome = ShardStore.Open(new ReadOnlyDisk(disks[shard]), reading, now, out ShardStore? store, out report);
+        return store;
     }
 }

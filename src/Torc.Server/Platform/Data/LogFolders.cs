@@ -18,7 +18,7 @@ internal sealed class LogFolders(string root, LibcDisk rootDisk, NodeEncryption 
         string path = Path.Combine(root, name);
         _opened.Add(LibcDisk.OpenDirectory(path));
         var folder = new DirectoryInfo(path);
-        if (folder.LinkTarget is not null || Directory.GetLogicalDrives().Contains(path))
+        if (folder.LinkTarget is not null || IsMountPoint(path))
             throw new CopyRefusedException($"{path} is a link or a mount point; make it an ordinary directory");
         foreach (FileSystemInfo entry in folder.EnumerateFileSystemInfos())
         {
@@ -51,4 +51,8 @@ internal sealed class LogFolders(string root, LibcDisk rootDisk, NodeEncryption 
     }
 
     public void Dispose() => _opened.ForEach(static disk => disk.Dispose());
+
+    /// <summary>The mount table has real paths, but the path of a data directory may pass through links.</summary>
+    internal static bool IsMountPoint(string path) => Directory.GetLogicalDrives().Contains(
+        Libc.RealPath(path) ?? throw new CopyRefusedException($"the path {path} cannot be resolved"));
 }

@@ -43,6 +43,11 @@ internal sealed class ShardSwitch(ILogFolders folders, Action<Identity> save)
             DeleteNewFolders();
             throw;
         }
+        catch (Exception error) when (error is DiskFailedException or IOException or UnauthorizedAccessException)
+        {
+            DeleteNewFolders();
+            throw new CopyRefusedException(error.Message);
+        }
         Identity committed = identity with { ShardCount = (ushort)count, IsSwitchingShards = true };
         save(committed);
         Complete(committed);

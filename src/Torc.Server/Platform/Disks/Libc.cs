@@ -112,6 +112,17 @@ internal static partial class Libc
             && (*(ushort*)(result + modeOffset) & typeMask) == socketType;
     }
 
+    /// <summary>Resolves every symbolic link in a path. Returns null if that fails.</summary>
+    internal static unsafe string? RealPath(string path)
+    {
+        const int pathBytesMax = 4096;
+        byte* resolved = stackalloc byte[pathBytesMax];
+        return Marshal.PtrToStringUTF8(Resolve(path, resolved));
+    }
+
+    [LibraryImport("libc", EntryPoint = "realpath", StringMarshalling = StringMarshalling.Utf8)]
+    private static unsafe partial nint Resolve(string path, byte* resolved);
+
     [LibraryImport("libc", EntryPoint = "geteuid")]
     internal static partial uint UserId();
 

@@ -228,6 +228,33 @@ public sealed class ResharderTests
     }
 
     [Fact]
+    public void The_log_of_another_shard_is_refused_with_the_reason()
+    {
+        var cluster = new LoopCluster(1, storage: OnDisk);
+
+        Should.Throw<CopyRefusedException>(() => Reshard(cluster, [cluster[0].Disks[1]], 2))
+            .Message.ShouldMatch("^the log of shard 0 cannot be opened: .+");
+    }
+
+    [Fact]
+    public void A_bad_copy_is_not_blamed_on_the_old_log()
+    {
+        var cluster = new LoopCluster(1, storage: OnDisk);
+        var target = new CrashableDisk();
+        var resharder = new Resharder(OnDisk, cluster.Partitions, cluster.Now)
+        {
+            OnStep = step =>
+            {
+                if (step == "verifying new shard 0")
+                    target.FlipBits(FirstSegmentOf(target), offset: 0, byteCount: 32, count: 20, new SeededRandom(1));
+            },
+        };
+
+        Should.Throw<CopyRefusedException>(() => resharder.Run(cluster[0].Disks, [target]))
+            .Message.ShouldStartWith("the new log of shard 0 ");
+    }
+
+    [Fact]
     public void An_unknown_internal_record_is_refused()
     {
         var cluster = new LoopCluster(1, storage: OnDisk);

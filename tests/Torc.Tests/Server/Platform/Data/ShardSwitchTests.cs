@@ -53,6 +53,23 @@ public sealed class ShardSwitchTests
         ShouldBeComplete(directory, 2);
     }
 
+    [Theory]
+    [InlineData(4)] // while the second new folder is created
+    [InlineData(20)] // during the copy
+    public void A_disk_error_before_the_commit_point_leaves_the_old_shards(int mutation)
+    {
+        CrashableFolders directory = Create(2);
+        directory.BeforeMutation = () =>
+        {
+            if (--mutation == 0)
+                throw new DiskFailedException("No space left on device");
+        };
+
+        Should.Throw<CopyRefusedException>(() => directory.Start(3)).Message.ShouldBe("No space left on device");
+
+        ShouldBeComplete(directory, 2);
+    }
+
     private static Name NameOf(int key) => new(0, (ushort)(key % Partitions), $"key{key}");
 
     private static Row RowOf(int key) => new(RecordFlags.None, 1, $"{key}".PadRight(400, 'v'));
