@@ -22,8 +22,8 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// <summary>Those that SCRIPT LOAD was given.</summary>
     public IReadOnlyList<Definition> Scripts => field ??= ReadSources(ScriptStore.Scripts.ToArray(), Words("SCRIPT LOAD"));
 
-    /// <summary>None while the nodes went by their own settings.</summary>
-    public IReadOnlyList<Definition> Users => field ??= cluster.Map.Users.IsEmpty ? [] : [.. UserTable.Decode(cluster.Map.Users.Span, CommandFamilies.CreateTable()).All.Select(OfUser)];
+    /// <summary>The names of the users that have rate limits.</summary>
+    public IReadOnlyList<string> LimitedUsers => [.. Users.Where(static user => !user.Limits.IsNone).Select(NameOf)];
 
     /// <summary>Of a restore into it that had not ended; empty when there was none.</summary>
     public string RestoreNote => Encoding.UTF8.GetString(SystemValue(RestoreCommands.NoteKey.ToArray())?.Bytes ?? []);
@@ -31,14 +31,23 @@ public sealed class SavedDefinitions(SavedCluster cluster)
     /// <summary>Whether an import was unfinished, so that the saved expiry times may be held.</summary>
     public bool HasUnfinishedImport => SystemValue(ImportNote.Key.ToArray()) is { Bytes.Length: > 0 };
 
+    private IReadOnlyList<User> Users => field ??= cluster.Map.Users.IsEmpty
+        ? []
+        : [.. UserTable.Decode(cluster.Map.Users.Span, CommandFamilies.CreateTable()).All];
+
+    /// <summary>The users for a cluster at the given level. Empty if the nodes had them from their settings.</summary>
+    public IReadOnlyList<Definition> UsersFor(int targetLevel) => [.. Users.Select(user => OfUser(user, targetLevel))];
+
     private static byte[][] Words(string text) => [.. text.Split(' ').Select(Names.Bytes)];
 
-    private Definition OfUser(User user)
+    private static string NameOf(User user) => Encoding.UTF8.GetString(Names.Bytes(user.Name));
+
+    private static Definition OfUser(User user, int targetLevel)
     {
         string reset = $"ACL SETUSER {user.Name} off resetpass resetkeys resetchannels -@all clearselectors";
-        if (cluster.Map.Level >= ClusterLevel.RateLimits)
+        if (targetLevel >= ClusterLevel.RateLimits)
             reset += " " + RateLimits.ResetRules;
-        return new(Encoding.UTF8.GetString(Names.Bytes(user.Name)), [[.. Words(reset), .. Words(user.Line)[2..]]]);
+        return new(NameOf(user), [[.. Words(reset), .. Words(user.Line)[2..]]]);
     }
 
     private Definition[] ReadIndexes()

@@ -24,6 +24,7 @@ public sealed class Login
     private readonly Session _session;
     private readonly AccessControl _access;
     private State _state = null!;
+    private bool _servesAdmittedCommand;
 
     internal Login(Session session)
     {
@@ -114,6 +115,17 @@ public sealed class Login
             return false;
         SetUser(users, user, isIn: true);
         return true;
+    }
+
+    /// <summary>
+    /// Like <see cref="TryActFor"/>, for a connection that carries out one command that was already admitted. Its work
+    /// counts toward the user's rate limits, but is never refused or paused.
+    /// </summary>
+    public bool TryServeCommandOf(Identity identity)
+    {
+        _servesAdmittedCommand = true;
+        Throttle = null;
+        return TryActFor(identity);
     }
 
     /// <summary>Whether there is a user of this name, on or off.</summary>
@@ -222,7 +234,7 @@ public sealed class Login
         if (!IsAuthenticated || user.Limits.IsNone)
             Throttle = null;
         else if (Throttle?.IsFor(user) != true)
-            Throttle = new Throttle(user, _access.Limited.UsageOf(user));
+            Throttle = new Throttle(user, _access.Limited.UsageOf(user), _servesAdmittedCommand);
     }
 
     internal AuditRecord Record(Request request, CommandOrigin origin, string outcome) =>

@@ -4,6 +4,7 @@
 //   transaction with more commands than the limit could never run.
 // - Commands such as SELECT and AUTH are never refused, because they decide what the commands after them mean. Neither
 //   are administrative commands, so an administrator can always undo a limit.
+// - The internal connection of MIGRATE or SYNC is only charged, because a refusal would stop that command halfway.
 // - Refusing a command costs almost as much as running it. So commands over the limit have a rate of their own, beyond
 //   which the connection pauses and its input waits in the socket.
 
@@ -24,12 +25,14 @@ internal sealed class Throttle
 
     private readonly User _user;
     private readonly UserUsage _usage;
+    private readonly bool _onlyCharges;
     private long _pausedUntilMicros;
 
-    public Throttle(User user, UserUsage usage)
+    public Throttle(User user, UserUsage usage, bool onlyCharges)
     {
         _user = user;
         _usage = usage;
+        _onlyCharges = onlyCharges;
         usage.Follow(user.Limits);
     }
 
@@ -76,7 +79,7 @@ internal sealed class Throttle
             commands += 1 + transaction.Commands.Count;
             bytes += transaction.ArgumentBytes;
         }
-        if (_usage.CommandTokens.WaitMicros(now) == 0 && _usage.ByteTokens.WaitMicros(now) == 0)
+        if (_onlyCharges || (_usage.CommandTokens.WaitMicros(now) == 0 && _usage.ByteTokens.WaitMicros(now) == 0))
         {
             _usage.ChargeCommands(commands, _user.Limits, now);
             ChargeBytes(bytes, now);

@@ -45,11 +45,13 @@ internal sealed class RestorePlan(RestoreOptions wish, ChosenBackup chosen, Back
 
     internal IReadOnlyList<Definition> Scripts => wish.IsWhole ? _definitions.Scripts : [];
 
-    internal IReadOnlyList<Definition> Users => wish.WithUsers ? _definitions.Users : [];
+    internal IReadOnlyList<string> LimitedUsers => wish.WithUsers ? _definitions.LimitedUsers : [];
 
     internal bool LeavesOutUsers => wish is { IsWhole: true, WithUsers: false } && !Map.Users.IsEmpty;
 
     private bool HasUnfinishedImport => _hasUnfinishedImport ??= _definitions.HasUnfinishedImport;
+
+    internal IReadOnlyList<Definition> UsersFor(int level) => wish.WithUsers ? _definitions.UsersFor(level) : [];
 
     internal string LevelsOf(int keyspace) => Map.Keyspaces[keyspace].DescribeDefaults();
 

@@ -23,6 +23,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
 
     private readonly RestoreOptions _wish = plan.Wish;
     private readonly ExpectedRoots _expected = new(target.Partitions, target.NowMs, target.Level);
+    private readonly IReadOnlyList<Definition> _users = plan.UsersFor(target.Level);
     private readonly Dictionary<byte, long> _keysThere = [];
     private byte[][] _indexesThere = [];
     private int _librariesThere;
@@ -51,6 +52,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             return Prove();
         }
         CheckRights();
+        CheckRateLimits();
         Look();
         (string notedOptions, int? written) = ReadNote();
         ShowPlan(written);
@@ -72,6 +74,16 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
         return _wish.Mode == RestoreMode.Plan || await Restore(written);
     }
 
+    private void CheckRateLimits()
+    {
+        if (target.Level < ClusterLevel.RateLimits && plan.LimitedUsers is [string user, ..])
+        {
+            throw new RestoreException(
+                $"user {user} has rate limits, which require cluster level {ClusterLevel.RateLimits}, but the cluster "
+                + $"is at level {target.Level}. Nothing was changed. Upgrade the cluster, or restore without --users");
+        }
+    }
+
     private void CheckRights()
     {
         (bool IsNeeded, string Commands)[] needs =
@@ -85,7 +97,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (plan.Indexes.Count > 0, "ft.create ft.dropindex ft.synupdate ft.aliasupdate"),
             (plan.Libraries.Count > 0, "function|load"),
             (plan.Scripts.Count > 0, "script|load"),
-            (plan.Users.Count > 0, "acl|setuser"),
+            (_users.Count > 0, "acl|setuser"),
         ];
         if (target.Denied(needs.Where(static need => need.IsNeeded).SelectMany(static need => need.Commands.Split(' ')).Distinct()) is [_, ..] denied)
             throw new RestoreException(
@@ -157,7 +169,7 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
             (plan.Libraries.Count, "function library", "function libraries"),
             (plan.Scripts.Count, "script", null),
                 (OtherLevels.Length, "database's consistency levels", "databases' consistency levels"),
-            (OtherPolicies.Length, "conflict policy", "conflict policies"), (plan.Users.Count, "user", null));
+            (OtherPolicies.Length, "conflict policy", "conflict policies"), (_users.Count, "user", null));
         if (beside is not null)
             Console.Out.WriteLine($"Also restored: {beside}.");
         if (plan.LeavesOutUsers)
@@ -198,9 +210,9 @@ internal sealed class RestoreRun(RestorePlan plan, RestoreTarget target, Cancell
                 Define();
             WriteKeys(written ?? 0);
             bool suffices = plan.TellProblems() || _wish.AcceptsLoss, isProved = Prove();
-            Make(plan.Users.Where(user => user.Name != target.User));
+            Make(_users.Where(user => user.Name != target.User));
             target.Call(cancelled, "TORC.RESTORE", "NOTE", "");
-            Make(plan.Users.Where(user => user.Name == target.User));
+            Make(_users.Where(user => user.Name == target.User));
             return suffices && isProved;
         }
         catch (Exception error) when (error is RestoreException or RefusedException or IOException or OperationCanceledException)

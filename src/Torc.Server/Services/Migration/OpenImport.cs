@@ -35,7 +35,10 @@ internal sealed record OpenImport(ImportPhase Phase, string Source)
     internal static void RequireNone(ICommandChannel cluster)
     {
         using CommandBatch query = Query();
-        if (Of(cluster.Call(query)) is { } open)
+        RespValue[] replies = cluster.Call(query);
+        if (Array.Find(replies, static reply => reply.IsError && reply.Text.Split(' ')[0] == "THROTTLED") is { } error)
+            throw new MigrationException($"cannot check for an unfinished import: {error.Text}");
+        if (Of(replies) is { } open)
         {
             throw new MigrationException($"the import from {open.Source} has not finished. Let it finish, or end it "
                 + "with 'torc import --finish'");

@@ -127,7 +127,7 @@ internal sealed partial class TransferRunner(
             bool isLoggedIn = false;
             inner.Client.Act(session =>
             {
-                isLoggedIn = session.Login.TryActFor(caller.User);
+                isLoggedIn = session.Login.TryServeCommandOf(caller.User);
                 session.LibraryName = "transfer";
                 session.ReadLevel = ConsistencyLevel.Quorum;
                 session.WriteLevel = ConsistencyLevel.Quorum;

@@ -1,8 +1,12 @@
 using Torc.Base;
+using Torc.Commands.Migration;
+using Torc.Commands.Restore.Reading;
 using Torc.Core.Maps;
 using Torc.Node.Clients.Access;
 using Torc.Node.Cluster.Control;
+using Torc.Protocols.Resp;
 using Torc.Server.Platform.Metrics;
+using Torc.Server.Services.Migration;
 using Torc.Server.Services.Monitoring;
 using Torc.Sql;
 using Torc.Tests.Commands;
@@ -79,6 +83,42 @@ public sealed class RateLimitTests
 
         Client.Call("EVAL", Script, "1", "n").ShouldBe("$1 9");
         Client.Call("EVAL", Script, "1", "n").ShouldStartWith(Throttled);
+    }
+
+    [Fact]
+    public void The_internal_connection_of_a_transfer_is_charged_but_never_refused()
+    {
+        Exhaust();
+        Client.Session.Login.TryServeCommandOf(Client.Session.Login.Identity).ShouldBeTrue();
+
+        Admitted(20).ShouldBe(20);
+        Client.CallTogether("MULTI", "DEL n", "EXEC").ShouldEndWith("*1 :1");
+
+        _cluster.Elapse(2_000);
+        Client.Reconnect();
+        Client.CallTogether("AUTH ada x", "GET n").ShouldContain(Throttled);
+    }
+
+    [Fact]
+    public void A_throttled_check_for_an_unfinished_import_fails()
+    {
+        using var channel = new ThrottledChannel();
+
+        Should.Throw<MigrationException>(() => OpenImport.RequireNone(channel)).Message.ShouldContain("THROTTLED");
+    }
+
+    [Theory]
+    [InlineData(ClusterLevel.RateLimits, true)]
+    [InlineData(ClusterLevel.RateLimits - 1, false)]
+    public void A_restore_uses_the_rules_only_if_its_target_has_them(int level, bool hasRules)
+    {
+        SetUser("commands-per-second=5");
+        using var saved = new SavedCluster(Client.Node.View.Map!, []);
+        var definitions = new SavedDefinitions(saved);
+
+        definitions.UsersFor(level).Single(static user => user.Name == "default").Commands[0]
+            .Any(static word => RateLimits.IsRule(Names.Of(word))).ShouldBe(hasRules);
+        definitions.LimitedUsers.ShouldBe(["ada"]);
     }
 
     [Fact]
@@ -202,5 +242,19 @@ public sealed class RateLimitTests
         Client.ControlTurn((control, outbox) => control.Ask(request, _cluster.Now, outbox));
         _cluster.Elapse(2_000);
         Client.TakeOutput().ShouldBe("+OK");
+    }
+
+    private sealed class ThrottledChannel : ICommandChannel
+    {
+        public RespValue[] Call(CommandBatch batch)
+        {
+            ReadOnlySpan<byte> error = "-THROTTLED try again\r\n"u8;
+            new RespReplyReader().Read(ref error, out RespValue? reply, out _);
+            return [.. Enumerable.Repeat(reply!, batch.Count)];
+        }
+
+        public void Dispose()
+        {
+        }
     }
 }
