@@ -232,6 +232,9 @@ public sealed record NodeOptions
         IndirectProbes = IndirectProbes,
     };
 
+    /// <summary>A peer has as long to open or close an on-demand link as it may be silent on an open one.</summary>
+    internal long LinkTimeoutMicros => PeerSilenceMs * Instant.MicrosPerMs;
+
     internal bool UsesLinksOnDemand(byte level, int nodes) =>
         level >= ClusterLevel.LinksOnDemand && nodes > FullMeshNodesMax;
 }

@@ -105,13 +105,17 @@ internal sealed class PeerListener(
         {
             if (handshake!.IsGuest)
                 return true;
-            if (!_crossed.TryAnswer(node.View.Self, peer.Node, isLast))
+            if (!_crossed.TryAnswer(node.View.Self, peer.Node, isLast, () => IsLate(peer)))
                 return false;
             if (isLast)
                 opening = peer.Node;
             return true;
         }
     }
+
+    /// <summary>With links on demand, both sides often dial at once, and send frames on the first link.</summary>
+    private bool IsLate(PeerGreeting peer) =>
+        node.View.UsesLinksOnDemand && links.Of(peer.Node)?.MayHaveOvertaken(peer, HostClock.MonotonicMicros) == true;
 
     /// <summary>Accepted connections share one rate limit per reason, so that strangers cannot flood the log.</summary>
     private void LogRefusal(ConnectionContext connection, bool dialled, string reason)

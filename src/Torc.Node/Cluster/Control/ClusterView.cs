@@ -15,6 +15,9 @@ public sealed record PeerState(NodeInfo Node, bool IsUp, ImmutableArray<bool> In
     /// <summary>It lives as far as this node can find out, by way of others too; one that lives may still be out of reach from here.</summary>
     public bool IsAlive { get; init; }
 
+    /// <summary>Only the voters report this peer, so its latency is unknown and a request waits for a link.</summary>
+    public bool IsRelayed { get; init; }
+
     /// <summary>It said that its disk is slow beside those of others: it is asked for what others cannot do.</summary>
     public bool HasSlowDisk { get; init; }
 
@@ -162,7 +165,7 @@ public sealed class ClusterView(ushort self, ClusterMap? map, ImmutableArray<Pee
         a.Responsiveness == b.Responsiveness && a.ReportedOutages == b.ReportedOutages && a.IsUp == b.IsUp
         && a.IsAlive == b.IsAlive && a.HasSlowDisk == b.HasSlowDisk && a.HasFullDisk == b.HasFullDisk
         && a.IsStopping == b.IsStopping && a.HasHints == b.HasHints && a.Node == b.Node && a.MapEpoch == b.MapEpoch
-        && a.Incomplete == b.Incomplete && !IsOtherOffset(a, b) && !IsOtherLatency(a, b);
+        && a.Incomplete == b.Incomplete && a.IsRelayed == b.IsRelayed && !IsOtherOffset(a, b) && !IsOtherLatency(a, b);
 
     /// <summary>Offsets are shown to people. One is the difference of two readings in whole milliseconds, and goes to and fro by one.</summary>
     private static bool IsOtherOffset(PeerState a, PeerState b) => Math.Abs(a.ClockOffsetMs - b.ClockOffsetMs) >= 5;

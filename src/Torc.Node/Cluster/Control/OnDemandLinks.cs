@@ -20,15 +20,14 @@ namespace Torc.Node.Cluster.Control;
 
 internal sealed class OnDemandLinks(NodeOptions options)
 {
-    /// <summary>How long frames wait for a link. It leaves a request time to try another node.</summary>
-    public const long TimeoutMicros = 1_000_000;
+    /// <summary>Spreads out the handshakes of a node that needs links to all members.</summary>
+    private const int OpensPerTickMax = 32;
 
     private const long ShortDelayMicros = 50_000, LongDelayMicros = 500_000;
 
     private readonly List<Peer> _active = []; // all that are not closed
     private Peer?[] _peers = []; // by node ID
     private ushort _self;
-    private bool _needsAll;
 
     private enum LinkState
     {
@@ -130,16 +129,17 @@ internal sealed class OnDemandLinks(NodeOptions options)
     /// <summary>Opens links to all members while <paramref name="needsAll"/> is set, and enforces timeouts.</summary>
     public void Tick(bool needsAll, Instant now, Outbox outbox)
     {
-        if (needsAll != _needsAll)
+        if (needsAll)
         {
-            _needsAll = needsAll;
-            foreach (Peer peer in _peers.OfType<Peer>())
-                OpenIfNeeded(peer, now, outbox);
+            foreach (Peer? peer in _peers.Where(static peer => peer?.State == LinkState.Closed).Take(OpensPerTickMax))
+                Enter(peer!, LinkState.Opening, now, outbox);
         }
         foreach (Peer peer in _active)
         {
+            if (needsAll && peer.State == LinkState.Open)
+                peer.SinceMicros = now.MonotonicMicros;
             if (peer.State is LinkState.Open or LinkState.Failed
-                || now.MonotonicMicros - peer.SinceMicros < TimeoutMicros)
+                || now.MonotonicMicros - peer.SinceMicros < options.LinkTimeoutMicros)
                 continue;
             if (peer.State != LinkState.Opening)
                 outbox.LinksToClose.Add(peer.Node);
@@ -203,14 +203,14 @@ internal sealed class OnDemandLinks(NodeOptions options)
     {
         if (peer.State != LinkState.Open)
             return false;
-        if (peer.Queue.TakeUsed() || peer.IsPermanent || _needsAll)
+        if (peer.Queue.TakeUsed() || peer.IsPermanent)
             peer.SinceMicros = now.MonotonicMicros;
         return now.MonotonicMicros - peer.SinceMicros > options.LinkIdleMs * Instant.MicrosPerMs;
     }
 
     private void OpenIfNeeded(Peer peer, Instant now, Outbox outbox)
     {
-        if (peer.State == LinkState.Closed && (peer.IsPermanent || _needsAll || peer.Queue.HasFrames))
+        if (peer.State == LinkState.Closed && (peer.IsPermanent || peer.Queue.HasFrames))
             Enter(peer, LinkState.Opening, now, outbox);
     }
 

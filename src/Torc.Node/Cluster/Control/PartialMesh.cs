@@ -47,7 +47,7 @@ internal sealed class PartialMesh(
         _witnesses.Send(map.Voters.Where(linked.Contains), outbox);
         foreach (ushort peer in linked)
         {
-            if (_statuses.Of(peer) is not null)
+            if (MayClose(peer, now))
                 Links.OfferToClose(peer, now, outbox);
         }
     }
@@ -61,9 +61,7 @@ internal sealed class PartialMesh(
                 Links.OnPeerBack(id, now);
         }
         _witnesses.Expire(now, Changed);
-        bool needsAll = _statuses.LacksMajority(now) || node.Broker.HasAnnouncedTopics
-            || node.Scaling is { IsController: true };
-        Links.Tick(needsAll, now, outbox);
+        Links.Tick(NeedsAllLinks(now), now, outbox);
         _relay.Tick(view, linked, now, outbox);
         _active.Clear();
         Links.CollectActive(_active);
@@ -85,7 +83,7 @@ internal sealed class PartialMesh(
             return false;
         if (message.Kind == PeerMessageKind.LinkClosing)
             Links.OnClosing(from, now, outbox);
-        else if (_statuses.Of(from) is not null)
+        else if (MayClose(from, now))
             Links.OnIdle(from, now, outbox);
         return true;
     }
@@ -102,6 +100,7 @@ internal sealed class PartialMesh(
         return new PeerState(member, IsUp: true, status.Incomplete, LatencyMicros: 0, ClockOffsetMs: 0)
         {
             IsAlive = true,
+            IsRelayed = true,
             HasHints = status.HasHints,
             HasFullDisk = status.HasFullDisk,
             HasSlowDisk = status.HasSlowDisk,
@@ -109,6 +108,11 @@ internal sealed class PartialMesh(
             MapEpoch = status.MapEpoch,
         };
     }
+
+    private bool NeedsAllLinks(Instant now) =>
+        _statuses.LacksMajority(now) || node.Broker.HasAnnouncedTopics || node.Scaling is { IsController: true };
+
+    private bool MayClose(ushort peer, Instant now) => _statuses.Of(peer) is not null && !NeedsAllLinks(now);
 
     private bool IsUp(ushort member, Instant now) =>
         isReachable(member, now) || (Links.CanOpen(member) && _statuses.Of(member) is not null);

@@ -58,7 +58,7 @@ internal sealed class RelayedStatuses(TorcNode node, Func<ushort, Instant, bool>
         }
         _minoritySinceMicros = count + own > map.Voters.Count / 2 ? null : _minoritySinceMicros ?? now.MonotonicMicros;
         // The last statuses stay valid until this node has had time to open its own links.
-        if (now.MonotonicMicros - _minoritySinceMicros < _silenceMicros + OnDemandLinks.TimeoutMicros && count == 0)
+        if (now.MonotonicMicros - _minoritySinceMicros < _silenceMicros + node.Options.LinkTimeoutMicros && count == 0)
             return;
         if (!_isMergeDue && sources[..count].SequenceEqual(CollectionsMarshal.AsSpan(_sources)))
             return;

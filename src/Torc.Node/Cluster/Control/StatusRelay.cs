@@ -30,8 +30,9 @@ internal sealed class StatusRelay(TorcNode node, Func<ushort, Instant, bool> isH
             _readyMicros = null;
             return;
         }
-        // A new voter that is still opening its links would make members look down.
-        _readyMicros ??= now.MonotonicMicros + OnDemandLinks.TimeoutMicros;
+        // A new voter that is still opening its links would make members look down. It cannot wait for the whole
+        // timeout, because members that have no reports by then dial everyone.
+        _readyMicros ??= now.MonotonicMicros + node.Options.LinkTimeoutMicros / 2;
         if (now.MonotonicMicros < _readyMicros && view.Peers.Any(peer => !IsKnown(peer.Node.Id, view, now)))
             return;
         _readyMicros = now.MonotonicMicros;

@@ -71,7 +71,7 @@ public static class Router
             int reluctance = view.ReluctanceOf(node);
             if (reluctance == 0 && (first || node == view.Self))
                 return node;
-            long latency = view.PeerOf(node)!.LatencyMicros;
+            long latency = view.PeerOf(node) is { IsRelayed: false } peer ? peer.LatencyMicros : long.MaxValue;
             bool isBetter = best == None || (first
                 ? reluctance < bestReluctance
                 : isNear != bestIsNear ? isNear : reluctance != bestReluctance ? reluctance < bestReluctance : latency < bestLatency);

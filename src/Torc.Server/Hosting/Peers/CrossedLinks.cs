@@ -23,10 +23,13 @@ internal sealed class CrossedLinks(Func<ushort, bool> isLinked)
     /// <param name="self">This node.</param>
     /// <param name="peer">Who it says it is.</param>
     /// <param name="isLast">To the peer the link is open with this answer. Then <see cref="End"/> has to follow.</param>
-    internal bool TryAnswer(ushort self, ushort peer, bool isLast)
+    /// <param name="isLate">Whether a link has overtaken this greeting. Replacing that link would lose frames.</param>
+    internal bool TryAnswer(ushort self, ushort peer, bool isLast, Func<bool>? isLate = null)
     {
         lock (_gate)
         {
+            if (isLate?.Invoke() == true)
+                return false;
             if (self > peer)
                 return true;
             if (_greeted.Contains(peer))

@@ -26,6 +26,10 @@ internal sealed class PeerLink : IDisposable
     /// <summary>The longest frame has to fit behind some others.</summary>
     private const long WaitingBytesMin = PeerFrame.LengthMax + (8L << 20);
 
+    /// <summary>Longer than a handshake may take.</summary>
+    private const long RecentMicros = 5_000_000;
+
+    private readonly long _openedMicros = HostClock.MonotonicMicros;
     private readonly long _unfinishedBytesMax;
     private readonly IDuplexPipe _pipe;
     private readonly PipeSender _sender;
@@ -66,6 +70,10 @@ internal sealed class PeerLink : IDisposable
     internal long HeardMicros => Interlocked.Read(ref _heardMicros);
 
     internal string EndReason => _endReason;
+
+    /// <summary>Whether the same process may have sent this greeting before the link opened.</summary>
+    internal bool MayHaveOvertaken(PeerGreeting greeting, long nowMicros) =>
+        greeting.Incarnation == Greeting.Incarnation && nowMicros - _openedMicros < RecentMicros;
 
     /// <summary>Sends sealed frames; never waits. Frames for a link that ended are lost, as the network may lose them.</summary>
     internal void Send(ReadOnlySpan<byte> frames)

@@ -62,7 +62,7 @@ public sealed class LargeClusterTests
         node.View.IsUp(9).ShouldBeTrue();
 
         new LoadClients(cluster, AnyNode).Offer(static _ => 300);
-        cluster.RunUntil(() => !node.View.IsUp(9), 3 * Second).ShouldBeTrue();
+        cluster.RunUntil(() => !node.View.IsUp(9), 5 * Second).ShouldBeTrue();
         node.View.IsAlive(9).ShouldBeTrue();
 
         cluster.Callers.Network.Heal(5, 9);

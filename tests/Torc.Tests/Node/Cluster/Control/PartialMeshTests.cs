@@ -3,6 +3,8 @@ using Torc.Node;
 using Torc.Node.Cluster.Control;
 using Torc.Node.Cluster.Links;
 using Torc.Node.Cluster.Messages;
+using Torc.Node.Replication.Contracts;
+using Torc.Node.Replication.Operations;
 
 namespace Torc.Tests.Node.Cluster.Control;
 
@@ -84,6 +86,74 @@ public sealed class PartialMeshTests
         _cluster[Near].Call("UNSUBSCRIBE");
         _cluster.Elapse(3_000);
         _cluster.AreLinked(Near, Far).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_subscription_just_before_the_idle_deadline_keeps_the_link()
+    {
+        var ahead = new LoopCluster(8, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+        var cluster = new LoopCluster(8, shards: 1, copies: 1, options: Options with { LinkIdleMs = 3_200 });
+        ahead.Elapse(20);
+        for (int ticks = 0; ahead.AreLinked(Near, Far); ticks++)
+        {
+            ticks.ShouldBeLessThan(500);
+            ahead.Elapse(20);
+            cluster.Elapse(20);
+        }
+
+        cluster[Far].Call("SUBSCRIBE", "news");
+        cluster.Run();
+        cluster.Elapse(1_000);
+
+        cluster.AreLinked(Near, Far).ShouldBeTrue();
+    }
+
+    [Fact]
+    public void A_link_may_take_as_long_to_open_as_a_peer_may_be_silent()
+    {
+        _cluster[Near].Call("SUBSCRIBE", "news");
+        _cluster.Elapse(Options.PeerSilenceMs - 100);
+        Connect(Far);
+        _cluster.Events.ShouldNotContain(static happened => happened.Kind == NodeEventKind.PeerDown);
+
+        _cluster.Elapse(200);
+        View.IsUp(Far).ShouldBeTrue();
+        View.IsUp(Third).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_node_that_needs_all_links_dials_in_batches()
+    {
+        var cluster = new LoopCluster(40, partitions: 64, shards: 1, copies: 1, options: Options);
+        cluster.Elapse(1_000);
+        cluster[Near].Call("SUBSCRIBE", "news");
+
+        cluster.Elapse(20);
+        cluster[Near].Node.Control.Targets.Length.ShouldBe(32);
+        cluster.Elapse(20);
+        cluster[Near].Node.Control.Targets.Length.ShouldBe(34);
+    }
+
+    [Fact]
+    public void A_read_goes_to_a_linked_replica_if_there_is_one()
+    {
+        var cluster = new LoopCluster(12, partitions: 64, shards: 1, copies: 2, options: Options);
+        cluster.Elapse(1_000);
+        ClusterView view = cluster[Near].Node.View;
+        int choices = 0;
+
+        for (int partition = 0; partition < view.Map!.PartitionCount; partition++)
+        {
+            ushort[] replicas = view.Map.ReplicasOf(partition).ToArray();
+            int chosen = Router.Coordinator(view, CommandKind.Read, partition, selfComplete: true, isLocal: false);
+            chosen.ShouldBeOneOf(replicas[0], replicas[1]);
+            if (replicas.Contains(Near) || cluster.AreLinked(Near, replicas[0]) == cluster.AreLinked(Near, replicas[1]))
+                continue;
+            cluster.AreLinked(Near, chosen).ShouldBeTrue();
+            choices++;
+        }
+
+        choices.ShouldBePositive();
     }
 
     [Fact]

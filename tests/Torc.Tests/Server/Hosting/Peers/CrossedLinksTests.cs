@@ -1,4 +1,7 @@
+using System.IO.Pipelines;
+using Torc.Node.Cluster.Links;
 using Torc.Server.Hosting.Peers;
+using Torc.Server.Platform.Runtime;
 
 namespace Torc.Tests.Server.Hosting.Peers;
 
@@ -34,6 +37,25 @@ public sealed class CrossedLinksTests
         crossed.TryAnswer(Lower, Higher, isLast: true).ShouldBeTrue();
     }
 
+    [Theory]
+    [InlineData(Lower, Higher)]
+    [InlineData(Higher, Lower)]
+    public void Only_a_restarted_peer_replaces_a_link_that_has_just_opened(ushort self, ushort peer)
+    {
+        var crossed = new CrossedLinks(static _ => true);
+        var greeting = new PeerGreeting(peer, ProcessId: 1, SettingsDigest: 1, Incarnation: 1);
+        var pipe = new Pipe();
+        long before = HostClock.MonotonicMicros;
+        using var link = new PeerLink(greeting, new Connection(pipe.Reader, pipe.Writer));
+
+        Answers(greeting, before + 3_000_000).ShouldBeFalse();
+        Answers(greeting with { Incarnation = 2 }, before).ShouldBeTrue();
+        Answers(greeting, HostClock.MonotonicMicros + 5_000_000).ShouldBeTrue();
+
+        bool Answers(PeerGreeting second, long micros) =>
+            crossed.TryAnswer(self, peer, isLast: false, () => link.MayHaveOvertaken(second, micros));
+    }
+
     [Fact]
     public void What_came_to_nothing_is_in_nobodys_way()
     {
@@ -46,6 +68,8 @@ public sealed class CrossedLinksTests
         crossed.End(Higher, dialled: false);
         crossed.TryGreet(Lower, Higher).ShouldBeTrue();
     }
+
+    private sealed record Connection(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 
     /// <summary>Two connections, one from each node. Who dialled one takes it for a link when it is answered; who answers it does then.</summary>
     private sealed class Crossing
