@@ -15,7 +15,7 @@ using Torc.Storage;
 
 namespace Torc.Tests.Node;
 
-/// <summary>In steady state a GET and a SET allocate nothing below Server, alone and at quorum of three nodes.</summary>
+/// <summary>In steady state a GET and a SET allocate nothing below Server, whether or not they are forwarded.</summary>
 public class AllocationTests
 {
     private const int Rounds = 5_000;
@@ -26,6 +26,7 @@ public class AllocationTests
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
+    [InlineData(6)]
     public void Lone_and_bulk_sets_and_gets_allocate_nothing(int nodes)
     {
         var cluster = new SteadyCluster(nodes);
@@ -254,14 +255,20 @@ public class AllocationTests
             }
         }
 
+        private void Deliver(List<SessionReply> replies, Instant now)
+        {
+            for (ReadOnlySpan<SessionReply> rest = CollectionsMarshal.AsSpan(replies); !rest.IsEmpty;)
+                rest = rest[Session.Deliver(Outbox.ReplyBytes.Written, rest, now)..];
+        }
+
         private void Perform(Instant now)
         {
             for (int i = 0; i < Outbox.ImmediateNodes.Count; i++)
                 Sent[Outbox.ImmediateNodes[i]].Write(Outbox.ImmediateFrames(Outbox.ImmediateNodes[i]));
             for (int i = 0; i < Outbox.GatedNodes.Count; i++)
                 Sent[Outbox.GatedNodes[i]].Write(Outbox.GatedFrames(Outbox.GatedNodes[i]));
-            for (ReadOnlySpan<SessionReply> rest = CollectionsMarshal.AsSpan(Outbox.Replies); !rest.IsEmpty;)
-                rest = rest[Session.Deliver(Outbox.ReplyBytes.Written, rest, now)..];
+            Deliver(Outbox.ReadyReplies, now);
+            Deliver(Outbox.Replies, now);
             Outbox.Clear();
             if (ReferenceEquals(_view, Node.View))
                 return;

@@ -15,25 +15,44 @@ using Torc.Node.Replication.Shards;
 
 namespace Torc.Node.Replication.Operations;
 
-internal sealed class DirectRead(Shard shard, ClusterMap map, ushort partition, ReplicaSet witnesses)
+/// <summary>The row from which the coordinator of a <see cref="DirectRead"/> has answered.</summary>
+public readonly record struct UnconfirmedRow(ulong Digest, bool IsLive);
+
+/// <summary>Part of a <see cref="ForwardOperation"/>, and reused with it.</summary>
+internal sealed class DirectRead(Shard shard)
 {
-    private ReplicaSet _unanswered = witnesses;
+    private const int RetainedBytesMax = 4 * 1024;
+
+    private readonly ByteWriter _reply = new(0);
+    private ClusterMap? _map;
+    private ushort _partition;
+    private ReplicaSet _unanswered;
     private ulong? _digest;
     private long _repliedMicros;
     private bool _isUnconfirmable;
 
-    /// <summary>The coordinator's reply, once it has arrived.</summary>
-    public byte[]? Reply { get; private set; }
+    /// <summary>The coordinator's reply, which is empty until it has arrived.</summary>
+    public ReadOnlySpan<byte> Reply => _reply.Written;
 
-    public bool IsConfirmed => Reply is not null && _unanswered.IsEmpty && !_isUnconfirmable;
+    public bool FoundKey { get; private set; }
+
+    public bool IsConfirmed => !Reply.IsEmpty && _unanswered.IsEmpty && !_isUnconfirmable;
 
     /// <summary>A read fails only after the coordinator's reply, because that may need no confirmation.</summary>
-    public bool HasFailed => Reply is not null && _isUnconfirmable;
+    public bool HasFailed => !Reply.IsEmpty && _isUnconfirmable;
 
-    private ReadOnlySpan<ushort> Replicas => map.ReplicasOf(partition);
+    private ReadOnlySpan<ushort> Replicas => _map!.ReplicasOf(_partition);
 
-    /// <summary>Asks the witnesses for their digests. Returns null if the coordinator has to do that.</summary>
-    public static DirectRead? TryBegin(Shard shard, Request request, ushort coordinator, ulong operation)
+    public void Reset()
+    {
+        _reply.ClearAndKeep(RetainedBytesMax);
+        _map = null;
+        _digest = null;
+        _isUnconfirmable = false;
+    }
+
+    /// <summary>Asks the witnesses for their digests. Returns false if the coordinator has to do that.</summary>
+    public bool TryBegin(Request request, ushort coordinator, ulong operation)
     {
         ClusterMap map = shard.View.Map!;
         bool qualifies = request is { Kind: CommandKind.Read, Session: not null, IsLinearizable: false }
@@ -41,22 +60,26 @@ internal sealed class DirectRead(Shard shard, ClusterMap map, ushort partition, 
             && !request.Spec.Has(CommandFlags.Internal)
             && !map.IsPending(request.Partition)
             && !map.IsReplica(request.Partition, shard.View.Self);
-        ReplicaSet witnesses = qualifies ? ChooseWitnesses(shard, request, coordinator) : ReplicaSet.Empty;
+        ReplicaSet witnesses = qualifies ? ChooseWitnesses(request, coordinator) : ReplicaSet.Empty;
         if (witnesses.IsEmpty)
-            return null;
+            return false;
         foreach (int witness in witnesses)
         {
             PeerBuffer to = shard.Outbox.Immediate(map.ReplicasOf(request.Partition)[witness]);
             ReadMessage.Write(to, request.Partition, operation, request.Keyspace, wantsData: false, request.Key);
         }
-        return new DirectRead(shard, map, request.Partition, witnesses);
+        _map = map;
+        _partition = request.Partition;
+        _unanswered = witnesses;
+        return true;
     }
 
-    public void OnCoordinatorReply(ReadOnlySpan<byte> reply, ulong digest)
+    public void OnCoordinatorReply(ReadOnlySpan<byte> reply, UnconfirmedRow row)
     {
-        Reply = reply.ToArray();
+        _reply.Write(reply);
+        FoundKey = row.IsLive;
         _repliedMicros = shard.Now.MonotonicMicros;
-        Compare(digest);
+        Compare(row.Digest);
     }
 
     public void OnWitnessReply(ushort from, in ReadReply reply)
@@ -71,7 +94,7 @@ internal sealed class DirectRead(Shard shard, ClusterMap map, ushort partition, 
     /// <summary>Gives up on a witness that is much slower than the coordinator.</summary>
     public void OnTick()
     {
-        if (Reply is null)
+        if (Reply.IsEmpty)
             return;
         long waitedMicros = shard.Now.MonotonicMicros - _repliedMicros;
         long patienceMicros = shard.Options.SpeculativeReadMs * Instant.MicrosPerMs;
@@ -89,7 +112,7 @@ internal sealed class DirectRead(Shard shard, ClusterMap map, ushort partition, 
     }
 
     /// <summary>The replicas that complete the coordinator's quorum, or none if too few are suitable.</summary>
-    private static ReplicaSet ChooseWitnesses(Shard shard, Request request, ushort coordinator)
+    private ReplicaSet ChooseWitnesses(Request request, ushort coordinator)
     {
         ClusterMap map = shard.View.Map!;
         ReadOnlySpan<ushort> replicas = map.ReplicasOf(request.Partition);
@@ -103,7 +126,7 @@ internal sealed class DirectRead(Shard shard, ClusterMap map, ushort partition, 
             foreach (int replica in rule.Lacking(chosen).Except(chosen))
             {
                 ushort node = replicas[replica];
-                if (!IsSuitable(shard, node, request.Partition))
+                if (!IsSuitable(node, request.Partition))
                     continue;
                 (int Distance, ulong Rank) cost =
                     (shard.View.PeerOf(node)!.Distance, shard.Affinities.RankOf(shard.View, node, shard.Turn));
@@ -120,7 +143,7 @@ internal sealed class DirectRead(Shard shard, ClusterMap map, ushort partition, 
     }
 
     /// <summary>A mismatch with another data center would cost far more than the local hop that is saved.</summary>
-    private static bool IsSuitable(Shard shard, ushort node, ushort partition)
+    private bool IsSuitable(ushort node, ushort partition)
     {
         ClusterView view = shard.View;
         return view.IsUp(node) && view.IsPeerComplete(node, partition) && view.ReluctanceOf(node) == 0

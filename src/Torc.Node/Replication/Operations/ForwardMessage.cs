@@ -112,7 +112,7 @@ public static class ForwardMessage
 /// <summary>
 /// The coordinator's answer to a forwarded request: <c>operation u64 | refused u8 | reply blob</c>; refused is 2 for
 /// one that may have been made all the same. The value 3 is not a refusal: it marks the unconfirmed reply to a
-/// <see cref="DirectRead"/>, and <c>digest u64</c> follows the reply.
+/// <see cref="DirectRead"/>, and <c>digest u64 | is live u8</c> follow the reply.
 /// </summary>
 public readonly ref struct ForwardReply
 {
@@ -132,20 +132,23 @@ public readonly ref struct ForwardReply
     /// <summary>RESP bytes in the client's protocol version.</summary>
     public ReadOnlySpan<byte> Reply { get; internal init; }
 
-    /// <summary>If set, the reply is valid only if the rest of a quorum has a row with this digest.</summary>
-    public ulong? Digest { get; private init; }
+    /// <summary>If set, the reply is valid only if the rest of a quorum has the same row.</summary>
+    public UnconfirmedRow? Unconfirmed { get; private init; }
 
     public static void Write(
         PeerBuffer to, ushort partition, ulong operation, bool refused, ReadOnlySpan<byte> reply,
-        bool mayBeMade = false, ulong? digest = null)
+        bool mayBeMade = false, UnconfirmedRow? unconfirmed = null)
     {
         ByteWriter body = to.Begin(PeerMessageKind.ForwardReply, partition);
         body.WriteUInt64(operation);
         byte code = !refused ? (byte)0 : mayBeMade ? MayBeAppliedCode : (byte)1;
-        body.WriteByte(digest is null ? code : UnconfirmedCode);
+        body.WriteByte(unconfirmed is null ? code : UnconfirmedCode);
         body.WriteBlob(reply);
-        if (digest is not null)
-            body.WriteUInt64(digest.Value);
+        if (unconfirmed is { } row)
+        {
+            body.WriteUInt64(row.Digest);
+            body.WriteByte(row.IsLive ? (byte)1 : (byte)0);
+        }
         to.End();
     }
 
@@ -160,7 +163,7 @@ public readonly ref struct ForwardReply
             Refused = code is not (0 or UnconfirmedCode),
             MayBeApplied = code == MayBeAppliedCode,
             Reply = reader.ReadBlob(),
-            Digest = code == UnconfirmedCode ? reader.ReadUInt64() : null,
+            Unconfirmed = code == UnconfirmedCode ? new(reader.ReadUInt64(), reader.ReadByte() != 0) : null,
         };
         return reader.Complete;
     }

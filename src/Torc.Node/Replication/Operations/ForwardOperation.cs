@@ -32,30 +32,39 @@ internal readonly record struct ForwardLine(Session? Session, ushort Origin, ulo
 /// (<see cref="ReadModifyWriteOperation"/>). Any other write ends with TIMEOUT, because it may have been applied, and
 /// resending it could apply it twice. <see cref="Stalls.StalledForwards"/> acts before the coordinator counts as failed.
 /// </remarks>
-internal sealed class ForwardOperation(Shard shard, Request request) : Operation(shard)
+internal sealed class ForwardOperation(Shard shard) : Operation(shard)
 {
     private readonly List<ushort> _excluded = [];
-    private long _startedMicros = shard.Now.MonotonicMicros;
+    private readonly DirectRead _directRead = new(shard);
+    private Request _request = null!;
+    private long _startedMicros;
     private ushort _node;
     private int _forwards;
     private byte[]? _refusal; // the last one
-    private DirectRead? _direct;
+    private DirectRead? _direct; // null unless the current attempt is a direct read
     private bool _hasRequestId;
+    private bool _wasRetried;
     private bool _wasLate;
     private bool _isRerouted;
     private bool _isHedged;
     private bool _waitsForMove;
 
-    public ForwardLine Line { get; } = ForwardLine.Of(request);
+    public ForwardLine Line { get; private set; }
 
-    public bool IsForHold { get; } = request.Kind == CommandKind.Lock;
+    public bool IsForHold { get; private set; }
 
-    public override Request? Subject => request;
+    /// <summary>
+    /// The first attempt was answered, so nothing refers to the operation, and its state for retries is untouched.
+    /// </summary>
+    public bool IsReusable { get; private set; }
+
+    public override Request? Subject => _request;
 
     /// <summary>It is not under way: see <see cref="RefusedForwards"/>.</summary>
     public bool IsWaiting { get; private set; }
 
-    public bool ChangesNothing => request.Kind is CommandKind.Read or CommandKind.Lock or CommandKind.Chunk or CommandKind.PartitionCount or CommandKind.PartitionScan;
+    public bool ChangesNothing => _request.Kind is CommandKind.Read or CommandKind.Lock or CommandKind.Chunk
+        or CommandKind.PartitionCount or CommandKind.PartitionScan;
 
     public ushort Coordinator => _node;
 
@@ -63,63 +72,86 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public long AgeMs => (Shard.Now.MonotonicMicros - _startedMicros) / Instant.MicrosPerMs;
 
     public bool CanHedge =>
-        _hasRequestId && !_isHedged && request.Session is not null && !RequestRouting.IsCommit(request);
+        _hasRequestId && !_isHedged && _request.Session is not null && !RequestRouting.IsCommit(_request);
 
     /// <summary>The coordinator's reply to a hedged request: null while it may come, empty if it has failed.</summary>
     public byte[]? FirstReply { get; private set; }
+
+    public void Assign(Request request)
+    {
+        _request = request;
+        _startedMicros = Shard.Now.MonotonicMicros;
+        _node = 0;
+        _forwards = 0;
+        _direct = null;
+        _hasRequestId = false;
+        Line = ForwardLine.Of(request);
+        IsForHold = request.Kind == CommandKind.Lock;
+        IsReusable = false;
+    }
+
+    /// <summary>Keeps a pooled operation from holding on to a session or a large reply.</summary>
+    public void Clear()
+    {
+        _directRead.Reset();
+        _request = null!;
+        Line = default;
+    }
+
+    public override void Prefetch() => CpuCache.Prefetch(_request, Request.PrefetchBytes);
 
     /// <summary>It is a change that may be run by several, and made once.</summary>
     public void AssignRequestId()
     {
         _hasRequestId = true;
-        if (request.RequestId is { IsNone: false, HasTime: true } earlier)
+        if (_request.RequestId is { IsNone: false, HasTime: true } earlier)
         {
             long ageMs = Shard.Now.WallMs - (long)(earlier.Number >> Version.CounterBits);
             _startedMicros -= Math.Clamp(ageMs, 0, Stalls.HedgedWrites.DelayMs) * Instant.MicrosPerMs;
         }
-        Shard.InDoubt.AssignId(request);
-        request.Attempt.WasForwarded = true;
+        Shard.InDoubt.AssignId(_request);
+        _request.Attempt.WasForwarded = true;
     }
 
     /// <summary>While a write is rerouted, later writes of its line wait (<see cref="RefusedForwards"/>).</summary>
     public void SetRerouted(bool isRerouted)
     {
-        if (isRerouted == _isRerouted || (isRerouted && !ForwardLine.IsOrdered(request)))
+        if (isRerouted == _isRerouted || (isRerouted && !ForwardLine.IsOrdered(_request)))
             return;
         _isRerouted = isRerouted;
         Shard.RefusedForwards.CountRerouted(Line, isRerouted ? 1 : -1);
     }
 
     /// <summary>Sends the first attempt, which is the only one that can be a <see cref="DirectRead"/>.</summary>
-    public void Begin(ushort node) => Send(node, DirectRead.TryBegin(Shard, request, node, Id));
+    public void Begin(ushort node) => Send(node, _directRead.TryBegin(_request, node, Id) ? _directRead : null);
 
     private void Send(ushort node, DirectRead? direct = null)
     {
         _direct = direct;
         _node = node;
         _forwards++;
-        Shard.LockLocations.OnRouted(request, node);
+        Shard.LockLocations.OnRouted(_request, node);
         PeerBuffer to = Shard.Outbox.Immediate(node);
         if (!_hasRequestId)
         {
-            ForwardMessage.Write(to, Id, request, isDirectRead: direct is not null);
+            ForwardMessage.Write(to, Id, _request, isDirectRead: direct is not null);
             return;
         }
-        ulong first = Shard.InDoubt.FirstUnsettledToReport(request, out ReadOnlySpan<ulong> repeated);
-        IdentifiedForwardMessage.Write(to, Id, request, first, repeated);
+        ulong first = Shard.InDoubt.FirstUnsettledToReport(_request, out ReadOnlySpan<ulong> repeated);
+        IdentifiedForwardMessage.Write(to, Id, _request, first, repeated);
     }
 
     public override void OnForwardReply(ushort from, in ForwardReply reply)
     {
         if (from != _node || IsWaiting)
             return;
-        if (reply.Digest is { } digest)
+        if (reply.Unconfirmed is { } row)
         {
-            _direct?.OnCoordinatorReply(reply.Reply, digest);
+            _direct?.OnCoordinatorReply(reply.Reply, row);
             AdvanceDirectRead();
             return;
         }
-        request.MayBeApplied |= reply.MayBeApplied;
+        _request.MayBeApplied |= reply.MayBeApplied;
         if (_isHedged)
             FirstReply = reply.Refused || CoalescedWrites.IsUnknown(reply.Reply) ? [] : reply.Reply.ToArray();
         else if (!Shard.RefusedForwards.Defer(this, reply))
@@ -138,6 +170,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     {
         if (_direct is { IsConfirmed: true })
         {
+            Shard.Keys.LookedUp(_direct.FoundKey);
             OnForwardReply(_node, new ForwardReply { Reply = _direct.Reply });
         }
         else if (_direct is { HasFailed: true })
@@ -149,7 +182,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     }
 
     /// <summary>From then on it is offered again with each tick, not at once.</summary>
-    private bool WasOfferedToAll => request.MayBeApplied && _forwards >= Shard.Options.ForwardsMax;
+    private bool WasOfferedToAll => _request.MayBeApplied && _forwards >= Shard.Options.ForwardsMax;
 
     public override void OnTick()
     {
@@ -178,16 +211,16 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     /// </summary>
     public bool TryWaitForMove() => _waitsForMove =
         _refusal.AsSpan().StartsWith("-UNAVAILABLE "u8) && AgeMs < Shard.Options.ForwardTimeoutMs / 2
-        && (Shard.HasJustMoved(request.Partition)
-            || (Shard.View.Map!.IsPending(request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
+        && (Shard.HasJustMoved(_request.Partition)
+            || (Shard.View.Map!.IsPending(_request.Partition) && AgeMs < Shard.Options.MoveSettlingMs));
 
     /// <summary>Moves a request that changes nothing. A transaction asks for a lock again, under a new ID.</summary>
     public void LeaveStalledCoordinator()
     {
-        if (LockCommands.IsLock(request.Spec))
+        if (LockCommands.IsLock(_request.Spec))
         {
-            Shard.LockLocations.OnAbandoned(request, _node);
-            Shard.Replies.SendReady(request, LockCommands.Nothing);
+            Shard.LockLocations.OnAbandoned(_request, _node);
+            Shard.Replies.SendReady(_request, LockCommands.Nothing);
             End();
         }
         else if (CoordinatorWithout(_excluded) is not Router.None and int next && !Shard.View.IsStalled((ushort)next))
@@ -209,7 +242,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     {
         if (isLocal)
             Shard.Outbox.Observe(Shard.Store.AppendedOffset);
-        Shard.Replies.Send(request, reply, refused: false, isReady: !isLocal);
+        Shard.Replies.Send(_request, reply, refused: false, isReady: !isLocal);
         End();
     }
 
@@ -221,7 +254,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
             AdvanceDirectRead();
             return;
         }
-        Shard.LockLocations.OnAbandoned(request, _node);
+        Shard.LockLocations.OnAbandoned(_request, _node);
         _excluded.Add(_node);
         if (_isHedged)
             FirstReply ??= [];
@@ -245,7 +278,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         }
         Shard.RefusedForwards.Forget(this);
         if (!IsWaiting)
-            Shard.LockLocations.OnAbandoned(request, _node);
+            Shard.LockLocations.OnAbandoned(_request, _node);
         if (IsWaiting && _refusal is not null)
             Refuse();
         else
@@ -258,7 +291,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     /// </summary>
     private void TryAnotherCoordinator()
     {
-        request.MayBeApplied = true;
+        _request.MayBeApplied = true;
         Shard.RefusedForwards.Defer(this);
         Shard.RefusedForwards.Resume(Line);
     }
@@ -267,6 +300,7 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public void Wait(ReadOnlySpan<byte> refusal)
     {
         IsWaiting = true;
+        _wasRetried = true;
         _direct = null;
         SetRerouted(true);
         Shard.Operations.Renew(this);
@@ -280,16 +314,18 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     public int NextCoordinator()
     {
         int next = _forwards >= Shard.Options.ForwardsMax ? Router.None : CoordinatorWithout(_excluded);
-        return next == Router.None && request.MayBeApplied ? CoordinatorWithout([]) : next;
+        return next == Router.None && _request.MayBeApplied ? CoordinatorWithout([]) : next;
     }
 
     private int CoordinatorWithout(List<ushort> excluded) => Router.Coordinator(
-        Shard.View, request.RoutedKind, request.Partition, Shard.IsInSync(request.Partition), request.IsLocal, CollectionsMarshal.AsSpan(excluded));
+        Shard.View, _request.RoutedKind, _request.Partition, Shard.IsInSync(_request.Partition), _request.IsLocal,
+        CollectionsMarshal.AsSpan(excluded));
 
     /// <param name="next">What <see cref="NextCoordinator"/> gives.</param>
     public void Resend(int next)
     {
         IsWaiting = false;
+        _wasRetried = true;
         if (next == Router.None)
         {
             Refuse();
@@ -298,11 +334,11 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
         {
             SetRerouted(false);
             Leave();
-            Shard.RunHere(request);
+            Shard.RunHere(_request);
         }
         else
         {
-            SetRerouted(next != request.Coordinator);
+            SetRerouted(next != _request.Coordinator);
             Shard.Operations.Renew(this);
             Send((ushort)next);
         }
@@ -311,31 +347,32 @@ internal sealed class ForwardOperation(Shard shard, Request request) : Operation
     /// <summary>Nobody runs it.</summary>
     public void Refuse()
     {
-        if (_refusal is null || request.MayBeApplied)
+        if (_refusal is null || _request.MayBeApplied)
         {
             Fail("no other replica can coordinate it");
             return;
         }
-        Shard.Replies.Send(request, _refusal, refused: true);
+        Shard.Replies.Send(_request, _refusal, refused: true);
         End();
     }
 
     /// <summary>Another node answers for it, after its own log: nothing here is to be waited for.</summary>
     private void RelayReply(in ForwardReply reply)
     {
-        Shard.Replies.SendReady(request, reply.Reply);
+        Shard.Replies.SendReady(_request, reply.Reply);
         End();
+        IsReusable = !_wasRetried;
     }
 
     public void Fail(string why)
     {
         if (!ChangesNothing)
             Shard.RefusedForwards.RefuseBefore(this);
-        Shard.Emit(new NodeEvent(NodeEventKind.TimedOut, request.Partition));
+        Shard.Emit(new NodeEvent(NodeEventKind.TimedOut, _request.Partition));
         string error = ChangesNothing
-            ? $"TIMEOUT the {(request.Spec.IsWrite ? "write" : "read")} did not complete: {why}; try again"
+            ? $"TIMEOUT the {(_request.Spec.IsWrite ? "write" : "read")} did not complete: {why}; try again"
             : $"TIMEOUT the outcome of the write is not known: {why}; read the key before you retry";
-        Shard.Replies.Error(request, error, refused: ChangesNothing);
+        Shard.Replies.Error(_request, error, refused: ChangesNothing);
         End();
     }
 

@@ -5,7 +5,7 @@ using Torc.Node.Replication.Shards;
 namespace Torc.Node.Replication.Operations;
 
 /// <summary>
-/// Reuses finished <see cref="KeyOperation"/> objects, so that a request allocates nothing. An operation may come back
+/// Reuses finished operations on keys, so that a request allocates nothing. An operation may come back
 /// only when none of its methods is on the stack and nothing will call it again. That is why its callers return it, and
 /// not the operation itself.
 /// </summary>
@@ -18,6 +18,7 @@ internal sealed class OperationPool(Shard shard)
     private readonly Stack<ReadModifyWriteOperation> _readModifyWrites = new();
     private readonly Stack<OneRoundOperation> _oneRounds = new();
     private readonly Stack<LockOperation> _locks = new();
+    private readonly Stack<ForwardOperation> _forwards = new();
 
     public ReadOperation TakeRead() => _reads.TryPop(out ReadOperation? free) ? free : new ReadOperation(shard);
 
@@ -37,6 +38,22 @@ internal sealed class OperationPool(Shard shard)
     }
 
     public LockOperation TakeLock() => _locks.TryPop(out LockOperation? free) ? free : new LockOperation(shard);
+
+    public ForwardOperation TakeForward() => _forwards.TryPop(out ForwardOperation? free) ? free : new(shard);
+
+    /// <summary>Like <see cref="Return"/>, but also takes a forward. Call it once after a peer's answer.</summary>
+    public void ReturnAnswered(Operation? operation)
+    {
+        if (operation is not ForwardOperation forward)
+        {
+            Return(operation);
+        }
+        else if (forward.IsReusable && _forwards.Count < FreeMax)
+        {
+            forward.Clear();
+            _forwards.Push(forward);
+        }
+    }
 
     /// <summary>Keeps an operation if it ended; anything else is left alone. Safe to call again.</summary>
     public void Return(Operation? operation)

@@ -169,8 +169,9 @@ internal sealed class ReadOperation : KeyOperation, IReadPhaseOwner
             reply.Write(_earlyReply.Written);
         else if (Answer(row, reply, PageFaults.Blocking, out isLive) is not null)
             PageFaults.WriteRetryError(reply);
-        Count(Shard, Request, isLive);
-        Shard.Replies.End(Request, digest: isConfirmed ? null : row.Digest);
+        if (isConfirmed)
+            Count(Shard, Request, isLive);
+        Shard.Replies.End(Request, unconfirmed: isConfirmed ? null : new(row.Digest, isLive));
         while (NextFollower() is { } follower)
         {
             follower.OnRow(row);

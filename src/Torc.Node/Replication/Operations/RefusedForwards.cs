@@ -57,7 +57,7 @@ internal sealed class RefusedForwards(Shard shard)
             Add(answered, reply.Reply);
             return true;
         }
-        if (_waiting.Count == 0 || !_waiting.Exists(waiting => IsBefore(waiting, answered)))
+        if (!HasWaiting(answered.Line, before: answered.Number))
             return false;
         if (answered.ChangesNothing)
         {
@@ -89,7 +89,7 @@ internal sealed class RefusedForwards(Shard shard)
     /// <summary>One of the line is not under way any more, or waits: those that wait go on when none is.</summary>
     public void Resume(in ForwardLine line)
     {
-        if (_waiting.Count == 0 || shard.Operations.IsForwarding(line))
+        if (!HasWaiting(line) || shard.Operations.IsForwarding(line))
             return;
         int? target = null;
         for (int index = 0; index < _waiting.Count;)
@@ -114,6 +114,16 @@ internal sealed class RefusedForwards(Shard shard)
     }
 
     public void Forget(ForwardOperation ended) => _waiting.Remove(ended);
+
+    private bool HasWaiting(in ForwardLine line, ulong before = ulong.MaxValue)
+    {
+        foreach (ForwardOperation waiting in _waiting)
+        {
+            if (waiting.Line == line)
+                return waiting.Number < before;
+        }
+        return false;
+    }
 
     private static bool IsBefore(ForwardOperation waiting, ForwardOperation answered) => waiting.Line == answered.Line && waiting.Number < answered.Number;
 

@@ -33,8 +33,8 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
     /// <param name="request">To be answered.</param>
     /// <param name="refused">The reply proves that nothing was applied.</param>
     /// <param name="isReady">It tells of no record here, and need not wait for the log.</param>
-    /// <param name="digest">See <see cref="ForwardReply.Digest"/>.</param>
-    public void End(Request request, bool refused = false, bool isReady = false, ulong? digest = null)
+    /// <param name="unconfirmed">See <see cref="ForwardReply.Unconfirmed"/>.</param>
+    public void End(Request request, bool refused = false, bool isReady = false, UnconfirmedRow? unconfirmed = null)
     {
         shard.InDoubt.Ended(request);
         if (request.Session is not null)
@@ -58,7 +58,7 @@ internal sealed class RequestReplies(Shard shard, RequestRouting routing)
         int waitingBytes = request.OriginNode == shard.View.Self ? 0 : shard.Outbox.Gated(request.OriginNode).Length;
         if (waitingBytes > _bytesMax || _forwarded.Length > PeerFrame.PayloadBytesMax)
             Drop(request, _forwarded, 0);
-        routing.AnswerForwarded(request, refused, _forwarded.Written, isReady, digest);
+        routing.AnswerForwarded(request, refused, _forwarded.Written, isReady, unconfirmed);
     }
 
     public void Send(Request request, ReadOnlySpan<byte> reply, bool refused, bool isReady = false)

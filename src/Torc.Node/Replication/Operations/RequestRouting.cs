@@ -205,7 +205,8 @@ internal sealed class RequestRouting(Shard shard)
     }
 
     /// <summary>Replies to a forwarded request, and returns the request to its pool.</summary>
-    public void AnswerForwarded(Request request, bool refused, ReadOnlySpan<byte> reply, bool isReady, ulong? digest)
+    public void AnswerForwarded(
+        Request request, bool refused, ReadOnlySpan<byte> reply, bool isReady, UnconfirmedRow? unconfirmed)
     {
         Forwarded--;
         // A reply must not overtake a refusal that waits for the log, or the sender would retry out of order.
@@ -218,7 +219,7 @@ internal sealed class RequestRouting(Shard shard)
         else
             ForwardReply.Write(
                 isReady ? shard.Outbox.Immediate(request.OriginNode) : shard.Outbox.Gated(request.OriginNode),
-                request.Partition, request.OriginOperation, refused, reply, mayBeApplied, digest);
+                request.Partition, request.OriginOperation, refused, reply, mayBeApplied, unconfirmed);
         request.Reset();
         FreeList<Request>.Return(request);
     }
@@ -232,7 +233,8 @@ internal sealed class RequestRouting(Shard shard)
 
     private ForwardOperation NewForward(Request request)
     {
-        var operation = new ForwardOperation(shard, request);
+        ForwardOperation operation = shard.Pool.TakeForward();
+        operation.Assign(request);
         shard.WriteCounts.Count(WriteRoute.Forwarded, request);
         if (NeedsAtomicUpdate(shard.View.Map!, request) || CommitBatchCommand.Is(request.Spec))
             operation.AssignRequestId();

@@ -33,7 +33,7 @@ internal sealed class PeerReplies(Shard shard)
             case PeerMessageKind.ReadReply when ReadReply.TryRead(message.Body, out ReadReply read):
                 Operation? reading = shard.Operations.Find(read.Operation);
                 reading?.OnReadReply(from, read);
-                shard.Pool.Return(reading);
+                shard.Pool.ReturnAnswered(reading);
                 break;
             case PeerMessageKind.ScanReply when ScanReply.TryRead(message.Body, out ScanReplyView scan):
                 shard.Operations.Find(scan.Operation)?.OnScanReply(from, scan);
@@ -51,7 +51,9 @@ internal sealed class PeerReplies(Shard shard)
                 shard.Operations.Find(floor.Operation)?.OnWatermarkReply(from, floor);
                 break;
             case PeerMessageKind.ForwardReply when ForwardReply.TryRead(message.Body, out ForwardReply forward):
-                shard.Operations.Find(forward.Operation)?.OnForwardReply(from, forward);
+                Operation? forwarding = shard.Operations.Find(forward.Operation);
+                forwarding?.OnForwardReply(from, forward);
+                shard.Pool.ReturnAnswered(forwarding);
                 break;
             default:
                 shard.Emit(new NodeEvent(NodeEventKind.PeerRefused, message.Partition, Node: from, Detail: $"malformed message of kind {(byte)message.Kind}"));
@@ -59,10 +61,11 @@ internal sealed class PeerReplies(Shard shard)
         }
     }
 
-    /// <summary>Whom the answer to a write or a read is for.</summary>
+    /// <summary>The operation that waits for this answer to a write, a read or a forward.</summary>
     public static bool TryOperationOf(in PeerMessage message, out ulong operation)
     {
-        bool isAnswer = message.Kind is PeerMessageKind.WriteReply or PeerMessageKind.ReadReply && message.Body.Length >= sizeof(ulong);
+        bool isAnswer = message.Body.Length >= sizeof(ulong)
+            && message.Kind is PeerMessageKind.WriteReply or PeerMessageKind.ReadReply or PeerMessageKind.ForwardReply;
         operation = isAnswer ? new ByteReader(message.Body).ReadUInt64() : 0;
         return isAnswer;
     }

@@ -127,10 +127,23 @@ public sealed class Prefetcher
     {
         if (ReplicaRequests.TryKeyOf(message, out RecordKey key, out RecordUse use))
             Begin(key, use, ref approach);
-        else if (message.Kind == PeerMessageKind.NamedForward && ForwardMessage.TryReadKey(IdentifiedForwardMessage.ForwardBodyOf(message.Body), out byte keyspace, out ReadOnlySpan<byte> name))
-            Begin(new RecordKey(keyspace, message.Partition, name), RecordUse.Change, ref approach);
+        else if (message.Kind == PeerMessageKind.Forward)
+            BeginForwarded(message.Partition, message.Body, ref approach);
+        else if (message.Kind == PeerMessageKind.NamedForward)
+            BeginForwarded(message.Partition, IdentifiedForwardMessage.ForwardBodyOf(message.Body), ref approach);
         else if (PeerReplies.TryOperationOf(message, out ulong operation))
             BeginAnswered(operation);
+    }
+
+    private void BeginForwarded(ushort partition, ReadOnlySpan<byte> body, ref RecordPrefetch approach)
+    {
+        if (!ForwardMessage.TryReadKey(body, out byte keyspace, out ReadOnlySpan<byte> key))
+            return;
+        CommandKind kind = ForwardMessage.KindOf(body);
+        if (kind == CommandKind.Read)
+            Begin(new RecordKey(keyspace, partition, key), RecordUse.Read, ref approach);
+        else if (kind is CommandKind.Write or CommandKind.ReadModifyWrite)
+            Begin(new RecordKey(keyspace, partition, key), RecordUse.Change, ref approach);
     }
 
     private void BeginAnswered(ulong id)
