@@ -1,6 +1,5 @@
 using Torc.Base;
 using Torc.Core.Changes;
-using Torc.Node.Cluster.Control;
 using Torc.Simulator.Cluster;
 using Torc.Simulator.Days;
 using Torc.Simulator.Loads;
@@ -68,12 +67,10 @@ public static class CapacityRun
 
     private static void AddNodes(LoadedCluster cluster, int count)
     {
-        SimulatedMachine[] added = [.. Enumerable.Range(0, count).Select(_ => cluster.AddMachine())];
+        for (int added = 0; added < count; added++)
+            cluster.AddMachine();
         NodeHost host = cluster.Machines.All[0].Host!;
         Check.That(cluster.RunUntil(() => host.Node.View.Candidates.Length == count, JoinMicrosMax));
-        var join = new OperatorRequest.Change(new ChangeRequest.Join(host.Node.View.Candidates));
-        host.ControlTurn((control, outbox) => control.Ask(new ClusterRequest(added[0].Id, join), host.Now, outbox));
-        Check.That(cluster.RunUntil(
-            () => added.All(cluster.Machines.IsMember) && !cluster.Map.IsChanging && cluster.IsWhole, JoinMicrosMax));
+        cluster.Change(new ChangeRequest.Join(host.Node.View.Candidates));
     }
 }
