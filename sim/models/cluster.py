@@ -97,6 +97,17 @@ class Cluster:
             node.spawn(catch_up(node, key))
         node.sync_now()
 
+    def reshard(self, number: int) -> None:
+        """Restarts with another number of shards, which splits the prepared parts or joins their pieces again."""
+        node = self.nodes[number]
+        node.has_one_shard = not node.has_one_shard
+        node.split_parts = {}
+        if not node.has_one_shard:
+            locks = [replica.lock for replica in node.replicas.values()]
+            node.split_parts = {batch: key for key, batch in zip(node.replicas, locks)
+                                if batch and locks.count(batch) > 1}
+        self.restart(number, clean=True)
+
     def wipe(self, number: int) -> None:
         self.nodes[number].replicas = {key: Replica(key, self.settings, in_sync=False) for key in self.map}
         self.nodes[number].view = dict(self.map)

@@ -6,7 +6,7 @@ from .claims import is_outranked
 from .network import Process, sleep, wait
 from .node import Node
 from .quorum import Round, Voter, granted
-from .recovery import decide, propose, resolve, watch_lock
+from .recovery import decide, propose, watch_lock
 from .replica import ZERO, Accepted, Batch, Record, Refusal
 from .settings import Rule
 
@@ -108,8 +108,15 @@ class Commit:
             yield from sleep(self.node.network.random.randint(1, 10))
         return None
 
+    def confirm(self, key: str, commit: bool, peer: Node) -> bool | Refusal:
+        """Runs on a replica. One shard gets the outcome of a part, and its answer counts for all keys of the part."""
+        if key == peer.split_parts.get(self.batch, key):
+            peer.replicas[key].resolve(self.batch, commit)
+        return Refusal() if self.batch in peer.split_parts and peer.follows(Rule.SPLIT_PART) else True
+
     def finish(self, commit: bool) -> Process[None]:
-        rounds = resolve(self.node, self.batch, commit)
+        rounds: list[Round[bool]] = [
+            Round(self.node, "resolve", key, partial(self.confirm, key, commit)) for key in self.batch.entries]
 
         def is_applied() -> bool:
             if not self.node.follows(Rule.VOTERS_APPLY):

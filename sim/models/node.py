@@ -9,7 +9,7 @@ from typing import NamedTuple
 from .history import Request
 from .log import Log
 from .network import Action, Message, Network, Process
-from .replica import Record, Replica, Version
+from .replica import Batch, Record, Replica, Version
 from .settings import Settings
 
 
@@ -51,6 +51,8 @@ class Node:
         self.is_up = True
         self.clock = 0
         self.request_records: list[str] = []  # all runs use the same names
+        self.has_one_shard = True  # otherwise each key has its own
+        self.split_parts: dict[Batch, str] = {}  # the key whose shard gets the coordinator's outcome
         self.outcomes: Counter[bool | None] = Counter()
         self.log = Log()
         self.sync_now()

@@ -83,6 +83,20 @@ def early_reuse(without: Rule | None) -> Stage:
     return stage
 
 
+def split_part(without: Rule | None) -> Stage:
+    """The shard of b confirms a part that resharding has split. The record is reused, so a's write is discarded."""
+    stage = Stage(without, SAME)
+    stage.block("prepare", to=[2], key="a")
+    commit = stage.block("accept")
+    stage.submit(0, "ADD a, ADD b")
+    stage.cluster.reshard(1)
+    stage.release(commit)
+    stage.submit(0, "ADD b, ADD b")
+    stage.recover(1, "a")
+    stage.submit(1, "GET a", avoiding=[0])
+    return stage
+
+
 def wiped_voter(source_restarts: bool, without: Rule | None) -> Stage:
     """Node 1 votes, is wiped and catches up before node 0 votes, so a batch commits with a single lock."""
     stage = Stage(without, SAME)
@@ -298,6 +312,7 @@ SCHEDULES: dict[Rule, Callable[[Rule | None], Stage]] = {
     Rule.COPIED_ACCEPT: copied_accept,
     Rule.REUSE: early_reuse,
     Rule.VOTERS_APPLY: early_reuse,
+    Rule.SPLIT_PART: split_part,
     Rule.STALE_VOTES: partial(wiped_voter, False),
     Rule.SAME_RUN: partial(wiped_voter, True),
     Rule.STALE_BALLOTS: partial(wiped_acceptor, True),

@@ -103,7 +103,7 @@ class RandomHistory(Network):
 
     def restart(self, number: int) -> None:
         if self.chance(0.5):
-            self.cluster.restart(number, clean=True)
+            self.cluster.reshard(number)
         else:
             self.cluster.crash(number)
 

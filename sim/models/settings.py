@@ -25,6 +25,7 @@ class Rule(Enum):
     FINISHED = auto()
     REUSE = auto()
     VOTERS_APPLY = auto()
+    SPLIT_PART = auto()
     NEW_RECORDS = auto()
     FORCE_APPLY = auto()
     EPOCH = auto()
