@@ -3,7 +3,7 @@ namespace Torc.Server.Platform.Logging;
 /// <summary>What a node's log says of <c>maxmemory</c>; the numbers are stable.</summary>
 internal static partial class CacheMessages
 {
-    [LoggerMessage(300, LogLevel.Warning,
+    [LoggerMessage(312, LogLevel.Warning,
         "maxmemory is {Megabytes} MB, but the process uses {OtherMegabytes} MB without any keys, so it stays above the "
         + "limit and allows {KeyMegabytes} MB for keys. Raise maxmemory, set maxmemory-scope to data, or look for "
         + "clients with large buffers (CLIENT LIST)")]

@@ -17,7 +17,7 @@ internal static partial class LogMessages
         "Torc does not load Redis data from its data directory. To load it, run 'torc import {Path}'")]
     internal static partial void RedisDataIgnored(this ILogger log, string path);
 
-    [LoggerMessage(70, LogLevel.Warning,
+    [LoggerMessage(28, LogLevel.Warning,
         "the cluster port is unavailable, so cluster clients use this node's ordinary client port instead. {Problem}")]
     internal static partial void NoClusterPort(this ILogger log, string problem);
 
@@ -93,12 +93,12 @@ internal static partial class LogMessages
     [LoggerMessage(17, LogLevel.Information, "the disk has free space again: writes are accepted")]
     internal static partial void DiskRoom(this ILogger log);
 
-    [LoggerMessage(70, LogLevel.Warning,
+    [LoggerMessage(29, LogLevel.Warning,
         "memory is full (maxmemory or resident-bytes-max allows {Megabytes} MB for keys): writes that need more memory "
         + "are refused with OOM, but reads and deletes still work. Set maxmemory-policy to allow eviction")]
     internal static partial void MemoryFull(this ILogger log, long megabytes);
 
-    [LoggerMessage(71, LogLevel.Information, "memory is available again: writes are accepted")]
+    [LoggerMessage(30, LogLevel.Information, "memory is available again: writes are accepted")]
     internal static partial void MemoryRoom(this ILogger log);
 
     [LoggerMessage(18, LogLevel.Information,
@@ -190,7 +190,7 @@ internal static partial class LogMessages
     [LoggerMessage(42, LogLevel.Warning, "{What}")]
     internal static partial void PlacementWarning(this ILogger log, string what);
 
-    [LoggerMessage(43, LogLevel.Warning,
+    [LoggerMessage(48, LogLevel.Warning,
         "other nodes are still waiting for commands that they forwarded to this node; any that remain unanswered will "
         + "fail with TIMEOUT")]
     internal static partial void LetGoTimedOut(this ILogger log);
@@ -209,7 +209,7 @@ internal static partial class LogMessages
         + "set DOTNET_TieredPGO=1 in the environment to restore its speed")]
     internal static partial void NoPrecompiledCode(this ILogger log);
 
-    [LoggerMessage(70, LogLevel.Warning,
+    [LoggerMessage(63, LogLevel.Warning,
         "maxclients is lowered from {Wanted} to {Clients} because the open file limit is {Limit} (ulimit -n) and the "
         + "node needs some files itself. Raise the limit to allow more clients")]
     internal static partial void FewerClients(this ILogger log, int wanted, int clients, long limit);
