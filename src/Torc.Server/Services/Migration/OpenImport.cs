@@ -31,12 +31,12 @@ internal sealed record OpenImport(ImportPhase Phase, string Source)
         return Of(cluster.Require(query));
     }
 
-    /// <summary>Throws if an import is unfinished. Passes if the user has no permission to find that out.</summary>
+    /// <summary>Throws if an import is or may be unfinished, unless the user has no permission to find out.</summary>
     internal static void RequireNone(ICommandChannel cluster)
     {
         using CommandBatch query = Query();
         RespValue[] replies = cluster.Call(query);
-        if (Array.Find(replies, static reply => reply.IsError && reply.Text.Split(' ')[0] == "THROTTLED") is { } error)
+        if (Array.Find(replies, static reply => reply.IsError && !IsHarmless(reply.Text)) is { } error)
             throw new MigrationException($"cannot check for an unfinished import: {error.Text}");
         if (Of(replies) is { } open)
         {
@@ -49,6 +49,12 @@ internal sealed record OpenImport(ImportPhase Phase, string Source)
         cluster.Require(0, "TORC.IMPORT", "SET", $"{phase} {source[..Math.Min(source.Length, SourceLengthMax)]}");
 
     internal static void Clear(ICommandChannel cluster) => cluster.Require(0, "TORC.IMPORT", "SET", "");
+
+    /// <summary>Missing permissions, a key that is no checkpoint, or a cluster too old to record imports.</summary>
+    private static bool IsHarmless(string error) => error.Split(' ')
+        is ["NOPERM" or "NOAUTH" or "WRONGTYPE", ..]
+        or ["ERR", "unknown", "command", ..]
+        or ["ERR", _, "requires", "cluster", "level", ..];
 
     private static CommandBatch Query() => CommandBatch.In(0).Add("TORC.IMPORT", "GET").Add("GET", Checkpoint.KeyOf(0));
 
